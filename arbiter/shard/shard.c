@@ -32,7 +32,7 @@ enum hf_err shard_list_add(struct shard_list *shards,
         .answer_limit = ANSWER_LIMIT,
         .renew_limit = RENEW_LIMIT,
         .ops_max = OPS_MAX,
-        .is_shared = true,
+        .in_arbiter = true,
         .session_key_at = setup->session_key_at,
         .map = context->is_on_etcd ? &shard->config : NULL,
     };

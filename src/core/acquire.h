@@ -1,112 +1,254 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Shared by the files that implement ACQUIRE: op_acquire.c (getting the
- * key, settling unknown outcomes), acquire_busy.c, acquire_min_hold.c and
- * op_wait.c (the queue).
- * Private to the core.
+ * The ACQUIRE operation, which gets a hold on a key. It is spread over four
+ * files: op_acquire.c tries to get the key and resolves unknown outcomes,
+ * op_wait.c waits in the queue, acquire_min_hold.c handles minimum holds, and
+ * acquire_busy.c builds the answer BUSY. Private to the core.
+ *
+ * In these files "we" and "our" refer to the client of the operation. To
+ * "settle" is to find out for certain whether a write with an unknown outcome
+ * was committed. docs/internals/core.md explains the transactions.
  */
 #ifndef HF_CORE_ACQUIRE_H
 #define HF_CORE_ACQUIRE_H
 
 #include "core/op.h"
 
+/*
+ * The state says which store request is in progress, and so which function
+ * handles the answer.
+ */
 enum hf_acquire_state {
-    HF_ACQUIRE_START,   /* no request sent; waits for the epoch or a timer */
-    HF_ACQUIRE_READ,    /* read first, if a failed try would cost a commit */
-    HF_ACQUIRE_LEASE,   /* get the lease for the minimum hold */
-    HF_ACQUIRE_TRY,     /* put the hold if the key is free */
-    HF_ACQUIRE_ENQUEUE, /* put our row into the queue; then, while we only wait,
-                           there is no operation, see op_wait.c */
-    HF_ACQUIRE_LOOK,    /* take the key if it is our turn, otherwise read */
-    HF_ACQUIRE_LEAVE,   /* delete our row from the queue */
-    HF_ACQUIRE_SETTLE,  /* make a late grant impossible, and read */
-    HF_ACQUIRE_ADOPT,   /* take over the session of an earlier copy */
-    HF_ACQUIRE_ORPHAN   /* granted after the client has gone: release it */
+    /* No store request is in progress. The operation may be waiting for the
+     * epoch to be read, or for a timer. */
+    HF_ACQUIRE_START,
+    /* Read the key's records before trying, because on this store a failed try
+     * costs a commit, or a quota or freeze applies. */
+    HF_ACQUIRE_READ,
+    HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
+    HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
+    /* Put our row into the queue. While the client then only waits, it has no
+     * operation; see op_wait.c. */
+    HF_ACQUIRE_ENQUEUE,
+    /* Take the key if it is our turn, and otherwise read the queue. */
+    HF_ACQUIRE_POLL,
+    HF_ACQUIRE_LEAVE, /* Delete our row from the queue. */
+    /* After an unknown outcome: make a late commit impossible, and read what
+     * has happened. */
+    HF_ACQUIRE_SETTLE,
+    /* An earlier copy of this request got the key in another session. Take over
+     * that session. */
+    HF_ACQUIRE_ADOPT,
+    /* The key was granted after the client had gone. Release it. */
+    HF_ACQUIRE_ORPHAN
 };
 
-/* The results of the reads, in the order in which they are sent. */
+/*
+ * What the reads of hf_acquire_add_reads have found. A record that does not
+ * exist is NULL. The pointers lead into the store's answer, so they are valid
+ * until the next transaction begins.
+ */
 struct hf_acquire_seen {
     const struct hf_record *epoch;
     const struct hf_record *session;
     const struct hf_record *hold;
-    const struct hf_record *min_hold; /* one that keeps us out */
-    const struct hf_record *share;    /* our own */
-    const struct hf_record *wait;     /* our own */
+    /* The key's minimum hold, unless it is a duplicate window that we may
+     * pass. */
+    const struct hf_record *min_hold;
+    const struct hf_record *share; /* our own shared hold */
+    const struct hf_record *wait;  /* our own row in the queue */
     const struct hf_action_result *shares;
     const struct hf_action_result *waits;
-    bool is_duplicate; /* see hf_min_hold_is_duplicate */
+    /* Another client has just run the same job; see
+     * hf_min_hold_is_duplicate. */
+    bool is_duplicate;
 };
 
-/* Change the state. A move that the table in op_acquire.c lacks is a bug. */
-void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to);
-/* Do so many clients of this service wait for the key that the store should not
- * have to sort its queue for yet another? */
+/*
+ * Change the state. Asserts that the table in op_acquire.c allows this
+ * transition.
+ */
+void hf_acquire_set_state(struct hf_op *op, enum hf_acquire_state to);
+
+/*
+ * Return whether the queue of our key is so long that we should avoid reading
+ * it; see hf_op_is_crowded.
+ */
 bool hf_acquire_is_crowded(const struct hf_op *op);
-/* Add the reads to one side of the transaction; get their results after
- * COMMITTED. */
-void hf_acquire_reads(struct hf_op *op, enum hf_side side);
-void hf_acquire_see(struct hf_op *op, struct hf_acquire_seen *seen);
+
+/*
+ * Add reads of the epoch, our session and the key's records to one side of the
+ * transaction.
+ */
+void hf_acquire_add_reads(struct hf_op *op, enum hf_side side);
+
+/*
+ * Fill `seen` with the results of those reads. The outcome of the transaction
+ * must be COMMITTED.
+ */
+void hf_acquire_get_reads(struct hf_op *op, struct hf_acquire_seen *seen);
+
 /* Add the conditions that the epoch and session records are unchanged. */
 void hf_acquire_guard(struct hf_op *op);
-/* A condition for whatever puts the first record of a grant; see op_withdraw.c.
+
+/*
+ * Add the condition that the client has not withdrawn this request
+ * (op_withdraw.c). Every transaction that puts the first record of a request, a
+ * hold or a row in the queue, needs it.
  */
 void hf_acquire_unless_withdrawn(struct hf_op *op);
-/* A condition for every grant. A copy of the request may have got the share
- * already; putting it again would take it off the lease of a running job. */
-void hf_acquire_spare_share(struct hf_op *op);
-/* Also put the session record, if it does not exist yet. */
-void hf_acquire_put_session(struct hf_op *op, enum hf_side side);
-/* Encode our holder record with the current time, and our session record if we
- * do not have it yet. The client must still be there. False: the operation has
- * failed and ended. */
-bool hf_acquire_encode(struct hf_op *op);
-/* Path of the hold or share that we want to get. */
-const char *hf_acquire_mine(const struct hf_op *op);
 
-/* Start the next round; what it does depends on what is known. */
-void hf_acquire_go(struct hf_op *op);
-/* The same, but fail after too many rounds. */
+/*
+ * For a shared request, add the condition that our share does not exist yet.
+ * Every grant needs it: a copy of the request may have got the share already,
+ * and putting it again would detach it from the lease of a running job.
+ */
+void hf_acquire_unless_share_exists(struct hf_op *op);
+
+/* Add a put of the session record, unless the session has one already. */
+void hf_acquire_put_session(struct hf_op *op, enum hf_side side);
+
+/*
+ * Encode our holder record with the current time, and our session record unless
+ * that is encoded already. op->request must not be NULL. Without memory, fails
+ * the operation and returns false.
+ */
+bool hf_acquire_encode(struct hf_op *op);
+
+/* Return the path of the hold or share that we want to get. */
+const char *hf_acquire_hold_path(const struct hf_op *op);
+
+/*
+ * Send the next store request, chosen by what is known so far: read, try, join
+ * the queue, poll, or leave the queue. May end the operation instead.
+ */
+void hf_acquire_next_step(struct hf_op *op);
+
+/*
+ * Like hf_acquire_next_step, but count a retry, and fail the operation after
+ * too many.
+ */
 void hf_acquire_retry(struct hf_op *op);
-/* If the epoch or session record has changed, handle that and return true. */
-bool hf_acquire_stale(struct hf_op *op, const struct hf_acquire_seen *seen);
-/* The revision of our grant, if the reads found it; otherwise 0. */
+
+/*
+ * If the reads show that the epoch record or the session record has changed,
+ * retry or answer LOST, and return true. Otherwise do nothing and return false.
+ */
+bool hf_acquire_handle_stale(struct hf_op *op,
+                             const struct hf_acquire_seen *seen);
+
+/*
+ * If the reads found a hold with our grant id and our session, return its
+ * revision. Otherwise return 0.
+ */
 uint64_t hf_acquire_granted_at(const struct hf_op *op,
                                const struct hf_acquire_seen *seen);
+
+/*
+ * The key was granted at `revision`: answer GRANTED with the token. If the
+ * client has gone, release the key; an arbiter leaves it to the session
+ * instead.
+ */
 void hf_acquire_granted(struct hf_op *op, uint64_t revision);
-/* Put the holder that blocks us and our place into the request. Its owner may
- * read them even while it waits. */
-void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen);
-/* What keeps us from getting the key? */
+
+/*
+ * Write the record that blocks us, the number of waiters and our position into
+ * the request's answer. The submitter may read these while the request still
+ * waits.
+ */
+void hf_acquire_report_blocker(struct hf_op *op,
+                               const struct hf_acquire_seen *seen);
+
+/* Return a static phrase for the trace that says why we cannot get the key. */
 const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen);
+
+/*
+ * Answer BUSY and end the operation. Fails it instead if the key is frozen, or
+ * if a newer program wrote the hold.
+ */
 void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen);
+
+/* Answer LOST, because the session has ended, and end the operation. */
 void hf_acquire_lost(struct hf_op *op);
+
+/*
+ * The outcome of a write is unknown: send the transaction that settles it.
+ * Fails the operation after too many retries.
+ */
 void hf_acquire_settle(struct hf_op *op);
-/* Handle the answer FAILED, while we have no row in the queue. */
+
+/*
+ * Handle the store's outcome FAILED while we have no row in the queue. During a
+ * grace period a client that may wait tries again later; otherwise the
+ * operation fails.
+ */
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
-/* Handle the answers REFUSED and UNKNOWN. False for any other. */
-bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store);
 
-/* ---- acquire_min_hold.c ---- */
+/*
+ * Handle the store's outcomes REFUSED and UNKNOWN, and return true. For any
+ * other outcome do nothing and return false.
+ */
+bool hf_acquire_handle_refusal(struct hf_op *op,
+                               const struct hf_store_request *store);
 
-/* For hf_acquire_see: if the minimum hold that was read is a duplicate window
- * that we may pass, take it out of `seen`, and remember its revision. */
-void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen);
-/* Call this before a transaction that may grant the key. False: the lease for
- * our minimum hold has been requested, in the state LEASE. */
+/* ---- acquire_min_hold.c ------------------------------------------------- */
+
+/*
+ * Part of hf_acquire_get_reads: set seen->is_duplicate. If the minimum hold
+ * that was read is a duplicate window that we may pass, remove it from `seen`
+ * and remember its revision.
+ */
+void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen);
+
+/*
+ * Call this before a transaction that may grant the key. Returns true if we
+ * need no lease for a minimum hold, or have one. Otherwise requests the lease,
+ * enters the state LEASE and returns false.
+ */
 bool hf_acquire_need_lease(struct hf_op *op);
-/* Take the answer COMMITTED in that state. False: another one will follow. */
+
+/*
+ * Handle the outcome COMMITTED in the state LEASE. Returns true if the lease is
+ * ready, and false if a second store request has been sent for it.
+ */
 bool hf_acquire_take_lease(struct hf_op *op);
-/* Add our minimum hold to that transaction, if there is one. */
+
+/*
+ * If we have a lease for a minimum hold, add the put of that minimum hold to
+ * the granting transaction.
+ */
 void hf_acquire_put_min_hold(struct hf_op *op);
-/* Call this with each answer. It revokes a lease that was sent in vain. */
+
+/*
+ * Call this with each answer of the store. If the transaction was to put our
+ * minimum hold and certainly has not, this revokes the unused lease.
+ */
 void hf_acquire_check_lease(struct hf_op *op);
 
-/* ---- op_wait.c ---- */
+/* ---- op_wait.c ---------------------------------------------------------- */
+
+/*
+ * Send the transaction that puts our row into the queue, and handle its answer.
+ */
 void hf_wait_enqueue(struct hf_op *op);
 void hf_wait_enqueued(struct hf_op *op);
-void hf_wait_look(struct hf_op *op);
-void hf_wait_looked(struct hf_op *op);
-void hf_wait_stay(struct hf_op *op);
+
+/*
+ * Send one poll, which takes the key if it is our turn, and handle its answer.
+ */
+void hf_wait_poll(struct hf_op *op);
+void hf_wait_polled(struct hf_op *op);
+
+/*
+ * End the operation and keep only a sleeping waiter. If the wait is over or the
+ * client has gone, leave the queue instead.
+ */
+void hf_wait_sleep(struct hf_op *op);
+
+/*
+ * Send the transaction that deletes our row from the queue, and handle its
+ * answer.
+ */
 void hf_wait_leave(struct hf_op *op);
 void hf_wait_left(struct hf_op *op);
 

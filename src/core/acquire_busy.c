@@ -1,10 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an ACQUIRE tells a client that does not get the key, or not yet. */
+/*
+ * The answer of an ACQUIRE to a client that does not get the key, or has to
+ * wait for it.
+ */
 #include <stdlib.h>
 
 #include "core/acquire.h"
+#include "core/age.h"
+#include "core/freeze.h"
+#include "core/list.h"
+#include "core/policy.h"
 
-/* Our position in the queue, or the one that we would get; 1 is next. */
+/*
+ * Return our position in the queue, where 1 is next. If we have no row, return
+ * the position that we would get.
+ */
 static uint64_t position_of(const struct hf_op *op,
                             const struct hf_acquire_seen *seen)
 {
@@ -19,7 +29,8 @@ static uint64_t position_of(const struct hf_op *op,
     return seen->waits->count;
 }
 
-void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
+void hf_acquire_report_blocker(struct hf_op *op,
+                               const struct hf_acquire_seen *seen)
 {
     struct hf_request *request = op->request;
     const struct hf_record *who = seen->hold;
@@ -33,7 +44,8 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
         who = &seen->waits->records[0];
-    /* Who leaves a crowd does not read it, and keeps the earlier figures. */
+    /* A waiter that leaves a long queue does not read that queue. Its answer
+     * keeps the numbers from the earlier read. */
     if (op->state != HF_ACQUIRE_LEAVE || seen->waits->record_count ||
         !seen->waits->count) {
         request->out.acquire.blockers.waiting = seen->waits->count;
@@ -79,7 +91,7 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
     if (op->request) {
         op->request->session = op->u.acquire.session;
         op->request->out.acquire.is_duplicate = seen->is_duplicate;
-        hf_acquire_tell_who(op, seen);
+        hf_acquire_report_blocker(op, seen);
         if (!op->request->out.acquire.blockers.info_count && seen->hold &&
             hf_record_check_version(seen->hold, &error)) {
             hf_op_fail_with(op, &error);

@@ -1,20 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What an ACQUIRE does about minimum holds: that of an earlier job, and its
- * own. Each transaction that may grant the key gets a new fixed lease just
- * before it is sent, because the time of a lease may count from its creation.
+ * How an ACQUIRE deals with minimum holds: the one that an earlier job has
+ * left, and its own. Each transaction that may grant the key gets a new lease
+ * for the minimum hold just before it is sent, because a lease may count its
+ * time from its creation.
  */
 #include "core/acquire.h"
 #include "core/min_hold.h"
 
-/* The client must still be there. */
+/*
+ * Return the minimum hold that our grant will get. op->request must not be
+ * NULL.
+ */
 static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
 {
     return &op->request->in.acquire.holder.min_hold;
 }
 
-/* A request that brings a minimum hold would replace the window. */
-static bool is_bound_by(const struct hf_op *op, const struct hf_holder *window)
+/*
+ * Return whether this duplicate window blocks us. It blocks the exclusive
+ * requests of other owners if they do not wait. It also blocks them if they
+ * bring their own minimum hold, because that record would overwrite the window.
+ */
+static bool is_blocked_by(const struct hf_op *op,
+                          const struct hf_holder *window)
 {
     const struct hf_acquire_in *asked = &op->request->in.acquire;
 
@@ -23,7 +32,7 @@ static bool is_bound_by(const struct hf_op *op, const struct hf_holder *window)
            !hf_min_hold_is_owner(op, asked->owner_id, window);
 }
 
-void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen)
+void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen)
 {
     struct hf_holder window;
 
@@ -32,7 +41,7 @@ void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen)
         return;
     seen->is_duplicate = hf_min_hold_is_duplicate(op, seen->min_hold);
     if (!hf_min_hold_is_window(seen->min_hold, &window) ||
-        is_bound_by(op, &window))
+        is_blocked_by(op, &window))
         return;
     op->u.acquire.window_revision = seen->min_hold->changed;
     seen->min_hold = NULL;
@@ -42,7 +51,7 @@ bool hf_acquire_need_lease(struct hf_op *op)
 {
     if (!own_min_hold(op)->ms || op->u.acquire.fixed_lease)
         return true;
-    hf_acquire_move(op, HF_ACQUIRE_LEASE);
+    hf_acquire_set_state(op, HF_ACQUIRE_LEASE);
     hf_op_grant_fixed_lease(op, own_min_hold(op)->ms);
     return false;
 }
@@ -82,7 +91,8 @@ void hf_acquire_check_lease(struct hf_op *op)
     if (!lease)
         return;
     acquire->sent_lease = 0;
-    /* A lease that was not used after all ends by itself. */
+    /* After an unknown outcome the lease may be in use, so keep it. If it is
+     * unused after all, it simply expires. */
     if (outcome == HF_OUTCOME_UNKNOWN ||
         (outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held))
         acquire->used_lease = lease;

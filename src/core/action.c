@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes and decodes the record of an operator's action; see core/action.h. */
 #include <stdio.h>
 #include <string.h>
 
 #include "api/fields.h"
+#include "core/action.h"
 #include "core/op.h"
 
 static const struct hf_field fields[] = {
@@ -36,13 +38,16 @@ static bool is_at(const struct hf_record *record, const char *path)
     return hf_bytes_is_equal(record->key, hf_bytes_of(path));
 }
 
-bool hf_action_is_news(const struct hf_change *change)
+bool hf_action_is_event(const struct hf_change *change)
 {
     return !change->is_delete && (is_at(&change->record, HF_PATH_ACTION) ||
                                   is_at(&change->record, HF_POLICY_HEAD_PATH));
 }
 
-/* The policy has such a record of its own. */
+/*
+ * A policy change writes no action record, because the head record of the
+ * policy already says who changed what.
+ */
 static enum hf_err decode_policy(const struct hf_record *record,
                                  struct hf_event *event)
 {

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Since when a hold or a wait exists. Clients that share a kernel share its
- * steady clock, so on their store a record also has the time on that one: the
- * age is then right even if the wall clock was set in between, as on a machine
- * without a battery, after its boot. No other host can read it, so an arbiter
- * does not record it.
+ * The start time and the age of holds and waits. Clients on one kernel share
+ * its steady clock, so on a local store a record has the steady time as well as
+ * the wall-clock time. The age is then right even if the wall clock was set in
+ * between, as happens after boot on a machine without a clock battery. On a
+ * store with clients on other hosts, the steady time would be meaningless, so
+ * it is not recorded.
  */
+#include "core/age.h"
 #include "core/op.h"
 
 void hf_since_now(const struct hf_core *core, struct hf_holder *who)
@@ -20,7 +22,8 @@ void hf_since_age(const struct hf_core *core, struct hf_hold_info *info)
     int64_t now_ms = core->now.ns / 1000000;
     int64_t age_ms = core->wall.ns / 1000000 - info->who.since_wall_ms;
 
-    /* A later time than ours is from before the last boot. */
+    /* A steady time that lies in the future was recorded before the last boot,
+     * and cannot be used. */
     if (core->options.traits.local && info->who.since_steady_ms > 0 &&
         info->who.since_steady_ms <= now_ms)
         age_ms = now_ms - info->who.since_steady_ms;

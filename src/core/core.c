@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The event dispatch of the core (core/core.h), and the life cycle of its
+ * operations (core/op.h).
+ */
 #include "core/core.h"
 
 #include <stdarg.h>
@@ -7,7 +11,14 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/freeze.h"
+#include "core/memo.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/quota.h"
+#include "core/seal.h"
+#include "core/wait.h"
+#include "core/wait_queues.h"
 
 static const struct hf_op_kind *const kinds[] = {
 #define HF_REQUEST(name, op, ...) &hf_op_##op,
@@ -15,8 +26,11 @@ static const struct hf_op_kind *const kinds[] = {
 #undef HF_REQUEST
 };
 
-/* An operation sends at most three requests in a step: its own, a read of the
- * epoch, and the watch of the key that it waited for. */
+/*
+ * The room that each operation needs in the output arrays. It sends at most
+ * three requests in a step: its own, a read of the epoch, and the watch of the
+ * key that it waited for.
+ */
 enum { OUTPUTS_PER_OP = 4 };
 
 struct hf_core *hf_core_new(const struct hf_core_options *options,
@@ -78,17 +92,17 @@ static void op_free(struct hf_op *op)
     free(op);
 }
 
-static void bury(struct hf_core *core)
+static void free_ended_ops(struct hf_core *core)
 {
-    while (core->graveyard) {
-        struct hf_op *op = core->graveyard;
+    while (core->to_free) {
+        struct hf_op *op = core->to_free;
 
-        core->graveyard = op->next;
+        core->to_free = op->next;
         op_free(op);
     }
 }
 
-static void enlist(struct hf_op **list, struct hf_op *op)
+static void list_add(struct hf_op **list, struct hf_op *op)
 {
     op->next = *list;
     op->from = list;
@@ -97,7 +111,7 @@ static void enlist(struct hf_op **list, struct hf_op *op)
     *list = op;
 }
 
-static void delist(struct hf_op *op)
+static void list_remove(struct hf_op *op)
 {
     *op->from = op->next;
     if (op->next)
@@ -109,7 +123,7 @@ static void free_all(struct hf_core *core, struct hf_op **list)
     while (*list) {
         struct hf_op *op = *list;
 
-        delist(op);
+        list_remove(op);
         if (op->kind == &hf_op_acquire && op->u.acquire.waiter)
             hf_queues_remove(&core->queues, op->u.acquire.waiter);
         op_free(op);
@@ -120,7 +134,7 @@ void hf_core_free(struct hf_core *core)
 {
     if (!core)
         return;
-    bury(core);
+    free_ended_ops(core);
     free_all(core, &core->ops);
     free_all(core, &core->blocked);
     hf_queues_clear(&core->queues);
@@ -136,9 +150,12 @@ void hf_core_free(struct hf_core *core)
     free(core);
 }
 
-/* Reserve space for the output of a step in advance, so that a step cannot
- * fail: for these operations, besides what the step has put out so far. */
-static enum hf_err reserve(struct hf_core *core, size_t ops)
+/*
+ * Grow the output arrays so that `ops` operations can add their output to what
+ * the step has produced so far. Reserving in advance means that sending and
+ * replying cannot fail.
+ */
+static enum hf_err reserve_output(struct hf_core *core, size_t ops)
 {
     size_t used =
         MAX(core->reply_count, MAX(core->cancel_count, core->send_count));
@@ -171,7 +188,7 @@ struct hf_op *hf_op_new(struct hf_core *core, const struct hf_op_kind *kind,
     size_t size = offsetof(struct hf_op, u) + kind->size;
     struct hf_op *op;
 
-    if (reserve(core, core->op_count + 1) ||
+    if (reserve_output(core, core->op_count + 1) ||
         hf_timers_reserve(&core->timers, core->op_count + 1))
         return NULL;
     op = malloc(size + HF_PATHS_ROOM);
@@ -181,13 +198,14 @@ struct hf_op *hf_op_new(struct hf_core *core, const struct hf_op_kind *kind,
     op->kind = kind;
     op->core = core;
     op->request = request;
-    enlist(&core->ops, op);
+    list_add(&core->ops, op);
     core->op_count++;
     if (request)
         request->op = op;
     return op;
 }
 
+/* The room for op->paths is allocated directly behind the operation's state. */
 static char *paths_room(struct hf_op *op)
 {
     return (char *)op + offsetof(struct hf_op, u) + op->kind->size;
@@ -288,7 +306,10 @@ bool hf_op_may_exist(const struct hf_op *op, const char *path)
     return !traits->count_seen || hf_count_seen(traits, path);
 }
 
-/* etcd reads a whole queue to find its head. */
+/*
+ * A queue with more waiters than this is expensive to read, because etcd reads
+ * and sorts all its rows to find the oldest.
+ */
 enum { CROWD = 64 };
 
 bool hf_op_is_crowded(const struct hf_op *op, const struct hf_wait_queue *queue)
@@ -307,7 +328,8 @@ void hf_send_cancel(struct hf_core *core, struct hf_send *send)
     if (!send->out)
         return;
     send->out = false;
-    /* If it was queued in this step, it has not been sent yet. */
+    /* A request from this same step has not reached the store yet, so just
+     * remove it from the output. */
     for (i = 0; i < core->send_count; i++) {
         if (core->sends[i] != &send->store)
             continue;
@@ -328,15 +350,15 @@ void hf_op_wake_at(struct hf_op *op, struct hf_time at)
 
 void hf_op_block(struct hf_op *op)
 {
-    delist(op);
-    enlist(&op->core->blocked, op);
+    list_remove(op);
+    list_add(&op->core->blocked, op);
     op->waits_for_epoch = true;
 }
 
 void hf_op_unblock(struct hf_op *op)
 {
-    delist(op);
-    enlist(&op->core->ops, op);
+    list_remove(op);
+    list_add(&op->core->ops, op);
     op->waits_for_epoch = false;
 }
 
@@ -399,10 +421,10 @@ void hf_op_end(struct hf_op *op)
         hf_wait_over(op);
     }
     op->ended = true;
-    delist(op);
+    list_remove(op);
     core->op_count--;
-    op->next = core->graveyard;
-    core->graveyard = op;
+    op->next = core->to_free;
+    core->to_free = op;
 }
 
 void hf_op_start(struct hf_op *op)
@@ -415,6 +437,10 @@ void hf_op_start(struct hf_op *op)
     }
 }
 
+/*
+ * Start an operation for a new request. Errors: NOMEM, also if ops_max is
+ * reached.
+ */
 static enum hf_err take_request(struct hf_core *core,
                                 struct hf_request *request)
 {
@@ -462,11 +488,11 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
 }
 
 /*
- * A request was not answered in time: cancel it. In the next step its outcome
- * is unknown. Not in this one, because until the store has been told to forget
- * the request, part of it belongs to the store.
+ * The store has not answered in time: cancel the request. The operation gets
+ * the outcome UNKNOWN only in the next step, because the store owns a part of
+ * the request until it has seen the cancellation.
  */
-static void expire(struct hf_op *op)
+static void cancel_late_request(struct hf_op *op)
 {
     struct hf_core *core = op->core;
 
@@ -475,7 +501,7 @@ static void expire(struct hf_op *op)
     hf_timers_set(&core->timers, &op->timer, core->now);
 }
 
-static void expired(struct hf_op *op)
+static void report_timeout(struct hf_op *op)
 {
     struct hf_store_request *store = &op->txn.send.store;
 
@@ -487,7 +513,10 @@ static void expired(struct hf_op *op)
     op->kind->answer(op, &op->txn.send);
 }
 
-/* What a timer causes to be due at once is due in the next step. */
+/*
+ * Run the timers that are due. A timer that one of their handlers sets runs in
+ * a later step, even if it is due at once.
+ */
 static void take_timer(struct hf_core *core)
 {
     uint64_t ops = core->timers.turns;
@@ -498,9 +527,9 @@ static void take_timer(struct hf_core *core)
         struct hf_op *op = (struct hf_op *)timer;
 
         if (op->txn.send.out)
-            expire(op);
+            cancel_late_request(op);
         else if (op->is_late)
-            expired(op);
+            report_timeout(op);
         else
             op->kind->timer(op);
     }
@@ -508,9 +537,12 @@ static void take_timer(struct hf_core *core)
         hf_wait_wake(core, (struct hf_waiter *)timer);
 }
 
-/* The epoch has become known, or could not be read: continue the operations
- * that wait for it. They may have to wait for it again. */
-static void resume(struct hf_core *core)
+/*
+ * Unless the epoch record is still being read, restart the operations that wait
+ * for it, or fail them if the read has failed. A restarted operation may have
+ * to wait again.
+ */
+static void resume_blocked_ops(struct hf_core *core)
 {
     struct hf_op *list = core->blocked;
     bool failed = core->seal.failed;
@@ -533,8 +565,8 @@ static void resume(struct hf_core *core)
         else
             hf_op_start(op);
     }
-    /* A seal is true only for those that have waited for this read. Whoever
-     * comes later reads again, since the store may be unsealed by then. */
+    /* Do not cache that the store is sealed. Later requests must read the
+     * record again, since an operator may have unsealed the store by then. */
     if (core->seal.sealed)
         hf_seal_forget(core);
 }
@@ -544,8 +576,8 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
 {
     enum hf_err err = HF_ERR_OK;
 
-    bury(core);
-    hf_queues_bury(&core->queues);
+    free_ended_ops(core);
+    hf_queues_free_unused(&core->queues);
     core->now = input->now;
     core->wall = input->wall;
     core->cancel_count = 0;
@@ -565,7 +597,7 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
         take_timer(core);
         break;
     }
-    resume(core);
+    resume_blocked_ops(core);
     *output = (struct hf_output){
         .cancels = core->cancels,
         .cancel_count = core->cancel_count,

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rules of the lock service. It takes events, each with the time, and
- * returns what to send to the store and what to answer. It has no I/O, clock,
- * threads or random numbers of its own. Only src/service uses this file.
+ * The core has the rules of the lock service. It takes events, each with the
+ * current time, and returns what to send to the store and what to answer to
+ * clients. It has no I/O, clock, threads or random numbers of its own. Only
+ * src/service drives it, from one thread.
  *
- * A request becomes an operation (struct hf_op, core/op.h): a small state
+ * Each request becomes an operation (struct hf_op, core/op.h): a small state
  * machine that contains its own store request. The service returns the store's
  * answer as an event with the same pointer.
+ *
+ * The core runs either inside a tool such as lockrun, for that one client, or
+ * inside an arbiter, the daemon that serves many clients.
  */
 #ifndef HF_CORE_CORE_H
 #define HF_CORE_CORE_H
@@ -26,60 +30,71 @@ struct hf_core;
 
 struct hf_core_options {
     struct hf_store_traits traits;
-    /* Never create an epoch record. */
+    /* If set, the core never creates the epoch record or raises the epoch by
+     * itself. */
     bool read_only;
-    /* After this time without an answer, a store request counts as unknown. */
+    /* If the store has not answered a request after this time, the core cancels
+     * it and treats its outcome as unknown. */
     struct hf_span answer_limit;
-    /* The same for a renewal, if it is longer. Its client has a deadline of its
-     * own, and asks elsewhere meanwhile. */
+    /* The limit for the store requests of a renewal, if it is longer than
+     * answer_limit. A long limit does no harm there: the renewing client has
+     * its own deadline, and asks another arbiter meanwhile. */
     struct hf_span renew_limit;
-    /* Most operations that may run at the same time; more are refused. */
+    /* The most requests that may be in progress or waiting at one time. Further
+     * requests are refused. */
     size_t ops_max;
-    /*
-     * Clients with different identities (hf_request.identity) use this service,
-     * and none may use the session or release the hold of another. The random
-     * part of a session's id then proves who opened it: it is made with this
-     * secret key, which all services on one store must share.
-     */
-    bool is_shared;
+    /* The core runs in an arbiter. Clients with different identities
+     * (hf_caller.identity) use it, and none may use the session or release the
+     * hold of another. So each session id contains a keyed hash that proves who
+     * opened the session. The hash uses `session_key`, a secret that all
+     * arbiters of one store must share. */
+    bool in_arbiter;
     uint8_t session_key[HF_SIPHASH_KEY_SIZE];
-    /* Unless NULL, the key is here instead, and may change between steps. */
+    /* If not NULL, this points to the secret, and `session_key` is ignored. The
+     * secret may change between steps. */
     const uint8_t *session_key_at;
-    /* NULL unless the store is a cluster. Must outlive the core. */
+    /* The arbiter's configuration of this etcd cluster; NULL for other stores.
+     * Must outlive the core. */
     const struct hf_map_config *map;
 };
 
 /*
- * The classes that the core knows; it reads no files. This must stay valid as
- * long as the core, and may be changed between steps.
+ * The lock classes that the core knows. The caller supplies them, because the
+ * core reads no files. The struct must outlive the core, and may be changed
+ * between steps.
  */
 struct hf_core_classes {
     const struct hf_class *const *list;
     size_t count;
-    /* Only in a shared service: */
-    int64_t at_ms; /* of the policy that they are from; see core/stamp.h */
-    int64_t
-        ttl_max_ms; /* the longest that this or an earlier policy has allowed */
+    /* The next two members are set only in an arbiter. */
+    /* The timestamp that identifies the policy from which the classes come; see
+     * core/stamp.h. */
+    int64_t at_ms;
+    /* The longest TTL that this policy or an earlier one has allowed. */
+    int64_t ttl_max_ms;
 };
 
 enum hf_input_kind {
     HF_INPUT_REQUEST, /* a client's request */
-    HF_INPUT_ANSWER,  /* the store's answer to one of our sends */
+    HF_INPUT_ANSWER,  /* the store has answered a request of the core */
     HF_INPUT_GONE,    /* the client cancelled the request */
-    HF_INPUT_TIMER    /* wake_at was reached */
+    HF_INPUT_TIMER    /* hf_output.wake_at was reached */
 };
 
+/* One event for hf_core_step, with the current steady and wall-clock time. */
 struct hf_input {
     enum hf_input_kind kind;
     struct hf_time now;
     struct hf_wall wall;
-    struct hf_request *request;      /* REQUEST, GONE */
-    struct hf_store_request *answer; /* ANSWER */
+    struct hf_request *request;      /* for HF_INPUT_REQUEST and _GONE */
+    struct hf_store_request *answer; /* for HF_INPUT_ANSWER */
 };
 
 /*
- * What to do next, in this order: cancel, then send, then deliver the replies.
- * The arrays belong to the core and are valid until the next step.
+ * What the caller must do after a step, in this order: cancel store requests,
+ * send store requests, and deliver replies to clients. At `wake_at` it must
+ * call the core with HF_INPUT_TIMER. The arrays belong to the core and are
+ * valid until the next step.
  */
 struct hf_output {
     struct hf_store_request *const *cancels;
@@ -91,29 +106,45 @@ struct hf_output {
     struct hf_time wake_at;
 };
 
+/* Create a core with a copy of `options`. Returns NULL if out of memory. */
 struct hf_core *hf_core_new(const struct hf_core_options *options,
                             const struct hf_core_classes *classes);
-/* Drops all operations. Close the store first. */
-void hf_core_free(struct hf_core *core);
+
 /*
- * Handle one event. The only error is NOMEM, for a REQUEST that was not
- * accepted. After GONE the core no longer uses the request; if it is granted
- * later, the hold is released.
+ * Free the core, which may be NULL, and drop its operations without answering
+ * them. Close the store first, because it may still point into them.
+ */
+void hf_core_free(struct hf_core *core);
+
+/*
+ * Handle one event and fill `output`. The only error is NOMEM, for a REQUEST
+ * that was not accepted. After GONE the core no longer uses the request. If the
+ * key is granted later, the core releases it, except in an arbiter, where the
+ * hold stays with its session.
  */
 enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
                          struct hf_output *output);
+
 /*
- * What was decided since the last call, and why: one line for each decision,
- * such as "RELEASE t/n/k: nothing was changed: the token is older than the
- * hold". NULL if there is nothing new. Nothing is kept before the first call,
- * and then at most 64 KB. Valid until the next step. For people; do not parse
- * it.
+ * Return the decisions since the last call, one line each, such as "RELEASE
+ * t/n/k: nothing was changed: the token is older than the hold". Returns NULL
+ * if there are none. The first call turns tracing on, and at most 64 KB are
+ * kept between calls. The text is valid until the next step. It is for people;
+ * do not parse it.
  */
 const char *hf_core_trace(struct hf_core *core);
-/* As of the last read of the epoch record. */
+
+/*
+ * Return the policy stamp (core/stamp.h) that the core found when it last read
+ * the epoch record.
+ */
 struct hf_stamp hf_core_stamp(const struct hf_core *core);
-/* Did a shared service on this store open the session of the request, for its
- * identity? */
+
+/*
+ * Return whether an arbiter of this store issued the request's session id to
+ * the request's identity. This checks only the id, not whether the session
+ * still exists.
+ */
 bool hf_core_has_session(const struct hf_core *core,
                          const struct hf_request *request);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes and decodes the records of a force-release; see core/force.h. */
 #include "core/force.h"
 
 #include <string.h>
@@ -68,7 +69,7 @@ enum hf_err hf_force_decode(const struct hf_record *record,
     return HF_ERR_OK;
 }
 
-bool hf_force_is_news(const struct hf_change *change)
+bool hf_force_is_event(const struct hf_change *change)
 {
     return !change->is_delete &&
            (hf_bytes_has_prefix(change->record.key,

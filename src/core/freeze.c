@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The list of freezes, and the checks of a key against it; see core/freeze.h.
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/field.h"
 #include "base/utc.h"
+#include "core/freeze.h"
 #include "core/op.h"
+#include "core/policy.h"
 
 static const struct hf_field freeze_fields[] = {
     HF_FIELD(struct hf_freeze, prefix, TEXT, ALWAYS),
@@ -22,7 +27,11 @@ static const struct hf_field record_fields[] = {
     HF_FIELD_END,
 };
 
-/* An error instead would also stop renewals and releases. */
+/*
+ * Replace an unreadable list with one freeze of all keys. Reporting an error
+ * instead would make the epoch unreadable too, and so stop renewals and
+ * releases.
+ */
 static enum hf_err freeze_all(struct hf_freezes *freezes)
 {
     free(freezes->list);
@@ -66,8 +75,12 @@ enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
                            to);
 }
 
-/* The freeze of this key that ends last, or NULL. */
-static const struct hf_freeze *find(const struct hf_core *core, const char *key)
+/*
+ * Of the active freezes that cover this key, return the one that ends last, or
+ * NULL.
+ */
+static const struct hf_freeze *find_freeze(const struct hf_core *core,
+                                           const char *key)
 {
     const struct hf_freezes *freezes = &core->seal.freezes;
     const struct hf_freeze *found = NULL;
@@ -85,13 +98,13 @@ static const struct hf_freeze *find(const struct hf_core *core, const char *key)
 
 bool hf_is_frozen(const struct hf_op *op)
 {
-    return find(op->core, op->paths.hold + strlen(HF_PATH_ROOT "hold/")) !=
-           NULL;
+    return find_freeze(op->core,
+                       op->paths.hold + strlen(HF_PATH_ROOT "hold/")) != NULL;
 }
 
 enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error)
 {
-    const struct hf_freeze *freeze = find(op->core, op->request->key);
+    const struct hf_freeze *freeze = find_freeze(op->core, op->request->key);
 
     if (!freeze)
         return HF_ERR_OK;

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Encodes and decodes the record of how a key's last job ended; see
+ * core/last_run.h.
+ */
 #include "core/last_run.h"
 
 #include <stdio.h>
@@ -29,7 +33,8 @@ static const struct hf_field fields[] = {
     HF_FIELD_NAMES_AS("outcome", struct hf_hold_info, result.ending, ALWAYS,
                       hf_ending_names),
     FIELD("status", result.status, U32),
-    FIELD("held_ms", age_ms, I64), /* by the arbiter's clock */
+    /* How long the key was held, by the arbiter's clock. */
+    FIELD("held_ms", age_ms, I64),
     FIELD("ran_ms", result.ran_ms, I64),
     FIELD("waited_ms", result.waited_ms, I64),
     HF_FIELD_END,

@@ -1,13 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The caches with which an arbiter avoids reads of the store; see core/memo.h.
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/acquire.h"
+#include "core/memo.h"
 
-/* Some 5 MB, and 8 MB for each set. */
+/*
+ * With these sizes the cache of grants takes about 5 MB, and each set of hashes
+ * about 8 MB.
+ */
 enum { GRANTS = 16384, GENERATION_SIZE = 100000 };
 
-/* Keyed with the secret of the store, so no client can find a collision. */
+/*
+ * Add `data` to a running hash. The hash is keyed with the store's secret, so
+ * no client can construct a collision.
+ */
 static uint64_t mix(const struct hf_core *core, uint64_t hash, const void *data,
                     size_t size)
 {
@@ -17,8 +27,8 @@ static uint64_t mix(const struct hf_core *core, uint64_t hash, const void *data,
     return hf_siphash(key, pair, sizeof(pair));
 }
 
-static uint64_t name_of(const struct hf_core *core, const char *path,
-                        uint64_t token)
+static uint64_t hash_of_path(const struct hf_core *core, const char *path,
+                             uint64_t token)
 {
     return mix(core, mix(core, token, path, strlen(path)), &core->seal.identity,
                sizeof(core->seal.identity));
@@ -26,7 +36,7 @@ static uint64_t name_of(const struct hf_core *core, const char *path,
 
 struct hf_holder_cache *hf_memo_holders(struct hf_core *core)
 {
-    if (!core->memo.holders && core->options.is_shared)
+    if (!core->memo.holders && core->options.in_arbiter)
         core->memo.holders = calloc(1, sizeof(*core->memo.holders));
     if (core->memo.holders)
         core->memo.holders->key = core->options.session_key_at;
@@ -40,7 +50,7 @@ void hf_memo_put_grant(struct hf_op *op)
     struct hf_hold_ref hold = {.mode = acquire->mode,
                                .token = op->request->out.acquire.token};
     const struct hf_renew_in first = {.holds = &hold, .hold_count = 1};
-    uint64_t name = name_of(core, hf_acquire_mine(op), hold.token);
+    uint64_t name = hash_of_path(core, hf_acquire_hold_path(op), hold.token);
     struct hf_memo_grant *slot;
 
     memcpy(hold.key, op->request->key, sizeof(hold.key));
@@ -61,7 +71,7 @@ void hf_memo_put_grant(struct hf_op *op)
 const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
                                           const char *path, uint64_t token)
 {
-    uint64_t name = name_of(core, path, token);
+    uint64_t name = hash_of_path(core, path, token);
     const struct hf_memo_grant *slot =
         core->memo.grants ? &core->memo.grants[name % GRANTS] : NULL;
 
@@ -71,7 +81,7 @@ const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
 uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
                         const struct hf_renew_in *renew, uint64_t version)
 {
-    uint64_t digest = mix(core, name_of(core, session, version),
+    uint64_t digest = mix(core, hash_of_path(core, session, version),
                           &core->seal.epoch, sizeof(core->seal.epoch));
 
     for (size_t i = 0; version && i < renew->hold_count; i++) {
@@ -116,7 +126,8 @@ bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest)
 {
     if (!set_has(&memo->renewals, digest))
         return false;
-    set_add(&memo->renewals, digest); /* so that it stays among the recent */
+    /* Add it again, so that an entry in use is not evicted. */
+    set_add(&memo->renewals, digest);
     return true;
 }
 
@@ -129,14 +140,14 @@ static uint64_t digest_of_grant(const struct hf_core *core, const char *key,
 void hf_memo_put_finished(struct hf_core *core, const char *key,
                           const uint8_t grant[HF_GRANT_ID_SIZE])
 {
-    if (core->options.is_shared)
+    if (core->options.in_arbiter)
         set_add(&core->memo.finished, digest_of_grant(core, key, grant));
 }
 
 bool hf_memo_is_finished(const struct hf_core *core, const char *key,
                          const uint8_t grant[HF_GRANT_ID_SIZE])
 {
-    return core->options.is_shared &&
+    return core->options.in_arbiter &&
            set_has(&core->memo.finished, digest_of_grant(core, key, grant));
 }
 

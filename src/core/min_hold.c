@@ -1,22 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The rules for minimum holds and duplicate windows; see core/min_hold.h. */
 #include "core/min_hold.h"
 
 #include <string.h>
 #include <sys/param.h>
 
 #include "base/array.h"
+#include "core/age.h"
+#include "core/policy.h"
 
-/* Records can be read by anybody, so they have only a keyed hash of the owner.
- * 0: the client has sent no owner id, and so is the owner of nothing. */
-static uint64_t name_owner(const struct hf_op *op,
+/*
+ * Return the value that identifies the owner in a record. Anybody can read
+ * records, so it is a keyed hash of the owner id and the identity. Returns 0,
+ * which owns nothing, outside an arbiter or if the client has sent no owner id.
+ */
+static uint64_t hash_owner(const struct hf_op *op,
                            const uint8_t owner_id[HF_OWNER_ID_SIZE])
 {
     const char *identity = op->request->caller.identity;
-    /* No id of a session or of a grant is made from a text that begins so. */
+    /* The first letter separates this use of the secret from the hashes for
+     * session ids and grant ids. */
     char text[1 + HF_OWNER_ID_SIZE + HF_IDENTITY_SIZE] = "O";
     size_t size;
 
-    if (!op->core->options.is_shared || hf_is_zero(owner_id, HF_OWNER_ID_SIZE))
+    if (!op->core->options.in_arbiter || hf_is_zero(owner_id, HF_OWNER_ID_SIZE))
         return 0;
     size = strlen(identity);
     memcpy(text + 1, owner_id, HF_OWNER_ID_SIZE);
@@ -25,13 +32,16 @@ static uint64_t name_owner(const struct hf_op *op,
                           1 + HF_OWNER_ID_SIZE + size);
 }
 
-/* One machine has no duplicates. And a job with slots tries one slot after the
- * other, so a window would only make it miss a free slot. */
+/*
+ * Return whether this request can get a duplicate window. Duplicates come from
+ * other hosts, so that needs an arbiter. A slot gets no window: a job tries one
+ * slot after another, and a window would only make it miss a free slot.
+ */
 static bool gets_window(const struct hf_op *op)
 {
     const struct hf_request *request = op->request;
 
-    return op->core->options.is_shared && request->in.acquire.wait_ms == 0 &&
+    return op->core->options.in_arbiter && request->in.acquire.wait_ms == 0 &&
            !hf_key_slot(request->key);
 }
 
@@ -49,7 +59,7 @@ struct hf_min_hold hf_min_hold_of(const struct hf_op *op,
         min_hold.ms = MAX(min_hold.ms, class->duplicate_window_ms);
     }
     if (min_hold.ms)
-        min_hold.owner = name_owner(op, asked->owner_id);
+        min_hold.owner = hash_owner(op, asked->owner_id);
     return min_hold;
 }
 
@@ -59,10 +69,10 @@ bool hf_min_hold_is_owner(const struct hf_op *op,
 {
     uint32_t uid = op->request->caller.uid;
 
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         return uid == who->uid || uid == 0;
     return who->min_hold.owner &&
-           who->min_hold.owner == name_owner(op, owner_id);
+           who->min_hold.owner == hash_owner(op, owner_id);
 }
 
 static const char *base_name(const char *path)
@@ -72,8 +82,12 @@ static const char *base_name(const char *path)
     return slash ? slash + 1 : path;
 }
 
-/* One user may have different numbers on different hosts, and a program
- * different paths. The arguments may have a date in them. */
+/*
+ * Return whether two records look like the same job. One user may have
+ * different uids on different hosts, so uids must match only on the same host.
+ * A program may have different paths, so only its base name counts. Arguments
+ * are ignored, because they may contain a date.
+ */
 static bool is_same_job(const struct hf_holder *a, const struct hf_holder *b)
 {
     return strcmp(base_name(a->program), base_name(b->program)) == 0 &&

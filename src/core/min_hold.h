@@ -1,46 +1,65 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A minimum hold keeps a key taken for some time from its grant, even if the
+ * A minimum hold keeps a key taken for some time after its grant, even if the
  * holder releases the key or dies. The transaction that grants the key also
- * puts a copy of the hold's record at floor/KEY, on a fixed lease.
+ * puts a copy of the hold's record at floor/KEY, on a fixed lease: one that is
+ * never renewed.
  *
- * A minimum hold normally keeps everybody out. One that is a *duplicate window*
- * lets its owner pass, and whoever waits or shares without a minimum hold of
- * their own. Its purpose is that a cron line on many hosts runs once. See
- * docs/internals/core.md. Private to the core.
+ * An ordinary minimum hold blocks everybody. A *duplicate window* is a weaker
+ * kind, which makes a cron line on many hosts run only once. It does not block
+ * its owner (the client that got the grant), shared requests, or requests that
+ * wait and bring no minimum hold of their own. See docs/internals/core.md.
+ * Private to the core.
  */
 #ifndef HF_CORE_MIN_HOLD_H
 #define HF_CORE_MIN_HOLD_H
 
 #include "core/op.h"
 
-/* The minimum hold that this ACQUIRE gets in this class; `ms` is 0 if it gets
- * none. The operation must still have its request. */
+/*
+ * Return the minimum hold that this ACQUIRE gets in this class; `ms` is 0 if it
+ * gets none. op->request must not be NULL.
+ */
 struct hf_min_hold hf_min_hold_of(const struct hf_op *op,
                                   const struct hf_class *class);
 
-/* Is the client of the operation the owner of this minimum hold? `owner_id` is
- * what the client has sent. */
+/*
+ * Return whether the client of the operation owns the minimum hold `who`. An
+ * arbiter decides by the identity and by `owner_id`, which the client has sent.
+ * Without an arbiter the same user and root count as owners.
+ */
 bool hf_min_hold_is_owner(const struct hf_op *op,
                           const uint8_t owner_id[HF_OWNER_ID_SIZE],
                           const struct hf_holder *who);
 
-/* Does this minimum hold show that another owner has just run the job of this
- * ACQUIRE? Its client then need not tell anybody that it was refused. */
+/*
+ * Return whether this minimum hold shows that another owner has just run the
+ * same job as this ACQUIRE. The refusal is then expected, and the client need
+ * not report it.
+ */
 bool hf_min_hold_is_duplicate(const struct hf_op *op,
                               const struct hf_record *record);
 
-/* May this minimum hold be ended because the job of `session` has not started?
+/*
+ * Return whether `session` may end the minimum hold `who` because its job has
+ * not started. It may if the record is its own and has not replaced the
+ * duplicate window of an earlier run.
  */
 bool hf_min_hold_is_unused(const struct hf_holder *who, const char *session);
 
-/* Is this record a duplicate window? If so, `who` is its content. `record` may
- * be NULL. A record that cannot be parsed keeps everybody out. */
+/*
+ * Return whether `record`, which may be NULL, is a duplicate window. If so,
+ * `who` gets its content. A record that cannot be parsed counts as an ordinary
+ * minimum hold, which blocks everybody.
+ */
 bool hf_min_hold_is_window(const struct hf_record *record,
                            struct hf_holder *who);
 
-/* Add the condition of each grant: the key has no minimum hold, or only the
- * duplicate window that was put at `window_revision`, unless that is 0. */
+/*
+ * Add the condition that every grant needs. If `window_revision` is 0, the key
+ * must have no minimum hold. Otherwise it must still have the duplicate window
+ * that was put at that revision.
+ */
 void hf_min_hold_guard(struct hf_op *op, uint64_t window_revision);
 
 #endif

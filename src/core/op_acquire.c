@@ -1,19 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ACQUIRE: get a hold on a key. One transaction grants it, if the epoch and
- * session records are unchanged and nobody holds, keeps or waits for the key.
- * That transaction also puts the minimum hold, if the grant has one.
+ * ACQUIRE: get a hold on a key. One transaction grants the key, provided that
+ * the epoch and session records are unchanged and the key has no holder,
+ * minimum hold or waiter. The same transaction puts the grant's own minimum
+ * hold, if it has one.
  *
- * If the outcome is unknown, a read alone cannot settle it, because the grant
- * may still commit later (this happens with etcd). So the session record is
- * written again, which makes a late grant fail its condition. What the same
- * transaction reads is then final. The queue is in op_wait.c.
+ * If the outcome is unknown, a read alone cannot settle it, because etcd may
+ * still commit the grant later. So the session record is written again, which
+ * makes a late grant fail its condition. What that transaction reads is then
+ * final. Waiting in the queue is in op_wait.c.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/acquire.h"
+#include "core/age.h"
+#include "core/freeze.h"
+#include "core/memo.h"
 #include "core/min_hold.h"
+#include "core/policy.h"
+#include "core/queue.h"
+#include "core/quota.h"
+#include "core/seal.h"
+#include "core/wait_queues.h"
 
 enum { RETRIES_MAX = 12 };
 #define ADOPT_AGAIN hf_span_ms(100)
@@ -27,22 +36,25 @@ enum {
     READ_SHARES,
     READ_WAITS
 };
-/* Rows to read from the head of the queue: enough to see if we are there. */
+/*
+ * How many rows to read from the head of the queue. It is enough to see whether
+ * our row is near the head.
+ */
 enum { WAITS_READ = HF_AHEAD_MAX + 2 };
 
-void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to)
+void hf_acquire_set_state(struct hf_op *op, enum hf_acquire_state to)
 {
 #define TO(state) (1u << HF_ACQUIRE_##state)
     static const unsigned moves[] = {
         [HF_ACQUIRE_START] = TO(START) | TO(READ) | TO(LEASE) | TO(TRY) |
-                             TO(ENQUEUE) | TO(LOOK) | TO(LEAVE),
+                             TO(ENQUEUE) | TO(POLL) | TO(LEAVE),
         [HF_ACQUIRE_READ] = TO(START) | TO(LEASE) | TO(TRY) | TO(SETTLE) |
                             TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_LEASE] = TO(START) | TO(LEAVE),
         [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_ADOPT] = TO(START) | TO(ORPHAN),
         [HF_ACQUIRE_ENQUEUE] = TO(START) | TO(SETTLE) | TO(LEAVE),
-        [HF_ACQUIRE_LOOK] = TO(START) | TO(SETTLE) | TO(LEAVE) | TO(ORPHAN),
+        [HF_ACQUIRE_POLL] = TO(START) | TO(SETTLE) | TO(LEAVE) | TO(ORPHAN),
         [HF_ACQUIRE_LEAVE] = TO(LEAVE) | TO(ORPHAN),
         [HF_ACQUIRE_SETTLE] = TO(START) | TO(SETTLE) | TO(ORPHAN),
         [HF_ACQUIRE_ORPHAN] = TO(ORPHAN),
@@ -56,20 +68,22 @@ void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to)
 bool hf_acquire_is_crowded(const struct hf_op *op)
 {
     const struct hf_waiter *waiter = op->u.acquire.waiter;
-    const struct hf_wait_queue *queue =
-        waiter        ? waiter->queue
-        : op->request ? hf_queues_find(&op->core->queues, op->request->key)
-                      : NULL;
+    const struct hf_wait_queue *queue = NULL;
+
+    if (waiter)
+        queue = waiter->queue;
+    else if (op->request)
+        queue = hf_queues_find(&op->core->queues, op->request->key);
 
     return hf_op_is_crowded(op, queue);
 }
 
-const char *hf_acquire_mine(const struct hf_op *op)
+const char *hf_acquire_hold_path(const struct hf_op *op)
 {
     return op->u.acquire.mode == HF_SHARED ? op->paths.share : op->paths.hold;
 }
 
-void hf_acquire_reads(struct hf_op *op, enum hf_side side)
+void hf_acquire_add_reads(struct hf_op *op, enum hf_side side)
 {
     struct hf_txn *txn = &op->txn;
 
@@ -81,12 +95,14 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(txn, side, op->paths.min_hold);
     if (op->core->options.traits.cheap_conflict)
         hf_txn_list(txn, side, op->paths.shares, 1);
-    else /* any one of them, which saves sorting them */
+    /* Any one share will do, and a range read saves etcd from sorting them
+     * all. */
+    else
         hf_txn_range(txn, side, op->paths.shares, "", 1);
     hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
 }
 
-void hf_acquire_see(struct hf_op *op, struct hf_acquire_seen *seen)
+void hf_acquire_get_reads(struct hf_op *op, struct hf_acquire_seen *seen)
 {
     const struct hf_txn *txn = &op->txn;
     size_t at =
@@ -102,7 +118,7 @@ void hf_acquire_see(struct hf_op *op, struct hf_acquire_seen *seen)
         .shares = hf_txn_list_of(txn, at + READ_SHARES),
         .waits = hf_txn_list_of(txn, at + READ_WAITS),
     };
-    hf_acquire_see_min_hold(op, seen);
+    hf_acquire_check_window(op, seen);
 }
 
 void hf_acquire_guard(struct hf_op *op)
@@ -124,13 +140,13 @@ void hf_acquire_unless_withdrawn(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         return;
     hf_path_of_withdrawal(acquire->withdrawn, acquire->grant);
     hf_txn_if_absent(&op->txn, acquire->withdrawn);
 }
 
-void hf_acquire_spare_share(struct hf_op *op)
+void hf_acquire_unless_share_exists(struct hf_op *op)
 {
     if (op->u.acquire.mode == HF_SHARED)
         hf_txn_if_absent(&op->txn, op->paths.share);
@@ -150,7 +166,7 @@ void hf_acquire_put_session(struct hf_op *op, enum hf_side side)
         put_session(op, side);
 }
 
-/* The record that stands for this session in the store. */
+/* Encode the session record, unless that has been done already. */
 static enum hf_err encode_session(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -185,6 +201,10 @@ bool hf_acquire_encode(struct hf_op *op)
     return false;
 }
 
+/*
+ * Fill in the operation and the holder record from the request, once. Returns
+ * false if the operation has failed.
+ */
 static bool prepare(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -200,11 +220,11 @@ static bool prepare(struct hf_op *op)
     acquire->until =
         hf_time_add(op->core->now, hf_span_ms(request->in.acquire.wait_ms));
     acquire->since_wall_ms = op->core->wall.ns / 1000000;
-    hf_policy_name_grant(op, request->in.acquire.grant, acquire->grant);
+    hf_policy_make_grant_id(op, request->in.acquire.grant, acquire->grant);
     holder->version = HF_RECORD_VERSION;
     holder->mode = (int)request->in.acquire.mode;
     holder->min_hold = hf_min_hold_of(op, class);
-    hf_policy_name_holder(op, holder);
+    hf_policy_set_identity(op, holder);
     memcpy(holder->grant, acquire->grant, sizeof(acquire->grant));
     memcpy(holder->session, request->session.id, sizeof(request->session.id));
     memcpy(holder->class_name, class->name, sizeof(class->name));
@@ -212,21 +232,23 @@ static bool prepare(struct hf_op *op)
     return true;
 }
 
-/* ---- trying ------------------------------------------------------------ */
+/* ---- trying ------------------------------------------------------------- */
 
-static void look_first(struct hf_op *op)
+static void read_first(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
-    hf_acquire_reads(op, HF_THEN);
+    hf_acquire_add_reads(op, HF_THEN);
     if (hf_acquire_is_crowded(op))
         op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
     hf_quota_count(op);
-    hf_acquire_move(op, HF_ACQUIRE_READ);
+    hf_acquire_set_state(op, HF_ACQUIRE_READ);
     hf_op_send(op, &op->txn.send);
 }
 
-/* Only if the key looks free is it tried without a read, since a try that fails
- * costs a commit. */
+/*
+ * Return whether the store's cache shows the key as free. On etcd a failed try
+ * costs a commit, so only then do we try without reading first.
+ */
 static bool looks_free(const struct hf_op *op)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
@@ -239,14 +261,22 @@ static bool looks_free(const struct hf_op *op)
             !hf_op_may_exist(op, op->paths.session));
 }
 
-/* An advance of the epoch finds leases by the records of their sessions, unless
- * the store can show them all. Then only waiting and settling need one. */
+/*
+ * Return whether a grant must also put the session record. An advance of the
+ * epoch needs these records to find all leases, unless the store can report its
+ * leases itself. In that case a session gets a record only when it waits or
+ * settles an unknown outcome.
+ */
 static bool grant_puts_session(const struct hf_op *op)
 {
     return !op->core->options.traits.shows_all_leases;
 }
 
-/* True: the request may get nothing any more, and the operation has ended. */
+/*
+ * End the operation and return true if the request can no longer be granted:
+ * its session is from an earlier epoch, or the job with its grant id has
+ * already finished.
+ */
 static bool is_too_late(struct hf_op *op)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
@@ -263,6 +293,7 @@ static bool is_too_late(struct hf_op *op)
     return true;
 }
 
+/* Send the try: the transaction that puts our hold if the key is free. */
 static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -270,7 +301,8 @@ static void send_grant(struct hf_op *op)
     if (is_too_late(op) || !hf_policy_allows_here(op) ||
         !hf_acquire_need_lease(op) || !hf_acquire_encode(op))
         return;
-    /* Now, because the watch may show the record before the answer comes. */
+    /* Cache the record before it is sent, because a watch may report it before
+     * the answer arrives. */
     (void)hf_holder_cache_put(hf_memo_holders(op->core),
                               hf_bytes_of(acquire->holder_value.text),
                               &op->request->in.acquire.holder);
@@ -284,30 +316,34 @@ static void send_grant(struct hf_op *op)
     hf_acquire_unless_withdrawn(op);
     if (grant_puts_session(op))
         hf_acquire_put_session(op, HF_THEN);
-    hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
+    hf_txn_put(&op->txn, HF_THEN, hf_acquire_hold_path(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
     hf_acquire_put_min_hold(op);
-    hf_acquire_spare_share(op);
+    hf_acquire_unless_share_exists(op);
     acquire->has_tried = true;
     acquire->tried_window_revision = acquire->window_revision;
-    if (!acquire->is_blind)
-        hf_acquire_reads(op, HF_OTHERWISE);
-    hf_acquire_move(op, HF_ACQUIRE_TRY);
+    if (!acquire->skips_reads)
+        hf_acquire_add_reads(op, HF_OTHERWISE);
+    hf_acquire_set_state(op, HF_ACQUIRE_TRY);
     hf_op_send(op, &op->txn.send);
 }
 
+/*
+ * Return whether to try without reading first. A quota needs the read for its
+ * count, and a frozen key must not be tried at all.
+ */
 static bool may_try_at_once(const struct hf_op *op)
 {
     return (op->core->options.traits.cheap_conflict || looks_free(op)) &&
            !op->u.acquire.quota.space && !hf_is_frozen(op);
 }
 
-void hf_acquire_go(struct hf_op *op)
+void hf_acquire_next_step(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    hf_acquire_move(op, HF_ACQUIRE_START);
+    hf_acquire_set_state(op, HF_ACQUIRE_START);
     if (!op->request) {
         if (acquire->wait_revision)
             hf_wait_leave(op);
@@ -315,25 +351,25 @@ void hf_acquire_go(struct hf_op *op)
             hf_op_end(op);
         return;
     }
-    if (!hf_seal_need(op) || is_too_late(op))
+    if (!hf_seal_require_open(op) || is_too_late(op))
         return;
     if (acquire->wait_revision) {
-        hf_wait_look(op);
+        hf_wait_poll(op);
     } else if (acquire->waits) {
         hf_wait_enqueue(op);
     } else if (may_try_at_once(op)) {
-        acquire->is_blind = !op->core->options.traits.cheap_conflict;
+        acquire->skips_reads = !op->core->options.traits.cheap_conflict;
         send_grant(op);
     } else {
-        acquire->is_blind = false;
-        look_first(op);
+        acquire->skips_reads = false;
+        read_first(op);
     }
 }
 
 void hf_acquire_retry(struct hf_op *op)
 {
     if (++op->u.acquire.retries <= RETRIES_MAX) {
-        hf_acquire_go(op);
+        hf_acquire_next_step(op);
         return;
     }
     if (op->request)
@@ -346,31 +382,38 @@ static void acquire_start(struct hf_op *op)
 {
     if (!op->u.acquire.prepared && !prepare(op))
         return;
-    hf_acquire_go(op);
+    hf_acquire_next_step(op);
 }
 
 /* ---- outcomes ----------------------------------------------------------- */
 
-/* The client has gone: release the hold, and retry until that is certain. */
+/*
+ * Release a hold that the client will never learn about. orphan_answer repeats
+ * this while the outcome is unknown.
+ */
 static void release_orphan(struct hf_op *op, uint64_t revision)
 {
     hf_txn_begin(&op->txn);
-    hf_txn_if_unchanged(&op->txn, hf_acquire_mine(op), revision);
-    hf_txn_delete(&op->txn, HF_THEN, hf_acquire_mine(op));
-    /* While the hold exists, the minimum hold is that of its grant. */
+    hf_txn_if_unchanged(&op->txn, hf_acquire_hold_path(op), revision);
+    hf_txn_delete(&op->txn, HF_THEN, hf_acquire_hold_path(op));
+    /* As long as our hold exists, the key's minimum hold is the one that came
+     * with our grant, so it is safe to delete. */
     if (op->u.acquire.used_lease)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
-    hf_acquire_move(op, HF_ACQUIRE_ORPHAN);
+    hf_acquire_set_state(op, HF_ACQUIRE_ORPHAN);
     hf_op_send(op, &op->txn.send);
 }
 
-/* Why was it granted, according to the answer that is being handled? */
+/*
+ * Return a phrase for the trace that says how we got the key, judging by the
+ * state in which the answer arrived.
+ */
 static const char *why_granted(const struct hf_op *op)
 {
     switch ((enum hf_acquire_state)op->state) {
     case HF_ACQUIRE_TRY:
         return "nobody had it";
-    case HF_ACQUIRE_LOOK:
+    case HF_ACQUIRE_POLL:
         if (op->txn.branch.held && !op->u.acquire.only_reads)
             return "it was free, and nobody was ahead in the queue";
         return "its holder passed it on";
@@ -390,14 +433,17 @@ static const char *why_granted(const struct hf_op *op)
     return "";
 }
 
-/* Whoever passes a key on does not know the waiter's rights. So these are
- * checked before the waiter is told. If they are gone, its arbiter takes the
- * key back, as after any request that is unsettled. */
-static bool may_be_told(struct hf_op *op)
+/*
+ * A release passes the key on without checking whether the waiter is still
+ * allowed to have it. So check the current policy before the waiter is told. If
+ * the check fails, the request fails as unsettled, which makes the arbiter
+ * release the key.
+ */
+static bool is_still_allowed(struct hf_op *op)
 {
     struct hf_request *request = op->request;
 
-    if (!op->u.acquire.waits || !op->core->options.is_shared)
+    if (!op->u.acquire.waits || !op->core->options.in_arbiter)
         return true;
     request->unsettled = true;
     if (!hf_policy_still_allows(op))
@@ -411,7 +457,7 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_request *request = op->request;
 
-    if (!request && op->core->options.is_shared) {
+    if (!request && op->core->options.in_arbiter) {
         hf_trace(op, "granted, and left to its session: the client has gone, "
                      "but may have asked again elsewhere");
         hf_op_end(op);
@@ -425,7 +471,7 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
         release_orphan(op, revision);
         return;
     }
-    if (!may_be_told(op))
+    if (!is_still_allowed(op))
         return;
     if (!hf_token_make(op->core->seal.epoch, revision,
                        &request->out.acquire.token)) {
@@ -444,7 +490,7 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     request->out.acquire.is_repeat =
         op->state == HF_ACQUIRE_READ || op->state == HF_ACQUIRE_ADOPT;
     acquire->has_key = true;
-    if (op->core->options.is_shared && op->state == HF_ACQUIRE_TRY &&
+    if (op->core->options.in_arbiter && op->state == HF_ACQUIRE_TRY &&
         op->txn.branch.held)
         hf_memo_put_grant(op);
     hf_op_finish(op, HF_ANSWER_GRANTED);
@@ -456,13 +502,15 @@ void hf_acquire_lost(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_LOST);
 }
 
-bool hf_acquire_stale(struct hf_op *op, const struct hf_acquire_seen *seen)
+bool hf_acquire_handle_stale(struct hf_op *op,
+                             const struct hf_acquire_seen *seen)
 {
     struct hf_session_ref *session = &op->u.acquire.session;
 
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
-        /* Freezes put the record again. That is no failure of the store. */
+        /* A freeze rewrites the epoch record too. A newer record is no failure
+         * of the store, so it does not use up our retries. */
         if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
             op->u.acquire.epoch_seen = seen->epoch->changed;
             op->u.acquire.retries = 0;
@@ -484,7 +532,10 @@ bool hf_acquire_stale(struct hf_op *op, const struct hf_acquire_seen *seen)
     return true;
 }
 
-/* The hold or share that has our grant id, or NULL. */
+/*
+ * Return the hold or share that has our grant id, and decode it into `who`.
+ * Returns NULL if there is none.
+ */
 static const struct hf_record *find_grant(const struct hf_op *op,
                                           const struct hf_acquire_seen *seen,
                                           struct hf_holder *who)
@@ -499,9 +550,9 @@ static const struct hf_record *find_grant(const struct hf_op *op,
 }
 
 /*
- * The session is compared, too: a client that has lost its connection repeats
- * the request, perhaps elsewhere. What it is granted there is not ours, and
- * must not be given back when this operation ends.
+ * The session must match as well as the grant id. A client that has lost its
+ * connection repeats the request, perhaps at another arbiter. A hold from that
+ * other request is not ours, and must not be released when this operation ends.
  */
 uint64_t hf_acquire_granted_at(const struct hf_op *op,
                                const struct hf_acquire_seen *seen)
@@ -514,8 +565,10 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
                : 0;
 }
 
-/* In a grace period not even the queue can be joined. It may end early, so ask
- * again about once a second. */
+/*
+ * During a grace period the store takes no new records, so we cannot even join
+ * the queue. The period may end early, so ask again about once a second.
+ */
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
@@ -528,11 +581,12 @@ void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
         return;
     }
     hf_trace(op, "has to wait: the store is in a grace period");
-    hf_acquire_move(op, HF_ACQUIRE_START);
+    hf_acquire_set_state(op, HF_ACQUIRE_START);
     hf_op_wake_at(op, hf_time_min(acquire->until, hf_time_add(now, pause)));
 }
 
-bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store)
+bool hf_acquire_handle_refusal(struct hf_op *op,
+                               const struct hf_store_request *store)
 {
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
@@ -553,8 +607,12 @@ bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store)
     return false;
 }
 
-/* The arbiter that opened the other session takes the key back if it cannot
- * deliver it. These two records decide who was first; see op_session.c. */
+/*
+ * Take over the session in which an earlier copy of the request got the key.
+ * The arbiter that opened that session closes it if it cannot deliver the
+ * grant. It puts abandoned/SESSION and we put adopted/SESSION, each only if the
+ * other record is absent, so only one of us wins; see op_session.c.
+ */
 static void adopt(struct hf_op *op, const struct hf_record *hold,
                   const char *session)
 {
@@ -568,16 +626,16 @@ static void adopt(struct hf_op *op, const struct hf_record *hold,
     hf_path_of(acquire->rows[1], "adopted", acquire->adopted.id);
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->core->seal.identity;
-    hf_txn_if_unchanged(&op->txn, hf_acquire_mine(op),
+    hf_txn_if_unchanged(&op->txn, hf_acquire_hold_path(op),
                         acquire->adopted_revision);
     hf_txn_if_absent(&op->txn, acquire->rows[0]);
     hf_txn_put(&op->txn, HF_THEN, acquire->rows[1], "{}", 2,
                acquire->adopted.lease);
-    hf_acquire_move(op, HF_ACQUIRE_ADOPT);
+    hf_acquire_set_state(op, HF_ACQUIRE_ADOPT);
     hf_op_send(op, &op->txn.send);
 }
 
-static void adopted(struct hf_op *op)
+static void handle_adoption(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     const struct hf_store_request *store = &op->txn.send.store;
@@ -593,14 +651,16 @@ static void adopted(struct hf_op *op)
                    "an earlier copy of the request has the key, and is giving "
                    "it back; try again");
     } else {
-        hf_acquire_move(op, HF_ACQUIRE_START);
+        hf_acquire_set_state(op, HF_ACQUIRE_START);
         hf_op_wake_at(op, hf_time_add(op->core->now, ADOPT_AGAIN));
     }
 }
 
-/* The client may repeat a request whose answer it did not get. If that was in
- * another session, it needs the one that has the hold. False: nothing was
- * granted before. */
+/*
+ * A client may repeat a request whose answer it did not get. If the key already
+ * has a hold with our grant id, answer with that hold, and adopt its session if
+ * that differs from ours. Returns false if there is no such hold.
+ */
 static bool take_earlier_grant(struct hf_op *op,
                                const struct hf_acquire_seen *seen)
 {
@@ -616,7 +676,10 @@ static bool take_earlier_grant(struct hf_op *op,
     return true;
 }
 
-/* A session that waited for its own hold would wait for ever. */
+/*
+ * Return whether our own session holds the key. It must not wait then, because
+ * it would wait for ever.
+ */
 static bool blocks_itself(const struct hf_op *op,
                           const struct hf_acquire_seen *seen)
 {
@@ -626,7 +689,7 @@ static bool blocks_itself(const struct hf_op *op,
     return holder && holder->lease == op->u.acquire.session.lease;
 }
 
-/* May the key be granted, for all that the reads show? */
+/* Return whether the reads show nothing that prevents a grant. */
 static bool is_free(const struct hf_op *op, const struct hf_acquire_seen *seen)
 {
     return !seen->hold && !seen->min_hold && seen->waits->count == 0 &&
@@ -634,13 +697,14 @@ static bool is_free(const struct hf_op *op, const struct hf_acquire_seen *seen)
            !hf_is_frozen(op);
 }
 
-static void tried(struct hf_op *op)
+/* Handle the store's answer to the first read, or to a try. */
+static void handle_try(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_store_request *store = &op->txn.send.store;
     struct hf_acquire_seen seen;
 
-    if (hf_acquire_refused(op, store))
+    if (hf_acquire_handle_refusal(op, store))
         return;
     if (store->outcome == HF_OUTCOME_FAILED) {
         hf_acquire_failed(op, store);
@@ -652,19 +716,20 @@ static void tried(struct hf_op *op)
         hf_acquire_granted(op, store->revision);
         return;
     }
-    if (op->state == HF_ACQUIRE_TRY && acquire->is_blind) {
-        hf_acquire_go(op);
+    if (op->state == HF_ACQUIRE_TRY && acquire->skips_reads) {
+        hf_acquire_next_step(op);
         return;
     }
-    hf_acquire_see(op, &seen);
-    if (hf_acquire_stale(op, &seen))
+    hf_acquire_get_reads(op, &seen);
+    if (hf_acquire_handle_stale(op, &seen))
         return;
     if (take_earlier_grant(op, &seen))
         return;
     if (op->state == HF_ACQUIRE_TRY &&
         acquire->epoch_revision != op->core->seal.revision) {
-        /* It compared an older epoch record, so the key may well be free. */
-        hf_acquire_go(op);
+        /* The try failed because it compared an older epoch record. The key may
+         * well be free, so try again. */
+        hf_acquire_next_step(op);
         return;
     }
     if (op->state == HF_ACQUIRE_TRY && is_free(op, &seen) &&
@@ -674,10 +739,12 @@ static void tried(struct hf_op *op)
         return;
     }
     if (op->state == HF_ACQUIRE_READ && is_free(op, &seen)) {
-        /* The epoch may have changed since the read was sent. */
+        /* Check the epoch again: it may have changed since the read was
+         * sent. */
         if (!op->request)
             hf_op_end(op);
-        else if (hf_seal_need(op) && hf_quota_admits(op, HF_QUOTA_HOLDS))
+        else if (hf_seal_require_open(op) &&
+                 hf_quota_admits(op, HF_QUOTA_HOLDS))
             send_grant(op);
         return;
     }
@@ -691,29 +758,32 @@ static void tried(struct hf_op *op)
     hf_trace(op, "has to wait: %s",
              hf_is_frozen(op) ? "it is frozen" : hf_acquire_why_busy(&seen));
     if (op->request->in.acquire.tell_early && hf_acquire_is_crowded(op))
-        hf_acquire_tell_who(op, &seen);
+        hf_acquire_report_blocker(op, &seen);
     acquire->waits = true;
-    hf_acquire_go(op);
+    hf_acquire_next_step(op);
 }
 
-/* Go on where hf_acquire_need_lease has stopped, without another read. */
+/*
+ * The lease for the minimum hold is ready. Send the grant that
+ * hf_acquire_need_lease has postponed, without reading again.
+ */
 static void try_with_lease(struct hf_op *op)
 {
     if (!op->request || op->u.acquire.wait_revision) {
-        hf_acquire_go(op);
+        hf_acquire_next_step(op);
         return;
     }
-    hf_acquire_move(op, HF_ACQUIRE_START);
-    if (!hf_seal_need(op))
+    hf_acquire_set_state(op, HF_ACQUIRE_START);
+    if (!hf_seal_require_open(op))
         return;
     if (hf_is_frozen(op))
-        hf_acquire_go(op);
+        hf_acquire_next_step(op);
     else
         send_grant(op);
 }
 
 /* The store has answered a request for the lease of the minimum hold. */
-static void leased(struct hf_op *op)
+static void handle_lease(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     const struct hf_store_request *store = &op->txn.send.store;
@@ -729,14 +799,14 @@ static void leased(struct hf_op *op)
         hf_seal_forget(op->core);
         hf_acquire_retry(op);
     } else if (acquire->wait_revision) {
-        acquire->deaf = true;
-        hf_wait_stay(op);
+        acquire->skips_watch = true;
+        hf_wait_sleep(op);
     } else {
         hf_op_fail_with(op, &store->error);
     }
 }
 
-/* ---- settling ------------------------------------------------------------ */
+/* ---- settling ----------------------------------------------------------- */
 
 void hf_acquire_settle(struct hf_op *op)
 {
@@ -759,15 +829,18 @@ void hf_acquire_settle(struct hf_op *op)
     else
         hf_txn_if_absent(&op->txn, op->paths.session);
     put_session(op, HF_THEN);
-    hf_acquire_reads(op, HF_THEN);
-    hf_acquire_reads(op, HF_OTHERWISE);
-    hf_acquire_move(op, HF_ACQUIRE_SETTLE);
+    hf_acquire_add_reads(op, HF_THEN);
+    hf_acquire_add_reads(op, HF_OTHERWISE);
+    hf_acquire_set_state(op, HF_ACQUIRE_SETTLE);
     hf_op_send(op, &op->txn.send);
 }
 
-/* Is the epoch still the one for which the uncertain request was sent? */
-static bool is_epoch_of_doubt(const struct hf_op *op,
-                              const struct hf_acquire_seen *seen)
+/*
+ * Return whether the epoch record and the store's identity are still those
+ * under which the write with the unknown outcome was sent.
+ */
+static bool is_same_epoch_as_sent(const struct hf_op *op,
+                                  const struct hf_acquire_seen *seen)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
     const struct hf_store_identity *now = &op->txn.send.store.identity;
@@ -778,7 +851,11 @@ static bool is_epoch_of_doubt(const struct hf_op *op,
            memcmp(now->id, acquire->identity.id, sizeof(now->id)) == 0;
 }
 
-static void settled(struct hf_op *op)
+/*
+ * Handle the answer to hf_acquire_settle. What it has read is final: we have
+ * the key, or a row in the queue, or nothing.
+ */
+static void handle_settlement(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_store_request *store = &op->txn.send.store;
@@ -791,7 +868,8 @@ static void settled(struct hf_op *op)
     }
     if (store->outcome == HF_OUTCOME_FAILED &&
         store->error.code == HF_ERR_NOSPACE) {
-        /* Asking again will not help, and the client should know why. */
+        /* The store is full. Another try would not help, and the client should
+         * learn the reason. */
         if (op->request)
             op->request->unsettled = true;
         hf_op_fail_with(op, &store->error);
@@ -801,7 +879,7 @@ static void settled(struct hf_op *op)
         hf_acquire_settle(op);
         return;
     }
-    hf_acquire_see(op, &seen);
+    hf_acquire_get_reads(op, &seen);
     if (op->txn.branch.held) {
         acquire->session.revision = store->revision;
     } else if (seen.session) {
@@ -810,7 +888,7 @@ static void settled(struct hf_op *op)
         hf_acquire_lost(op);
         return;
     }
-    if (!is_epoch_of_doubt(op, &seen)) {
+    if (!is_same_epoch_as_sent(op, &seen)) {
         /* The epoch has changed meanwhile. Put nothing more in this session, so
          * that no grant id can appear twice. The end of the session releases
          * whatever it may have got. */
@@ -823,18 +901,18 @@ static void settled(struct hf_op *op)
         hf_acquire_granted(op, revision);
         return;
     }
-    /* Unless we have tried to queue, the row is that of another copy of the
-     * request. */
+    /* If this operation has never tried to join the queue, a row with our grant
+     * id belongs to another copy of the request. */
     if (!acquire->waiter)
         seen.wait = NULL;
     acquire->wait_revision = seen.wait ? seen.wait->changed : 0;
     acquire->wait_created = seen.wait ? seen.wait->created : 0;
-    acquire->looked_at = store->revision;
+    acquire->read_revision = store->revision;
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen.waits);
     hf_acquire_retry(op);
 }
 
-/* ---- events -------------------------------------------------------------- */
+/* ---- events ------------------------------------------------------------- */
 
 static void orphan_answer(struct hf_op *op)
 {
@@ -847,7 +925,7 @@ static void orphan_answer(struct hf_op *op)
         release_orphan(op, revision);
         return;
     }
-    /* Released, or the end of the session's lease will release it. */
+    /* The hold is released now, or else it ends with the session's lease. */
     hf_op_end(op);
 }
 
@@ -857,26 +935,26 @@ static void acquire_answer(struct hf_op *op, struct hf_send *send)
     hf_acquire_check_lease(op);
     switch ((enum hf_acquire_state)op->state) {
     case HF_ACQUIRE_LEASE:
-        leased(op);
+        handle_lease(op);
         break;
     case HF_ACQUIRE_READ:
     case HF_ACQUIRE_TRY:
-        tried(op);
+        handle_try(op);
         break;
     case HF_ACQUIRE_ENQUEUE:
         hf_wait_enqueued(op);
         break;
-    case HF_ACQUIRE_LOOK:
-        hf_wait_looked(op);
+    case HF_ACQUIRE_POLL:
+        hf_wait_polled(op);
         break;
     case HF_ACQUIRE_LEAVE:
         hf_wait_left(op);
         break;
     case HF_ACQUIRE_SETTLE:
-        settled(op);
+        handle_settlement(op);
         break;
     case HF_ACQUIRE_ADOPT:
-        adopted(op);
+        handle_adoption(op);
         break;
     case HF_ACQUIRE_ORPHAN:
         orphan_answer(op);
@@ -886,14 +964,17 @@ static void acquire_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-/* What was sent may still get the key, so wait for the answer. */
+/*
+ * The client has gone. If a store request is in progress, it may still get the
+ * key, so wait for its answer before cleaning up.
+ */
 static void acquire_gone(struct hf_op *op)
 {
     if (op->state != HF_ACQUIRE_START && !op->waits_for_epoch)
         return;
     if (op->waits_for_epoch)
         hf_op_unblock(op);
-    hf_acquire_go(op);
+    hf_acquire_next_step(op);
 }
 
 const struct hf_op_kind hf_op_acquire = {
@@ -902,6 +983,6 @@ const struct hf_op_kind hf_op_acquire = {
     .unset = sizeof(struct hf_acquire) - offsetof(struct hf_acquire, rows),
     .start = acquire_start,
     .answer = acquire_answer,
-    .timer = hf_acquire_go,
+    .timer = hf_acquire_next_step,
     .gone = acquire_gone,
 };

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* DESCRIBE, CLASS_LIST and RISK: what the classes say. None uses the store. */
+/*
+ * DESCRIBE, CLASS_LIST and RISK: report the rules of the lock classes. None of
+ * them uses the store.
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/op.h"
+#include "core/policy.h"
 
 static void describe_start(struct hf_op *op)
 {
@@ -12,9 +16,9 @@ static void describe_start(struct hf_op *op)
     if (!class)
         return;
     op->request->out.rules = *class;
-    if (op->core->options.is_shared)
+    if (op->core->options.in_arbiter)
         op->request->out.rules.digest = hf_class_digest(class);
-    if (op->core->options.is_shared && !class->fleet &&
+    if (op->core->options.in_arbiter && !class->fleet &&
         !hf_key_template_for(op->request->out.rules.key, sizeof(class->key),
                              op->request->caller.identity)) {
         hf_op_fail(op, HF_ERR_CONFIG,
@@ -26,8 +30,11 @@ static void describe_start(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-/* What names people or keys is only for those whom the class names. */
-static void hide(struct hf_class *class)
+/*
+ * Mask the fields that name people or keys. Only clients that the class lists
+ * in `allow` or `operators` may see them.
+ */
+static void hide_names(struct hf_class *class)
 {
     char *texts[] = {class->allow,      class->operators,
                      class->reserves,   class->waiver.owner,
@@ -60,12 +67,15 @@ static void list_start(struct hf_op *op)
             continue;
         out->items[out->count++] = *class;
         if (!is_shown)
-            hide(&out->items[out->count - 1]);
+            hide_names(&out->items[out->count - 1]);
     }
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-/* An arbiter carries these out itself (arbiter/policy/policy.c). */
+/*
+ * An arbiter handles POLICY_APPLY and REVOKE itself (arbiter/policy/policy.c).
+ * They reach the core only if there is no arbiter.
+ */
 static void arbiter_only_start(struct hf_op *op)
 {
     hf_op_fail(

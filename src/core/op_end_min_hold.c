@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * END_MIN_HOLD: end a minimum hold before its time (core/min_hold.h). Its owner
- * may do that, and so may the session whose job has never started. Anybody else
- * needs op_force.c.
+ * END_MIN_HOLD: end a minimum hold (core/min_hold.h) early. Its owner may do
+ * that, and so may the session whose job has never started. Anybody else needs
+ * a force-release (op_force.c).
  *
- * Each minimum hold has a lease of its own. So to revoke the lease of the
- * record that was read removes that record, and never a later one.
+ * Each minimum hold has a lease of its own. So revoking the lease of the record
+ * that was read removes exactly that record, and never a later minimum hold.
  */
 #include <string.h>
 
 #include "core/min_hold.h"
+#include "core/policy.h"
 
-enum { LOOK, REVOKE };
+enum { READ, REVOKE };
 
 static void start(struct hf_op *op)
 {
@@ -20,11 +21,15 @@ static void start(struct hf_op *op)
     hf_op_paths(op, op->request->key, NULL, NULL);
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
-    op->state = LOOK;
+    op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
 
-/* hf_policy_admits has checked that the session is the client's. */
+/*
+ * Return whether `who` is the minimum hold that the request means, by its
+ * session or its token. hf_policy_admits has already checked that the client
+ * owns the session.
+ */
 static bool is_asked_for(const struct hf_request *request,
                          const struct hf_holder *who)
 {
@@ -33,7 +38,7 @@ static bool is_asked_for(const struct hf_request *request,
     return who->kept_token == request->in.hold.token;
 }
 
-static void looked(struct hf_op *op)
+static void handle_read(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const struct hf_record *record = hf_txn_record(&op->txn, 0);
@@ -61,9 +66,9 @@ static void answer(struct hf_op *op, struct hf_send *send)
 
     if (outcome == HF_OUTCOME_FAILED || outcome == HF_OUTCOME_UNKNOWN)
         hf_op_fail_with(op, &send->store.error);
-    else if (op->state == LOOK && outcome == HF_OUTCOME_COMMITTED)
-        looked(op);
-    else /* REFUSED: the lease has just ended by itself */
+    else if (op->state == READ && outcome == HF_OUTCOME_COMMITTED)
+        handle_read(op);
+    else /* The lease is revoked, or has just expired by itself (REFUSED). */
         hf_op_finish(op, HF_ANSWER_DONE);
 }
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The records of join tokens and of enrolled hosts. Each change reads the token
- * and the host, decides, and writes only if both and the epoch record are still
- * the same. So two arbiters cannot spend one use twice, or give one name to two
- * keys. A change that finds itself done writes nothing, so it can be repeated
- * after an unknown outcome. The arbiter does all cryptography before and after;
+ * The records of join tokens and of the hosts that have enrolled with them.
+ * Each change reads the token and the host, decides, and writes only if both
+ * records and the epoch record are unchanged. So two arbiters cannot spend one
+ * use of a token twice, or give one name to two public keys. A change that is
+ * already in the store writes nothing, so it can be repeated after an unknown
+ * outcome. The arbiter does all cryptography before and after this operation;
  * see docs/internals/enrollment.md.
  */
 #include <stdio.h>
@@ -12,25 +13,36 @@
 #include <string.h>
 
 #include "base/utc.h"
+#include "core/action.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
 #define PATH_ENROLLMENT HF_PATH_ROOT "enrollment/"
 #define PATH_HOSTS PATH_ENROLLMENT "host/"
 #define PATH_TOKENS PATH_ENROLLMENT "token/"
 
-/* For so long after it has expired, a token or a host is still listed. */
+/*
+ * The record of a token or a host is kept for this long after it has expired.
+ */
 #define KEEP_EXPIRED_MS (INT64_C(30) * 86400000)
 
 enum { START, READ, WRITE };
 enum { READ_EPOCH, READ_TOKEN, READ_HOST, READ_SWEPT };
 enum { RETRIES_MAX = 64, PAGE = 500 };
 
-/* Strict: a limit that this version does not know must not be ignored. */
+/*
+ * Unknown members are an error here, because they could be restrictions that a
+ * newer version has put on the token.
+ */
 static const struct hf_field token_fields[] = {
     HF_JOIN_TOKEN_FIELDS, HF_FIELD(struct hf_join_token, hash, HEX, ALWAYS),
     HF_FIELD_END};
 
-/* What was read, and what is to be written. */
+/*
+ * The token and the host as they were read, and which of them must be written
+ * back.
+ */
 struct change {
     struct hf_join_token token;
     struct hf_host host;
@@ -38,7 +50,9 @@ struct change {
     bool has_host;
     bool writes_token;
     bool writes_host;
-    char action[HF_NOTE_SIZE]; /* for the trail; "": not worth a row */
+    /* The description for the audit trail; "" if the change is not recorded
+     * there. */
+    char action[HF_NOTE_SIZE];
 };
 
 static int64_t now_ms(const struct hf_op *op)
@@ -46,10 +60,10 @@ static int64_t now_ms(const struct hf_op *op)
     return op->core->wall.ns / 1000000;
 }
 
-/* False: the operation has failed and ended. */
+/* Outside an arbiter, fail the operation and return false. */
 static bool needs_arbiter(struct hf_op *op)
 {
-    if (op->core->options.is_shared)
+    if (op->core->options.in_arbiter)
         return true;
     hf_op_fail(op, HF_ERR_USAGE,
                "only an arbiter enrolls hosts; give its socket with "
@@ -57,7 +71,10 @@ static bool needs_arbiter(struct hf_op *op)
     return false;
 }
 
-/* Names that differ only in case are one host, as they are for a revocation. */
+/*
+ * Build the path of a record in lower case. Names that differ only in case are
+ * one host, as they are for a revocation.
+ */
 static void make_path(char to[HF_ENROLLMENT_PATH_SIZE], const char *prefix,
                       const char *name)
 {
@@ -87,8 +104,9 @@ static enum hf_enrollment_state token_state(const struct hf_op *op,
 {
     if (token->state != HF_ENROLLMENT_VALID)
         return HF_ENROLLMENT_REVOKED;
-    /* A restore may have undone uses or a revocation, and always leads to a new
-     * epoch. */
+    /* A token is valid only in the epoch in which it was made. A restore of the
+     * store may have undone its uses or its revocation, and every restore leads
+     * to a new epoch. */
     if (token->epoch != op->core->seal.epoch)
         return HF_ENROLLMENT_VOID;
     if (token->expires_ms <= now_ms(op))
@@ -97,7 +115,7 @@ static enum hf_enrollment_state token_state(const struct hf_op *op,
                                      : HF_ENROLLMENT_USED_UP;
 }
 
-/* ---- the decisions ------------------------------------------------------- */
+/* ---- the decisions ------------------------------------------------------ */
 
 static void create_token(const struct hf_op *op, struct change *change)
 {
@@ -153,7 +171,10 @@ static void put_host(struct change *change, const struct hf_host *host,
              host->name, how, host->token);
 }
 
-/* Whoever lacks the secret learns nothing about tokens or names. */
+/*
+ * Decide on HOST_ENROLL. The secret is checked first, so that a client without
+ * it learns nothing about tokens or host names.
+ */
 static enum hf_err enroll(const struct hf_op *op, struct change *change,
                           struct hf_error *error)
 {
@@ -192,7 +213,10 @@ static enum hf_err enroll(const struct hf_op *op, struct change *change,
     return HF_ERR_OK;
 }
 
-/* A host without a record gets one: the store may have lost it. */
+/*
+ * Decide on HOST_RENEW. A host without a valid record gets a new record,
+ * because the store may have lost the old one.
+ */
 static enum hf_err renew(const struct hf_op *op, struct change *change,
                          struct hf_error *error)
 {
@@ -208,7 +232,8 @@ static enum hf_err renew(const struct hf_op *op, struct change *change,
                             "%s is enrolled with another key, so this "
                             "certificate is not renewed; see lockctl host ls",
                             host->name);
-    /* At most one write a minute, however often the host asks. */
+    /* Write only if the expiry moves by more than a minute, so that a host
+     * cannot cause many writes by asking often. */
     if (host->expires_ms > change->host.expires_ms + 60000) {
         change->host.expires_ms = host->expires_ms;
         change->writes_host = true;
@@ -220,7 +245,8 @@ static void record_host(const struct hf_op *op, struct change *change)
 {
     const struct hf_host *host = &op->request->in.enrollment.host;
 
-    /* Old files must not displace the certificate that has replaced them. */
+    /* Never replace the record of a newer certificate with that of an older
+     * one. */
     if (is_same_host(change, host) ||
         (change->has_host && change->host.issued_ms > host->issued_ms))
         return;
@@ -245,13 +271,13 @@ static enum hf_err decide(const struct hf_op *op, struct change *change,
     return HF_ERR_OK;
 }
 
-/* ---- reading and writing ------------------------------------------------- */
+/* ---- reading and writing ------------------------------------------------ */
 
 static void enrollment_start(struct hf_op *op)
 {
     const struct hf_enrollment_in *in = &op->request->in.enrollment;
 
-    if (!needs_arbiter(op) || !hf_seal_need(op))
+    if (!needs_arbiter(op) || !hf_seal_require_open(op))
         return;
     make_path(op->u.enrollment.token_path, PATH_TOKENS, in->token.id);
     make_path(op->u.enrollment.host_path, PATH_HOSTS, in->host.name);
@@ -295,9 +321,9 @@ static bool is_long_expired(const struct hf_op *op,
 }
 
 /*
- * Each write checks the next few records, so that those of hosts that are gone
- * do not pile up. Sets `swept` and `revisions` to the records to delete, and
- * returns their number.
+ * Each write also checks the next few records for having expired long ago, so
+ * that the records of retired hosts do not pile up. Sets `swept` and
+ * `revisions` to the records to delete, and returns their number.
  */
 static size_t find_expired(struct hf_op *op,
                            uint64_t revisions[HF_ENROLLMENT_SWEPT])
@@ -323,7 +349,10 @@ static size_t find_expired(struct hf_op *op,
     return count;
 }
 
-/* Of a record that was read; 0: it does not exist. */
+/*
+ * Return the revision of the record that read number `index` has found, or 0 if
+ * it found none.
+ */
 static uint64_t revision_of(const struct hf_op *op, size_t index)
 {
     const struct hf_record *record = hf_txn_record(&op->txn, index);
@@ -380,7 +409,10 @@ static void write_change(struct hf_op *op, const struct change *change)
     hf_op_send(op, &op->txn.send);
 }
 
-/* False: the epoch has changed, and the operation has started again. */
+/*
+ * Return whether the epoch record that was read is the cached one. If not, the
+ * operation has been started again.
+ */
 static bool has_same_epoch(struct hf_op *op)
 {
     if (hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
@@ -438,7 +470,7 @@ const struct hf_op_kind hf_op_enrollment = {
     .gone = hf_op_end,
 };
 
-/* ---- the lists ----------------------------------------------------------- */
+/* ---- the lists ---------------------------------------------------------- */
 
 static void list_start(struct hf_op *op)
 {
@@ -454,7 +486,7 @@ static void list_start(struct hf_op *op)
                    op->request->caller.identity);
         return;
     }
-    if (!hf_seal_known(op))
+    if (!hf_seal_require_known(op))
         return;
     make_path(op->u.enrollment.after, prefix, op->request->in.enrollment.after);
     hf_txn_begin(&op->txn);
@@ -505,6 +537,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
 {
     const struct hf_action_result *range;
     struct hf_error error;
+    enum hf_err err;
 
     if (send->store.outcome != HF_OUTCOME_COMMITTED) {
         hf_op_fail_with(op, &send->store.error);
@@ -512,9 +545,11 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
     }
     range = hf_txn_list_of(&op->txn, 0);
     op->request->out.enrollment.more = range->count > range->record_count;
-    if (op->request->kind == HF_REQUEST_HOST_LIST
-            ? list_hosts(op, range, &error)
-            : list_tokens(op, range, &error))
+    if (op->request->kind == HF_REQUEST_HOST_LIST)
+        err = list_hosts(op, range, &error);
+    else
+        err = list_tokens(op, range, &error);
+    if (err)
         hf_op_fail_with(op, &error);
     else
         hf_op_finish(op, HF_ANSWER_DONE);

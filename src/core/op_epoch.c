@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * EPOCH_SHOW and EPOCH_ADVANCE. An advance first seals the store, so that
- * nothing is granted or renewed any more. It then waits until the last lease
- * that a holder may still rely on has expired. Finally, in one transaction, it
- * writes the new epoch record and deletes all holds, shares, waiters and
- * sessions. If it is interrupted, the store stays sealed and the advance can be
- * repeated.
+ * EPOCH_SHOW and EPOCH_ADVANCE. An advance raises the epoch, the upper part of
+ * all fencing tokens. It first seals the store, so that nothing is granted or
+ * renewed any more. It then waits until the last lease that a holder may still
+ * rely on has expired. Finally, in one transaction, it writes the new epoch
+ * record and deletes all holds, shares, waiters and sessions. If it is
+ * interrupted, the store stays sealed and the advance can be repeated.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,11 +13,12 @@
 
 #include "base/hex.h"
 #include "core/op.h"
+#include "core/seal.h"
 
 enum { START, READ, SEAL, LEASES, PAUSE, WAITING, ADVANCE };
 enum { READ_EPOCH, READ_SESSIONS };
 enum { RETRIES_MAX = 5 };
-#define LOOK_EVERY hf_span_ms(1000)
+#define CHECK_EVERY hf_span_ms(1000)
 
 static bool ignores_leases(const struct hf_op *op)
 {
@@ -39,8 +40,9 @@ static void read_all(struct hf_op *op)
 
 static void show_start(struct hf_op *op)
 {
-    /* Works on a sealed store, too. A new local store gets its record first. */
-    if (hf_seal_known(op))
+    /* This works on a sealed store too. On a new local store, reading the epoch
+     * creates its record. */
+    if (hf_seal_require_known(op))
         read_all(op);
 }
 
@@ -50,7 +52,11 @@ static void advance_start(struct hf_op *op)
         read_all(op);
 }
 
-static bool tell(struct hf_op *op)
+/*
+ * Decode the epoch record that was read, and describe it in the answer. If it
+ * is damaged, fails the operation and returns false.
+ */
+static bool describe_epoch(struct hf_op *op)
 {
     struct hf_epoch_info *info = &op->request->out.epoch;
     const struct hf_record *found = hf_txn_record(&op->txn, READ_EPOCH);
@@ -59,9 +65,10 @@ static bool tell(struct hf_op *op)
     bool keeps_epoch = op->core->options.traits.keeps_epoch;
     struct hf_error error;
 
-    /* An arbiter asks every few seconds, so what it knows is never much older.
-     */
-    if (op->core->options.is_shared && found &&
+    /* Drop the cached epoch if the record has changed. An arbiter sends
+     * EPOCH_SHOW every few seconds, so its cache is never much older than
+     * that. */
+    if (op->core->options.in_arbiter && found &&
         found->changed != op->core->seal.revision)
         hf_seal_forget(op->core);
     if (!found) {
@@ -75,7 +82,7 @@ static bool tell(struct hf_op *op)
     op->u.epoch.revision = found->changed;
     info->exists = true;
     info->epoch = record->epoch;
-    /* See judge() in seal.c. */
+    /* These are the same conditions as in check_record() in seal.c. */
     info->sealed = record->sealed ||
                    (!keeps_epoch && (record->epoch < identity->epoch_min ||
                                      memcmp(record->store_id, identity->id,
@@ -91,7 +98,11 @@ static bool tell(struct hf_op *op)
     return true;
 }
 
-/* The store keeps epoch_min above what its witnesses know. */
+/*
+ * Return the epoch that an advance would choose: above the current epoch and
+ * the operator's `above`, and at least the store's epoch_min. The store keeps
+ * epoch_min above every epoch that its arbiters remember.
+ */
 static uint32_t next_epoch(const struct hf_op *op)
 {
     uint32_t least = op->u.epoch.identity.epoch_min;
@@ -105,8 +116,11 @@ static uint32_t next_epoch(const struct hf_op *op)
     return past + 1 > least ? past + 1 : least;
 }
 
-/* Say what an advance would choose. False: it must not, and has failed. */
-static bool choose(struct hf_op *op)
+/*
+ * Put the next epoch into the answer. If an advance cannot choose one safely,
+ * fail the operation and return false.
+ */
+static bool choose_next_epoch(struct hf_op *op)
 {
     struct hf_epoch_info *info = &op->request->out.epoch;
     const struct hf_advance_in *in = &op->request->in.advance;
@@ -135,8 +149,11 @@ static bool choose(struct hf_op *op)
     return true;
 }
 
-/* How long holders may rely on leases that the store has lost. If some arbiter
- * cannot be asked, those may be as long as the policy allows. */
+/*
+ * Return how much longer holders may rely on leases that the store has lost. If
+ * some arbiter has not reported the leases that it remembers, assume the
+ * longest TTL that the policy allows.
+ */
 static int64_t lost_leases_ms(const struct hf_core *core)
 {
     const struct hf_time *end = core->options.traits.lost_leases_end;
@@ -155,6 +172,10 @@ static int64_t lost_leases_ms(const struct hf_core *core)
 
 static void next_lease(struct hf_op *op);
 
+/*
+ * Collect the leases of the page of sessions that was read, and start asking
+ * how long each still lasts.
+ */
 static void gather_leases(struct hf_op *op)
 {
     const struct hf_record all = {.lease = HF_LEASE_ALL};
@@ -186,7 +207,8 @@ static void next_lease(struct hf_op *op)
     struct hf_store_request *store = &op->txn.send.store;
 
     if (op->u.epoch.next == op->u.epoch.count && op->u.epoch.after[0]) {
-        op->state = PAUSE; /* let others have the store between two pages */
+        /* Pause between two pages, so that other clients can use the store. */
+        op->state = PAUSE;
         hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
         return;
     }
@@ -231,7 +253,8 @@ static bool encode(struct hf_op *op)
 static void put_epoch(struct hf_op *op, int state)
 {
     hf_txn_begin(&op->txn);
-    /* A revision is unique only within this store, until it is restored. */
+    /* Require the same store identity too, because revisions can repeat in
+     * another store or after a restore. */
     op->txn.send.store.expect = op->u.epoch.identity;
     if (op->u.epoch.revision)
         hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->u.epoch.revision);
@@ -253,8 +276,10 @@ static void seal(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* The store has an outdated epoch record; or none, although an arbiter has seen
- * it in use. */
+/*
+ * Return whether the store has lost data: its epoch record is outdated, or it
+ * has no record although an arbiter remembers an epoch of it.
+ */
 static bool has_lost_data(const struct hf_op *op)
 {
     const struct hf_store_checks *checks = op->core->options.traits.checks;
@@ -266,6 +291,10 @@ static bool has_lost_data(const struct hf_op *op)
            (checks->witness_here || checks->witness_sealer);
 }
 
+/*
+ * Send the transaction that writes the new epoch and deletes all locks and
+ * sessions.
+ */
 static void advance(struct hf_op *op)
 {
     struct hf_epoch_record *record = &op->u.epoch.record;
@@ -296,7 +325,11 @@ static void advance(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* An arbiter that comes back meanwhile can make the wait longer or shorter. */
+/*
+ * Advance if all leases have ended, and otherwise check again within a second.
+ * The end is computed anew each time, because an arbiter that comes back can
+ * make the wait longer or shorter.
+ */
 static void wait_or_advance(struct hf_op *op)
 {
     struct hf_time now = op->core->now;
@@ -309,11 +342,14 @@ static void wait_or_advance(struct hf_op *op)
         return;
     }
     op->state = WAITING;
-    hf_op_wake_at(op, hf_time_min(until, hf_time_add(now, LOOK_EVERY)));
+    hf_op_wake_at(op, hf_time_min(until, hf_time_add(now, CHECK_EVERY)));
 }
 
-/* A store that does not keep its epoch gets its first record from an operator,
- * who has seen that there is none. */
+/*
+ * Return whether this advance creates the first epoch record of an etcd
+ * cluster. The operator must have seen that there is none, so `seen`, the
+ * revision from the request, must be 0.
+ */
 static bool may_create(const struct hf_op *op, uint64_t seen)
 {
     return !op->request->out.epoch.exists && !seen &&
@@ -327,8 +363,9 @@ static void was_read(struct hf_op *op)
 
     op->u.epoch.identity = op->txn.send.store.identity;
     if (op->u.epoch.is_ours)
-        seen = op->u.epoch.revision; /* of the seal that we have put */
-    if (!tell(op) || !choose(op))
+        /* Expect the sealed record that we have written ourselves. */
+        seen = op->u.epoch.revision;
+    if (!describe_epoch(op) || !choose_next_epoch(op))
         return;
     request->out.epoch.store_revision = op->txn.send.store.revision;
     if (ignores_leases(op)) {
@@ -343,7 +380,8 @@ static void was_read(struct hf_op *op)
                    (unsigned)request->out.epoch.epoch);
         return;
     }
-    /* Measure the leases only when they can no longer be renewed. */
+    /* Seal first. The remaining time of the leases is meaningful only when they
+     * can no longer be renewed. */
     if (op->kind == &hf_op_epoch_advance && !op->u.epoch.record.sealed)
         seal(op);
     else
@@ -380,9 +418,13 @@ static void was_written(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-/* Nobody relies on a lease that is gone (REFUSED). If the answer is unknown,
- * ask again, because the holder may still rely on the lease. */
-static void was_shown(struct hf_op *op, const struct hf_store_request *store)
+/*
+ * Handle the answer about one lease. REFUSED means that the lease is gone, so
+ * nobody relies on it. After a failure ask again, because a holder may still
+ * rely on the lease.
+ */
+static void handle_lease_answer(struct hf_op *op,
+                                const struct hf_store_request *store)
 {
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
@@ -410,7 +452,7 @@ static void epoch_answer(struct hf_op *op, struct hf_send *send)
     struct hf_store_request *store = &send->store;
 
     if (op->state == LEASES) {
-        was_shown(op, store);
+        handle_lease_answer(op, store);
         return;
     }
     switch (store->outcome) {
@@ -455,6 +497,7 @@ const struct hf_op_kind hf_op_epoch_advance = {
     .start = advance_start,
     .answer = epoch_answer,
     .timer = epoch_timer,
-    /* A seal or an advance that was sent may still commit. */
+    /* If the client goes, just stop. A write that was already sent may still
+     * commit. */
     .gone = hf_op_end,
 };

@@ -3,12 +3,12 @@
  * EXPECT, FORGET and EXPECT_LIST: the jobs that must succeed regularly; see
  * docs/internals/overdue.md. No grant depends on their records:
  *
- *   expect/KEY       how often, and when it last did
- *   expector/BY/KEY  empty; to count the jobs that one identity has added
- *   forgot/N         a retired job; the next one with the same N replaces it
+ *   expect/KEY       how often the job must succeed, and when it last did
+ *   expector/BY/KEY  empty; counts the jobs that one identity has added
+ *   forgot/N         a retired job; N is one of 256 hash values of the key
  *
- * Whatever can end the alarm about a job without a run is also written as an
- * action (action.c), so that the history says who did it.
+ * A request that can end the alarm about a job without a real run also writes
+ * an action record (core/action.h), so that the history says who sent it.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,8 +17,11 @@
 #include <sys/param.h>
 
 #include "api/fields.h"
+#include "core/action.h"
 #include "core/last_run.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
 #define EXPECTED HF_PATH_ROOT "expect/"
 #define FORGOTTEN HF_PATH_ROOT "forgot/"
@@ -26,10 +29,17 @@
 enum { START, READ, WRITE };
 enum { READ_JOB, COUNT_ALL, COUNT_OWN, READ_HOLD, READ_RAN, READ_RAN_BEFORE };
 enum { JOBS_MAX = 1000, OWN_JOBS_MAX = 250, RETRIES_MAX = 6 };
-enum { SKEW_MS = 60000 }; /* a success may be this far in the future */
+/*
+ * The allowed clock skew. A success that lies further in the future counts as
+ * overdue.
+ */
+enum { SKEW_MS = 60000 };
 
-/* A record that cannot be parsed has no `every_ms`, and so is overdue. False:
- * out of memory. */
+/*
+ * Decode a job's record, and compute whether the job is overdue. A record that
+ * cannot be parsed gets a period of 0, and so is overdue. Returns false if out
+ * of memory.
+ */
 static bool decode(const struct hf_op *op, const struct hf_record *record,
                    struct hf_expectation *job)
 {
@@ -38,13 +48,15 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
     enum hf_err err = hf_field_decode(hf_expectation_fields, record->value.data,
                                       record->value.size, job, NULL);
 
-    /* Times below 2^48 can be added without overflow. */
+    /* Treat times of 2^48 or more as damage, so that later sums cannot
+     * overflow. */
     if (err || (uint64_t)(due->since_ms | due->ok_ms | due->every_ms) >> 48) {
         memset(job, 0, sizeof(*job));
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    /* No id of a session or a grant is made from a path. */
+    /* The secret can be reused for this hash, because no session id or grant id
+     * is made from a text that looks like a path. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -54,8 +66,11 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
     return err != HF_ERR_NOMEM;
 }
 
-/* Add the jobs that the first `count` reads have found to the answer. */
-static bool give(struct hf_op *op, size_t count)
+/*
+ * Put the jobs that the first `count` reads have found into the answer, except
+ * those that the client may not see. Returns false if out of memory.
+ */
+static bool add_jobs_to_answer(struct hf_op *op, size_t count)
 {
     struct hf_expectations *out = &op->request->out.expected;
     size_t room = 1;
@@ -73,9 +88,10 @@ static bool give(struct hf_op *op, size_t count)
 
             if (!decode(op, &list->records[j], job))
                 return false;
-            out->count += !hf_key_check(job->key, NULL) &&
-                          strstr(job->key, op->request->key) == job->key &&
-                          hf_policy_shows(op, job->key);
+            if (!hf_key_check(job->key, NULL) &&
+                strstr(job->key, op->request->key) == job->key &&
+                hf_policy_shows(op, job->key))
+                out->count++;
         }
     }
     return out->items != NULL;
@@ -88,10 +104,10 @@ static const char *own_path(struct hf_op *op, const char *by, const char *key)
     return op->u.expect.own;
 }
 
-static void name_sender(const struct hf_op *op, char by[HF_KEY_HASH_SIZE])
+static void hash_sender(const struct hf_op *op, char by[HF_KEY_HASH_SIZE])
 {
     const char *identity =
-        op->core->options.is_shared ? op->request->caller.identity : "";
+        op->core->options.in_arbiter ? op->request->caller.identity : "";
 
     hf_key_hash(identity, strlen(identity), by);
 }
@@ -110,32 +126,41 @@ static void read_runs(struct hf_op *op)
     (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.ran[1]);
 }
 
-/* Does the store show that the sender runs the job? It does if the sender holds
- * the key, had the last run, or was the first to expect the job. */
+/*
+ * Return whether the store shows that the sender runs the job: the sender holds
+ * the key, had the last run, or was the first to expect the job.
+ */
 static bool runs_job(const struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const struct hf_expectations *known = &request->out.expected;
     char by[HF_KEY_HASH_SIZE];
 
-    name_sender(op, by);
-    if (!op->core->options.is_shared ||
+    hash_sender(op, by);
+    if (!op->core->options.in_arbiter ||
         (known->count && strcmp(known->items->by, by) == 0))
         return true;
     for (size_t i = READ_HOLD; i <= READ_RAN_BEFORE; i++) {
         const struct hf_record *record = hf_txn_record(&op->txn, i);
         struct hf_hold_info info;
+        enum hf_err err;
 
-        if (record &&
-            !(i == READ_HOLD ? hf_record_info(record, &info, NULL)
-                             : hf_last_run_info(NULL, record, &info)) &&
-            strcmp(info.who.identity, request->caller.identity) == 0)
+        if (!record)
+            continue;
+        if (i == READ_HOLD)
+            err = hf_record_info(record, &info, NULL);
+        else
+            err = hf_last_run_info(NULL, record, &info);
+        if (!err && strcmp(info.who.identity, request->caller.identity) == 0)
             return true;
     }
     return false;
 }
 
-/* If the key names an identity, hf_policy_allows_forget has refused all others.
+/*
+ * Return whether the sender may retire the job. The last test is true for any
+ * key below local/IDENTITY/. For such a key, hf_policy_allows_forget has
+ * already refused every other identity.
  */
 static bool may_forget(const struct hf_op *op)
 {
@@ -143,9 +168,11 @@ static bool may_forget(const struct hf_op *op)
            hf_key_is_of_other(op->request->key, "nobody");
 }
 
-/* Prepare the action that this request is, if it is one. `before` is what the
- * store has about the job. Errors: NOMEM. */
-static enum hf_err note_action(struct hf_op *op, const struct hf_due *before)
+/*
+ * If this request must appear in the history, encode its action record.
+ * `before` is the job's record before the change. Errors: NOMEM.
+ */
+static enum hf_err encode_action(struct hf_op *op, const struct hf_due *before)
 {
     const struct hf_acquire_in *in = &op->request->in.acquire;
     struct hf_value *action = &op->u.expect.action;
@@ -170,6 +197,7 @@ static void start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     char by[HF_KEY_HASH_SIZE];
+    bool has_epoch;
 
     if (request->kind == HF_REQUEST_EXPECT &&
         (request->in.acquire.every_ms < 1000 ||
@@ -177,9 +205,13 @@ static void start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "every_ms must be from 1 s to 400 days");
         return;
     }
-    if ((request->kind == HF_REQUEST_FORGET && !hf_policy_allows_forget(op)) ||
-        !(request->kind == HF_REQUEST_EXPECT_LIST ? hf_seal_known(op)
-                                                  : hf_seal_need(op)))
+    if (request->kind == HF_REQUEST_FORGET && !hf_policy_allows_forget(op))
+        return;
+    if (request->kind == HF_REQUEST_EXPECT_LIST)
+        has_epoch = hf_seal_require_known(op);
+    else
+        has_epoch = hf_seal_require_open(op);
+    if (!has_epoch)
         return;
     hf_path_of(op->u.expect.path, "expect", request->key);
     hf_txn_begin(&op->txn);
@@ -188,18 +220,21 @@ static void start(struct hf_op *op)
                      HF_STORE_LIST_MAX);
         hf_txn_range(&op->txn, HF_THEN, FORGOTTEN, "", HF_STORE_LIST_MAX);
     } else {
-        name_sender(op, by);
+        hash_sender(op, by);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.path);
         hf_txn_count(&op->txn, HF_THEN, EXPECTED);
         hf_txn_count(&op->txn, HF_THEN, own_path(op, by, ""));
-        if (op->core->options.is_shared)
+        if (op->core->options.in_arbiter)
             read_runs(op);
     }
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
 
-/* Replace what was read by `job`. `changed` is its revision, or 0. */
+/*
+ * Write `job`, provided that its record still has the revision `changed`, or is
+ * still absent if that is 0.
+ */
 static void write_job(struct hf_op *op, const struct hf_expectation *job,
                       uint64_t changed)
 {
@@ -235,8 +270,12 @@ static void write_job(struct hf_op *op, const struct hf_expectation *job,
     hf_op_send(op, &op->txn.send);
 }
 
-/* After the read. True: there is nothing to write. */
-static bool change(struct hf_op *op)
+/*
+ * Decide what the request changes, after the read. Returns true if there is
+ * nothing to write. Otherwise the write has been sent, or the operation has
+ * failed.
+ */
+static bool apply_request(struct hf_op *op)
 {
     const struct hf_record *found = hf_txn_record(&op->txn, READ_JOB);
     const struct hf_request *request = op->request;
@@ -244,7 +283,7 @@ static bool change(struct hf_op *op)
     int64_t now_ms = op->core->wall.ns / 1000000;
     struct hf_expectation job = {.due.since_ms = now_ms};
 
-    name_sender(op, job.by);
+    hash_sender(op, job.by);
     if (request->out.expected.count)
         job = *request->out.expected.items;
     memcpy(job.key, request->key, sizeof(job.key));
@@ -255,7 +294,7 @@ static bool change(struct hf_op *op)
                    request->caller.identity);
         return false;
     }
-    if (note_action(op, &job.due)) {
+    if (encode_action(op, &job.due)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
         return false;
     }
@@ -266,13 +305,14 @@ static bool change(struct hf_op *op)
                                   .is_forgotten = true,
                                   .token = request->in.forget.token};
     } else if (!found && (in->has_succeeded || in->was_refused)) {
-        /* Or the end of a run would undo FORGET. */
+        /* The report of a run must not add the job again, because that would
+         * undo a FORGET. */
         hf_op_fail(op, HF_ERR_USAGE,
                    "the job is not expected; it may have been retired");
         return false;
     } else if (!found &&
                (hf_txn_list_of(&op->txn, COUNT_ALL)->count >= JOBS_MAX ||
-                (op->core->options.is_shared &&
+                (op->core->options.in_arbiter &&
                  hf_txn_list_of(&op->txn, COUNT_OWN)->count >= OWN_JOBS_MAX))) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "at most %d jobs can be expected, and %d by one identity; "
@@ -282,7 +322,8 @@ static bool change(struct hf_op *op)
     } else if (job.due.every_ms == in->every_ms && !in->has_succeeded &&
                (!in->was_refused || MAX(job.due.ok_ms, job.due.tried_ms) >
                                         now_ms - in->every_ms / 2)) {
-        return true; /* two refusals in a period are enough to record */
+        /* Nothing is new. A refusal is recorded at most twice in a period. */
+        return true;
     } else {
         job.due =
             (struct hf_due){.every_ms = in->every_ms,
@@ -307,12 +348,13 @@ static void answer(struct hf_op *op, struct hf_send *send)
             start(op);
         else
             hf_op_fail(op, HF_ERR_UNAVAILABLE, "the record kept changing");
-    } else if (op->state == READ && !give(op, lists ? 2 : 1)) {
+    } else if (op->state == READ && !add_jobs_to_answer(op, lists ? 2 : 1)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
-    } else if (op->state == WRITE || lists || change(op)) {
-        /* A sealed cluster may have lost records. */
+    } else if (op->state == WRITE || lists || apply_request(op)) {
+        /* A sealed cluster may have lost records, so mark the list as
+         * incomplete. */
         op->request->out.expected.more |=
-            op->core->options.is_shared && op->core->seal.sealed;
+            op->core->options.in_arbiter && op->core->seal.sealed;
         hf_op_finish(op, HF_ANSWER_DONE);
     }
 }

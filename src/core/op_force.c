@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * FORCE and APPROVE: one operator asks that a hold be ended, and another person
- * agrees. FORCE_LIST: what was asked for.
+ * Force-release: with FORCE one operator asks that a hold be ended, and with
+ * APPROVE another person agrees. FORCE_LIST lists these requests.
  *
- * The first two read, decide, and write on condition that nothing has changed.
- * If something has, or the outcome is unknown, they read again. Each write
- * makes its own conditions false, so of all tries one at most takes effect.
+ * FORCE and APPROVE read, decide, and write on condition that nothing has
+ * changed. If something has changed, or the outcome is unknown, they read
+ * again. Each write makes its own conditions false, so at most one try takes
+ * effect.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,8 +15,10 @@
 
 #include "core/force.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
-enum { START, LOOK, LEASE, WRITE };
+enum { START, READ, LEASE, WRITE };
 enum {
     READ_HOLD,
     READ_SHARES,
@@ -25,12 +28,12 @@ enum {
     READ_MIN_HOLD
 };
 enum { RETRIES_MAX = 6 };
-/* So many records of the usual size fit into an answer. */
+/* This many records of the usual size fit into one answer. */
 enum { LISTED_MAX = 256 };
 
-/* ---- both ---------------------------------------------------------------- */
+/* ---- common to FORCE and APPROVE ---------------------------------------- */
 
-static void name_records(struct hf_op *op, const char *id)
+static void set_record_paths(struct hf_op *op, const char *id)
 {
     snprintf(op->u.force.request, HF_PATH_SIZE, HF_PATH_REQUESTS "%s//%.8s",
              op->request->key, id);
@@ -38,11 +41,11 @@ static void name_records(struct hf_op *op, const char *id)
              op->request->key, id);
 }
 
-static void look(struct hf_op *op)
+static void read_records(struct hf_op *op)
 {
     struct hf_forcing *forcing = &op->u.force;
 
-    if (!hf_seal_need(op))
+    if (!hf_seal_require_open(op))
         return;
     forcing->epoch_revision = op->core->seal.revision;
     forcing->identity = op->core->seal.identity;
@@ -55,7 +58,7 @@ static void look(struct hf_op *op)
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->request);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->event);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
-    op->state = LOOK;
+    op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -65,23 +68,23 @@ static void force_start(struct hf_op *op)
     const char *reason = request->in.force.reason;
 
     if (op->state != START) {
-        look(op);
+        read_records(op);
     } else if (!hf_policy_has_valid_key(op)) {
         return;
     } else if (request->kind == HF_REQUEST_FORCE &&
                !reason[strspn(reason, " \t\n")]) {
         hf_op_fail(op, HF_ERR_USAGE, "a force-release needs a reason");
-    } else if (hf_policy_allows_person(op) && hf_policy_allows_look(op)) {
+    } else if (hf_policy_allows_person(op) && hf_policy_allows_read(op)) {
         hf_op_paths(op, request->key, NULL, NULL);
-        name_records(op, request->kind == HF_REQUEST_APPROVE
-                             ? request->in.force.id
-                             : "");
-        look(op);
+        set_record_paths(op, request->kind == HF_REQUEST_APPROVE
+                                 ? request->in.force.id
+                                 : "");
+        read_records(op);
     }
 }
 
-/* Answer with the record. */
-static void done(struct hf_op *op)
+/* Answer DONE, with the force-release record in the answer. */
+static void finish_with_record(struct hf_op *op)
 {
     struct hf_request *request = op->request;
 
@@ -96,7 +99,10 @@ static void done(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-/* False: the operation has failed and ended. So too in the next two. */
+/*
+ * Decode a force-release record into the operation. If that fails, fail the
+ * operation and return false.
+ */
 static bool read_record(struct hf_op *op, const struct hf_record *record)
 {
     struct hf_error error;
@@ -107,7 +113,10 @@ static bool read_record(struct hf_op *op, const struct hf_record *record)
     return false;
 }
 
-/* The job with this token has ended: does it still keep the key? */
+/*
+ * Return whether the job with this token has ended but its minimum hold still
+ * blocks the key. If so, `hold` describes that minimum hold.
+ */
 static bool find_min_hold(struct hf_op *op, uint64_t token,
                           struct hf_hold_info *hold)
 {
@@ -121,8 +130,12 @@ static bool find_min_hold(struct hf_op *op, uint64_t token,
     return true;
 }
 
-/* Find the one hold with this token, and with this session unless that is "".
- * Shared holds that were granted together have the same token. */
+/*
+ * Find the hold with this token and, unless `session` is "", this session. The
+ * session is needed for shared holds that were granted together, which have the
+ * same token. If this returns false, the operation has failed, or is reading
+ * the next page of shares.
+ */
 static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
                       struct hf_hold_info *hold)
 {
@@ -150,7 +163,7 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
     }
     if (found == 0 && hf_range_goes_on(hf_txn_list_of(&op->txn, READ_SHARES),
                                        op->u.force.after, HF_PATH_SIZE))
-        look(op);
+        read_records(op);
     else if (found == 0 && find_min_hold(op, token, hold))
         return true;
     else if (found == 0)
@@ -174,7 +187,10 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
     return false;
 }
 
-/* Encode the record, and begin a transaction that needs the hold as it was. */
+/*
+ * Encode the record, and begin a transaction on condition that the hold is
+ * unchanged. Without memory, fail the operation and return false.
+ */
 static bool begin_write(struct hf_op *op)
 {
     struct hf_forcing *forcing = &op->u.force;
@@ -210,7 +226,7 @@ static void put(struct hf_op *op, const char *path, hf_lease_id lease)
     hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, lease);
 }
 
-/* ---- FORCE --------------------------------------------------------------- */
+/* ---- FORCE -------------------------------------------------------------- */
 
 static void put_request(struct hf_op *op)
 {
@@ -221,8 +237,11 @@ static void put_request(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* The id comes from the lease, since no lease comes twice. */
-static void leased(struct hf_op *op)
+/*
+ * The lease of the force request is granted. Derive the request's id from the
+ * lease id, which is never reused, and put the request.
+ */
+static void handle_lease(struct hf_op *op)
 {
     struct hf_forcing *forcing = &op->u.force;
 
@@ -230,7 +249,7 @@ static void leased(struct hf_op *op)
     snprintf(forcing->record.words.id, HF_FORCE_ID_SIZE, "%08" PRIx32,
              (uint32_t)hf_siphash(op->core->options.session_key_at,
                                   &forcing->lease, sizeof(forcing->lease)));
-    name_records(op, forcing->record.words.id);
+    set_record_paths(op, forcing->record.words.id);
     put_request(op);
 }
 
@@ -241,7 +260,7 @@ static void ask(struct hf_op *op)
     struct hf_force *force = &op->u.force.record;
 
     if (ours && ours->lease == op->u.force.lease) {
-        done(op);
+        finish_with_record(op);
         return;
     }
     if (!find_hold(op, request->in.force.token, request->in.force.session,
@@ -256,7 +275,7 @@ static void ask(struct hf_op *op)
              request->caller.person);
     snprintf(force->asked_as, HF_IDENTITY_SIZE, "%s", request->caller.identity);
     if (request->in.force.dry_run) {
-        done(op);
+        finish_with_record(op);
     } else if (op->u.force.lease) {
         put_request(op);
     } else {
@@ -265,10 +284,14 @@ static void ask(struct hf_op *op)
     }
 }
 
-/* ---- APPROVE ------------------------------------------------------------- */
+/* ---- APPROVE ------------------------------------------------------------ */
 
-/* A lease starts afresh when an arbiter does, so the date counts too. A wrong
- * clock cannot make a request outlive its lease. */
+/*
+ * Return how much longer the request can be approved. Its lease alone is not
+ * enough, because a lease starts its TTL again when an arbiter restarts, so the
+ * wall clock counts too. Even with a wrong clock, the request ends with its
+ * lease.
+ */
 static int64_t remaining_ms(const struct hf_op *op,
                             const struct hf_force *force)
 {
@@ -287,13 +310,17 @@ static void approved_before(struct hf_op *op)
 
     if (op->u.force.unsure &&
         strcmp(force->approved_as, op->request->caller.identity) == 0)
-        done(op);
+        finish_with_record(op);
     else
         hf_op_fail(op, HF_ERR_NOT_HELD,
                    "%s has approved this request already: nothing was changed",
                    force->words.approved_by);
 }
 
+/*
+ * Send the approval: record the event, and delete the hold (fenced) or revoke
+ * its session (advisory).
+ */
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {
     struct hf_forcing *forcing = &op->u.force;
@@ -312,7 +339,8 @@ static void carry_out(struct hf_op *op, uint64_t request_revision)
     } else if (hold->kind != HF_MIN_HOLD) {
         put(op, forcing->revoked, hold->lease);
     }
-    /* The minimum hold of a shared key may be that of another holder. */
+    /* Delete the minimum hold too, except when forcing a share: then the
+     * minimum hold may belong to another holder. */
     if (hold->kind != HF_SHARE)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_op_send(op, &op->txn.send);
@@ -343,7 +371,8 @@ static void approve(struct hf_op *op)
         !find_hold(op, force->hold.token, force->hold.who.session, &hold))
         return;
     force->hold = hold;
-    /* If the class has changed meanwhile, take the safer way. */
+    /* Delete the hold at once only if the class was fenced at the request and
+     * still is. Revoking the session is the safer way. */
     force->fenced =
         force->fenced && hf_policy_is_fenced(op, hold.who.class_name);
     snprintf(digits, sizeof(digits), "%06" PRIu64, hold.token % 1000000);
@@ -356,7 +385,7 @@ static void approve(struct hf_op *op)
     }
     if (request->in.force.dry_run) {
         force->remaining_ms = remaining_ms(op, force);
-        done(op);
+        finish_with_record(op);
         return;
     }
     force->approved_wall_ms = op->core->wall.ns / 1000000;
@@ -367,7 +396,7 @@ static void approve(struct hf_op *op)
     carry_out(op, asked->changed);
 }
 
-/* ---- answers ------------------------------------------------------------- */
+/* ---- answers ------------------------------------------------------------ */
 
 static void try_again(struct hf_op *op, const struct hf_store_request *store)
 {
@@ -384,7 +413,7 @@ static void try_again(struct hf_op *op, const struct hf_store_request *store)
                    "whether it was done");
     } else {
         hf_seal_forget(op->core);
-        look(op);
+        read_records(op);
     }
 }
 
@@ -396,9 +425,9 @@ static void force_answer(struct hf_op *op, struct hf_send *send)
     } else if (op->state == WRITE) {
         hf_trace(op, "done for %s: the hold is still that grant",
                  op->request->caller.person);
-        done(op);
+        finish_with_record(op);
     } else if (op->state == LEASE) {
-        leased(op);
+        handle_lease(op);
     } else if (op->request->kind == HF_REQUEST_FORCE) {
         ask(op);
     } else {
@@ -422,7 +451,7 @@ const struct hf_op_kind hf_op_approve = {
     .gone = hf_op_end,
 };
 
-/* ---- FORCE_LIST ---------------------------------------------------------- */
+/* ---- FORCE_LIST --------------------------------------------------------- */
 
 static void list_start(struct hf_op *op)
 {
@@ -437,9 +466,13 @@ static void list_start(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* Add the newest records of the list to the answer. */
-static enum hf_err gather(struct hf_op *op, const struct hf_action_result *list,
-                          struct hf_error *error)
+/*
+ * Add the newest records of `list` to the answer, except hidden keys and
+ * expired requests.
+ */
+static enum hf_err add_to_answer(struct hf_op *op,
+                                 const struct hf_action_result *list,
+                                 struct hf_error *error)
 {
     struct hf_request *request = op->request;
     size_t count =
@@ -478,7 +511,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     for (size_t i = 0; i < op->txn.branch.then_count; i++) {
-        if (gather(op, hf_txn_list_of(&op->txn, i), &error)) {
+        if (add_to_answer(op, hf_txn_list_of(&op->txn, i), &error)) {
             hf_op_fail_with(op, &error);
             return;
         }

@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * FREEZE, THAW and FREEZE_LIST. A change puts the epoch record again. Every
- * grant and hand-off compares that one, so none that was decided before the
- * freeze can commit after it. For the same reason a change whose outcome is
- * unknown can be repeated: only one of the two commits.
+ * FREEZE, THAW and FREEZE_LIST; see core/freeze.h. A change also rewrites the
+ * epoch record. Every grant and hand-off is conditional on that record, so a
+ * grant that was decided before the freeze cannot commit after it. The change
+ * itself is conditional on the epoch record too. So it can be repeated after an
+ * unknown outcome: at most one of the two writes commits.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/action.h"
+#include "core/freeze.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
 enum { START, READ, WRITE };
 enum { READ_EPOCH, READ_FREEZES };
@@ -60,7 +65,7 @@ static void freeze_start(struct hf_op *op)
         if (!hf_policy_allows_freeze(op))
             return;
     }
-    if (writes(op->request) && !hf_seal_need(op))
+    if (writes(op->request) && !hf_seal_require_open(op))
         return;
     hf_op_prefixes(op, "");
     hf_txn_begin(&op->txn);
@@ -86,7 +91,10 @@ static void start_again(struct hf_op *op)
                    "the store did not confirm the change; see lockctl freezes");
 }
 
-/* Move those that the client may see into the answer. */
+/*
+ * Answer FREEZE_LIST with the active freezes that the client may see. Takes
+ * ownership of freezes->list.
+ */
 static void list(struct hf_op *op, struct hf_freezes *freezes)
 {
     struct hf_request *request = op->request;
@@ -106,20 +114,25 @@ static void list(struct hf_op *op, struct hf_freezes *freezes)
 static void describe(const struct hf_op *op, struct hf_freeze *freeze)
 {
     const struct hf_request *request = op->request;
+    const char *by = request->in.freeze.by;
 
     *freeze =
         (struct hf_freeze){.since_wall_ms = now_ms(op),
                            .until_wall_ms = request->in.freeze.until_wall_ms};
     memcpy(freeze->prefix, request->key, sizeof(freeze->prefix));
     memcpy(freeze->why, request->in.freeze.why, sizeof(freeze->why));
-    snprintf(freeze->by, sizeof(freeze->by), "%s",
-             request->caller.person     ? request->caller.person
-             : request->caller.identity ? request->caller.identity
-                                        : request->in.freeze.by);
+    if (request->caller.person)
+        by = request->caller.person;
+    else if (request->caller.identity)
+        by = request->caller.identity;
+    snprintf(freeze->by, sizeof(freeze->by), "%s", by);
 }
 
-/* Apply the request, and drop the freezes that have ended. The answer gets the
- * one that is set or lifted. Errors: NOMEM, NOT_HELD (nothing to lift). */
+/*
+ * Apply the request to the list, and drop the freezes that have ended. The
+ * answer gets the freeze that was set or lifted. Errors: NOMEM, NOT_HELD (there
+ * is nothing to lift).
+ */
 static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
 {
     struct hf_request *request = op->request;
@@ -135,8 +148,9 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
         return HF_ERR_NOMEM;
     }
     for (size_t i = 0; i < freezes->count; i++) {
-        /* The named one goes even if it seems to have ended: our clock may be
-         * ahead. */
+        /* Replace or lift the freeze of the requested prefix even if it seems
+         * to have ended, because our clock may be ahead of other arbiters'
+         * clocks. */
         if (strcmp(freezes->list[i].prefix, request->key) != 0) {
             if (freezes->list[i].until_wall_ms > now_ms(op))
                 all[count++] = freezes->list[i];
@@ -180,15 +194,19 @@ static void write_records(struct hf_op *op, bool is_empty)
     hf_op_send(op, &op->txn.send);
 }
 
-/* The operators of one class must not keep root from freezing. */
+/*
+ * Return whether the new list is small enough for this client. The last quarter
+ * of the record is reserved for root, so that operators cannot fill it and keep
+ * root from freezing.
+ */
 static bool leaves_room(const struct hf_op *op)
 {
-    return !op->core->options.is_shared || op->request->caller.sees_all ||
+    return !op->core->options.in_arbiter || op->request->caller.sees_all ||
            op->request->kind == HF_REQUEST_THAW ||
            op->u.freeze.value.size <= HF_STORE_VALUE_BYTES_MAX / 4 * 3;
 }
 
-static enum hf_err note_action(struct hf_op *op)
+static enum hf_err encode_action(struct hf_op *op)
 {
     if (op->request->kind == HF_REQUEST_THAW)
         return hf_action_encode(op, HF_EVENT_THAWED, "", &op->u.freeze.action);
@@ -214,7 +232,7 @@ static void change(struct hf_op *op, struct hf_freezes *freezes)
         start_again(op);
     else if (err || hf_record_decode_epoch(found->value, &epoch, NULL) ||
              hf_record_encode_epoch(&epoch, &op->u.freeze.epoch) ||
-             note_action(op))
+             encode_action(op))
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the freezes");
     else
         write_records(op, freezes->count == 0);
@@ -235,8 +253,11 @@ static void was_read(struct hf_op *op)
     free(freezes.list);
 }
 
-/* The store may be stopped next, before the core has read the record back.
- * hf_freeze_stay_closed must know the change even then. */
+/*
+ * Update the cached freezes at once. The store may become unavailable before
+ * the core has read the record again, and hf_freeze_stay_closed needs the
+ * change precisely then.
+ */
 static void was_written(struct hf_op *op)
 {
     struct hf_seal *seal = &op->core->seal;

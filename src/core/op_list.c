@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * LIST and SHOW: read the records of all keys with a prefix, or of one key. The
- * lease of each record is then read one by one.
+ * LIST reads the records of all keys with a prefix, and SHOW those of one key.
+ * Both then ask the store for the lease of each record, one after another.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +9,13 @@
 
 #include "api/page.h"
 #include "api/refusals.h"
+#include "core/age.h"
 #include "core/force.h"
 #include "core/last_run.h"
+#include "core/list.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
 enum { START, READ, LEASES };
 enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_MIN_HOLDS, READ_COUNTS };
@@ -25,22 +29,26 @@ static void read_begin(struct hf_op *op)
 
 static void read_send(struct hf_op *op)
 {
-    if (op->core->options.is_shared)
+    if (op->core->options.in_arbiter)
         hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, SHOW_MAX);
     hf_op_send(op, &op->txn.send);
 }
 
-/* The next page of one kind of records. `prefix` ends with that of the keys. */
+/*
+ * Add a read of the next page of one kind of record. `prefix` is the path
+ * prefix of that kind, followed by the requested key prefix.
+ */
 static void add_page(struct hf_op *op, const char *prefix)
 {
-    char *after = op->u.looking.after[op->txn.branch.then_count];
+    char *after = op->u.listing.after[op->txn.branch.then_count];
     const struct hf_list_in *in = &op->request->in.list;
-    /* Hidden keys are skipped in full pages, whatever the client's limit. */
-    bool skips = strcmp(op->u.looking.cursor, in->after) != 0;
+    /* While we skip over keys that the client may not see, read the largest
+     * pages possible, whatever limit the client has set. */
+    bool skips = strcmp(op->u.listing.cursor, in->after) != 0;
 
     snprintf(after, HF_PATH_SIZE, "%.*s%s",
              (int)(strlen(prefix) - strlen(op->request->key)), prefix,
-             op->u.looking.cursor);
+             op->u.listing.cursor);
     hf_txn_range(&op->txn, HF_THEN, prefix, after,
                  skips ? HF_STORE_LIST_MAX : in->limit);
 }
@@ -52,10 +60,10 @@ static void read_page(struct hf_op *op)
     hf_op_prefixes(op, request->key);
     read_begin(op);
     for (size_t i = 0; request->in.list.ended && i < 2; i++) {
-        hf_last_run_path(op->u.looking.ran[i], op->core->wall,
+        hf_last_run_path(op->u.listing.ran[i], op->core->wall,
                          i ? HF_PERIOD_CURRENT : HF_PERIOD_PREVIOUS,
                          request->key);
-        add_page(op, op->u.looking.ran[i]);
+        add_page(op, op->u.listing.ran[i]);
     }
     if (!request->in.list.ended) {
         add_page(op, op->paths.hold);
@@ -76,8 +84,9 @@ void hf_list_count_refusal(const struct hf_op *op)
     struct hf_core *core = op->core;
     const char *key = op->request->key;
 
-    /* A service that is not shared ends with its one client. */
-    if (!core->options.is_shared || op->request->in.acquire.wait_ms)
+    /* Outside an arbiter the core ends with its one client, so counts in memory
+     * would be useless. */
+    if (!core->options.in_arbiter || op->request->in.acquire.wait_ms)
         return;
     if (!core->refusals)
         core->refusals = calloc(HF_REFUSALS_SETS, sizeof(*core->refusals));
@@ -101,7 +110,8 @@ static void list_refused(struct hf_op *op)
     for (size_t i = 0; i < out->info_count; i++) {
         char cursor[HF_CURSOR_SIZE];
 
-        /* They are sorted like waiters, so "a-b" comes before "a". */
+        /* These entries are listed as waiters, so their cursor has "//" after
+         * the key. As a result "a-b" sorts before "a". */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
         if (hf_policy_shows(op, out->infos[i].key) &&
             strcmp(cursor, request->in.list.after) > 0)
@@ -126,24 +136,27 @@ static void list_start(struct hf_op *op)
         list_refused(op);
         return;
     }
-    memcpy(op->u.looking.cursor, request->in.list.after, HF_CURSOR_SIZE);
-    if (hf_seal_known(op))
+    memcpy(op->u.listing.cursor, request->in.list.after, HF_CURSOR_SIZE);
+    if (hf_seal_require_known(op))
         read_page(op);
 }
 
-/* Each waiter that is shown costs a request for its lease. */
+/*
+ * Return how many waiters SHOW reads. A local client can set a limit, because
+ * each waiter costs one more request for its lease.
+ */
 static uint32_t waiters_to_show(const struct hf_op *op)
 {
     uint32_t limit =
-        op->core->options.is_shared ? 0 : op->request->in.list.limit;
+        op->core->options.in_arbiter ? 0 : op->request->in.list.limit;
 
     return limit && limit < SHOW_MAX ? limit : SHOW_MAX;
 }
 
 static void show_start(struct hf_op *op)
 {
-    if (!hf_policy_has_valid_key(op) || !hf_policy_allows_look(op) ||
-        !hf_seal_known(op))
+    if (!hf_policy_has_valid_key(op) || !hf_policy_allows_read(op) ||
+        !hf_seal_require_known(op))
         return;
     hf_op_paths(op, op->request->key, NULL, NULL);
     read_begin(op);
@@ -159,7 +172,7 @@ static void next_lease(struct hf_op *op)
 {
     struct hf_request *request = op->request;
     struct hf_store_request *store = &op->txn.send.store;
-    size_t *next = &op->u.looking.next;
+    size_t *next = &op->u.listing.next;
 
     while (*next < request->out.records.info_count &&
            request->out.records.infos[*next].lease == 0)
@@ -181,8 +194,11 @@ static size_t list_count(const struct hf_op *op)
     return op->request->in.list.ended ? 2 : READ_COUNTS;
 }
 
-/* Leave out records that cannot be parsed: somebody else put them there. False:
- * the operation has failed and ended. */
+/*
+ * Add one record to the answer, unless the client may not see it. A record that
+ * cannot be parsed is left out, since Holdfast did not write it. Returns false
+ * if the operation has failed.
+ */
 static bool add_record(struct hf_op *op, const struct hf_record *record)
 {
     struct hf_records *out = &op->request->out.records;
@@ -193,7 +209,8 @@ static bool add_record(struct hf_op *op, const struct hf_record *record)
     enum hf_err err = ended ? hf_last_run_info(NULL, record, info)
                             : hf_record_info(record, info, &error);
 
-    /* Fail, because a list must not omit a valid record. */
+    /* Without memory, or for a record of a newer version, fail: a list must not
+     * silently omit a valid record. */
     if (err == HF_ERR_NOMEM ||
         (err && hf_record_check_version(record, &error))) {
         hf_op_fail_with(op, &error);
@@ -202,7 +219,7 @@ static bool add_record(struct hf_op *op, const struct hf_record *record)
     if (err || !hf_policy_shows(op, info->key))
         return true;
     hf_since_age(op->core, info);
-    info->revoked = op->core->options.is_shared && !ended &&
+    info->revoked = op->core->options.in_arbiter && !ended &&
                     hf_force_has_revoked(
                         hf_txn_list_of(&op->txn, op->txn.branch.then_count - 1),
                         info->who.session);
@@ -219,13 +236,18 @@ static void set_counts(struct hf_op *op, size_t at)
     out->waiting = hf_txn_list_of(&op->txn, at + READ_WAITS)->count;
 }
 
-/* False: the page has nothing that the client may see, and more follows. */
+/*
+ * Cut the page to its final size and set its counts. Returns false if the page
+ * has nothing that the client may see and more records follow; the caller then
+ * reads on.
+ */
 static bool finish_page(struct hf_op *op)
 {
     const struct hf_list_in *in = &op->request->in.list;
     struct hf_records *out = &op->request->out.records;
 
-    /* All kinds of records are complete up to the first of these ends. */
+    /* Each kind of record was read with its own limit. The page is complete
+     * only up to the lowest key at which one of these reads stopped. */
     out->next[0] = '\0';
     for (size_t i = 0; i < list_count(op); i++) {
         char last[HF_PATH_SIZE];
@@ -236,12 +258,12 @@ static bool finish_page(struct hf_op *op)
     }
     hf_page_cut(out, in);
     if (out->more && !out->info_count) {
-        memcpy(op->u.looking.cursor, out->next, HF_CURSOR_SIZE);
+        memcpy(op->u.listing.cursor, out->next, HF_CURSOR_SIZE);
         out->next[0] = '\0';
         return false;
     }
-    /* The counts of the store would tell of keys that the client may not see.
-     */
+    /* Use the store's totals only if the client may see all keys. Otherwise
+     * they would reveal that hidden keys exist. */
     if (!in->ended && !in->after[0] && hf_policy_shows(op, NULL))
         set_counts(op, READ_COUNTS);
     else if (!in->ended)
@@ -249,7 +271,7 @@ static bool finish_page(struct hf_op *op)
     return true;
 }
 
-static void gather(struct hf_op *op)
+static void collect_records(struct hf_op *op)
 {
     struct hf_records *out = &op->request->out.records;
     size_t total = 0;
@@ -276,7 +298,7 @@ static void gather(struct hf_op *op)
     }
     if (op->kind == &hf_op_show) {
         set_counts(op, 0);
-        if (op->core->options.is_shared)
+        if (op->core->options.in_arbiter)
             hf_page_fit(out);
     } else if (!finish_page(op)) {
         hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
@@ -290,7 +312,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
     struct hf_store_request *store = &send->store;
 
     if (op->state == LEASES) {
-        size_t at = op->u.looking.next++;
+        size_t at = op->u.listing.next++;
         struct hf_hold_info *info = &op->request->out.records.infos[at];
 
         if (store->outcome == HF_OUTCOME_COMMITTED) {
@@ -306,7 +328,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     if (store->outcome == HF_OUTCOME_COMMITTED)
-        gather(op);
+        collect_records(op);
     else if (store->outcome == HF_OUTCOME_REFUSED)
         hf_op_fail(op, HF_ERR_UNAVAILABLE, "the store refused the read");
     else
@@ -315,7 +337,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
 
 const struct hf_op_kind hf_op_list = {
     .name = "LIST",
-    .size = sizeof(struct hf_looking),
+    .size = sizeof(struct hf_listing),
     .start = list_start,
     .timer = read_page,
     .answer = list_answer,
@@ -324,7 +346,7 @@ const struct hf_op_kind hf_op_list = {
 
 const struct hf_op_kind hf_op_show = {
     .name = "SHOW",
-    .size = sizeof(struct hf_looking),
+    .size = sizeof(struct hf_listing),
     .start = show_start,
     .answer = list_answer,
     .gone = hf_op_end,

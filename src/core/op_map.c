@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * MAP_SHOW and MAP_MOVE: the map record of one cluster. Each change of it also
- * puts the epoch record again. Every grant compares that one, so no grant that
- * was decided by an older map can commit, whichever arbiter has sent it.
+ * MAP_SHOW and MAP_MOVE: read and change the shard map record of one cluster.
+ * Each change also rewrites the epoch record. Every grant is conditional on the
+ * epoch record, so a grant that was decided by an older map cannot commit,
+ * whichever arbiter has sent it.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/op.h"
+#include "core/seal.h"
 
 enum { START, READ, WRITE };
 enum { READ_EPOCH, READ_MAP };
@@ -48,7 +50,10 @@ static void overtaken(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_NOT_HELD);
 }
 
-/* Apply the step to the record. False: it is not the next one. */
+/*
+ * Apply a step of a move, its beginning or its end, to the record. Returns
+ * false if the step does not fit the state of the record.
+ */
 static bool take_step(const struct hf_map_config *config,
                       const struct hf_map_step *step, uint32_t epoch,
                       struct hf_map_record *record)
@@ -112,8 +117,9 @@ static void was_read(struct hf_op *op)
     struct hf_map_record record;
     struct hf_error error;
 
-    /* A refusal by the map asks the store nothing, so this is how the core
-     * learns that a move is over. */
+    /* Refresh the cached map if the epoch record has changed. Requests that the
+     * cached map refuses never reach the store, so this is how the core learns
+     * that a move is over. */
     if (!hf_seal_agrees(op->core, epoch))
         hf_seal_forget(op->core);
     if (hf_record_decode_map(hf_txn_record(&op->txn, READ_MAP), &record,

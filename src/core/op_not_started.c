@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * NOT_STARTED: record a failure as the last run of a key (core/last_run.h). The
- * key is not taken, not even for a moment: that could turn away a job that
- * works. Allowed for those who may lock the key.
+ * NOT_STARTED: record that a job could not be started, as the last run of its
+ * key (core/last_run.h). Any client that may lock the key may send it. The key
+ * is not taken even for a moment, because that could make another, working job
+ * find it busy.
  */
 #include <string.h>
 
+#include "core/age.h"
 #include "core/last_run.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
 static void start(struct hf_op *op)
 {
@@ -25,10 +29,10 @@ static void start(struct hf_op *op)
     info.who.version = HF_RECORD_VERSION;
     info.who.epoch = op->core->seal.epoch;
     info.who.mode = (int)request->in.acquire.mode;
-    hf_policy_name_holder(op, &info.who);
+    hf_policy_set_identity(op, &info.who);
     memcpy(info.who.class_name, request->class_name,
            sizeof(info.who.class_name));
-    hf_policy_name_grant(op, op->request->in.acquire.grant, info.who.grant);
+    hf_policy_make_grant_id(op, op->request->in.acquire.grant, info.who.grant);
     hf_since_now(op->core, &info.who);
     if (hf_last_run_encode(NULL, &info, value)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");

@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * QUOTA_LIST: the namespaces that have a quota, and how much of it they use.
- * They are those that this core remembers, and those that it finds among the
- * first holds and waiters by name. For the oldest, etcd would sort them all.
+ * QUOTA_LIST: list the namespaces that have a quota, and how much of it they
+ * use. The list has the namespaces that this core remembers, and those of the
+ * first page of holds and waiters. That page is read in the order of paths,
+ * because reading by age would make etcd sort all records.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/quota.h"
 
 enum { START, FIND, COUNT };
 
 static void quota_start(struct hf_op *op)
 {
-    if (!op->core->options.is_shared) {
+    if (!op->core->options.in_arbiter) {
         hf_op_fail(op, HF_ERR_USAGE,
                    "only an arbiter has quotas; name one with --store");
         return;
@@ -27,7 +30,10 @@ static void quota_start(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* False if out of memory. */
+/*
+ * Make the core remember the namespace of each listed record whose class has a
+ * quota. Returns false if out of memory.
+ */
 static bool find_spaces(struct hf_op *op, const struct hf_action_result *list)
 {
     if (list->count > list->record_count)
@@ -46,7 +52,10 @@ static bool find_spaces(struct hf_op *op, const struct hf_action_result *list)
     return true;
 }
 
-/* `space` is NULL for a class that is not in use. */
+/*
+ * Add a row to the answer, if the class has a quota. `space` is NULL for a
+ * class that no namespace uses.
+ */
 static void add_row(struct hf_op *op, const struct hf_class *class,
                     const struct hf_space *space)
 {
@@ -66,7 +75,10 @@ static void add_row(struct hf_op *op, const struct hf_class *class,
     row->refused = space->refused;
 }
 
-/* False if out of memory. */
+/*
+ * Create the rows of the answer, still without their usage. Returns false if
+ * out of memory.
+ */
 static bool make_rows(struct hf_op *op)
 {
     struct hf_request *request = op->request;
@@ -122,7 +134,7 @@ static void quota_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     if (op->state == COUNT) {
-        hf_space_counted(&op->txn, 0, request->out.quotas.items[*left].used);
+        hf_space_get_count(&op->txn, 0, request->out.quotas.items[*left].used);
     } else if (make_rows(op)) {
         add_unused_classes(op);
     } else {
@@ -134,8 +146,8 @@ static void quota_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     hf_txn_begin(&op->txn);
-    (void)hf_space_count(&op->txn, request->out.quotas.items[--*left].name,
-                         op->u.quota.paths);
+    (void)hf_space_add_count(&op->txn, request->out.quotas.items[--*left].name,
+                             op->u.quota.paths);
     op->state = COUNT;
     hf_op_send(op, &op->txn.send);
 }

@@ -1,35 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * RELEASE: release the hold that has this token. The last-change revision of
- * the hold must be that of the token, so an old token releases nothing. If
- * nobody waits, it is one transaction that only deletes. If somebody does, it
- * is a hand-off: the same transaction puts the hold of the next waiter. The
- * waiter's row is attached to its lease, so an unchanged row proves that the
- * lease exists.
+ * RELEASE: release the hold that has this token. The hold's last-change
+ * revision must equal the revision in the token, so an old token releases
+ * nothing. If nobody waits, one transaction deletes the hold. If somebody
+ * waits, the release is a hand-off: the same transaction puts the hold of the
+ * next waiter. The waiter's row is attached to its lease, so an unchanged row
+ * proves that the lease still exists.
  *
- * If the client says how its job ended, every try puts that as well
- * (core/last_run.h). Only a store that has no room for the record is asked
- * again without it, because a full store can still delete.
+ * If the client says how its job ended, the transaction also puts that result
+ * (core/last_run.h). If the store has no room for the result, the release is
+ * repeated without it, because a full store can still delete.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/age.h"
+#include "core/freeze.h"
 #include "core/last_run.h"
+#include "core/memo.h"
 #include "core/min_hold.h"
+#include "core/policy.h"
+#include "core/queue.h"
+#include "core/seal.h"
+#include "core/wait_queues.h"
 
-enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP, REVOKE };
+enum { START, READ, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP, REVOKE };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
 enum { RETRIES_MAX = 6 };
-/* With more shared holds, none is taken for the last: to check that, etcd would
- * read them all, and commit nothing else meanwhile. Waiters poll in any case.
+/*
+ * If the key has more shares than this, the release of a share attempts no
+ * hand-off. To check that no share is left, etcd would read them all and commit
+ * nothing else meanwhile. The waiters find a free key by polling anyway.
  */
 enum { SHARES_MAX = 1000 };
-/* One release in eight removes up to 16 old results: more than they add. */
+/*
+ * One release in eight deletes up to 16 old last-run records. That is more than
+ * eight releases add, so the records do not pile up.
+ */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
-#define SWEEP_PAUSE hf_span_ms(3600 * 1000) /* after it has found none */
+/* After a sweep has found no old records, wait this long before the next. */
+#define SWEEP_PAUSE hf_span_ms(3600 * 1000)
 
-static const char *mine(const struct hf_op *op)
+static const char *hold_path(const struct hf_op *op)
 {
     return op->u.release.hold.mode == HF_SHARED ? op->paths.share
                                                 : op->paths.hold;
@@ -40,17 +53,20 @@ static uint64_t my_revision(const struct hf_op *op)
     return hf_token_revision(op->u.release.hold.token);
 }
 
-static void reads(struct hf_op *op, enum hf_side side)
+static void add_reads(struct hf_op *op, enum hf_side side)
 {
-    (void)hf_txn_get(&op->txn, side, mine(op));
+    (void)hf_txn_get(&op->txn, side, hold_path(op));
     (void)hf_txn_get(&op->txn, side, op->paths.epoch);
     hf_txn_list(&op->txn, side, op->paths.waits, HF_HANDOFF_MAX);
     (void)hf_txn_get(&op->txn, side, op->paths.hold);
     (void)hf_txn_get(&op->txn, side, op->paths.min_hold);
 }
 
-/* Without memory for it, the key is released all the same. */
-static void note_result(struct hf_op *op, const struct hf_holder *who)
+/*
+ * Encode the last-run record, if the client has reported a result. Without
+ * memory for the record, the key is released all the same.
+ */
+static void encode_result(struct hf_op *op, const struct hf_holder *who)
 {
     struct hf_release *release = &op->u.release;
     struct hf_hold_info info = {
@@ -59,21 +75,24 @@ static void note_result(struct hf_op *op, const struct hf_holder *who)
     if (!info.result.ending || !hf_result_is_valid(&info.result))
         return;
     hf_memo_put_finished(op->core, release->hold.key, who->grant);
-    if (op->core->options.is_shared)
+    if (op->core->options.in_arbiter)
         info.age_ms = op->core->wall.ns / 1000000 - who->since_wall_ms;
     hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
                      release->hold.key);
     (void)hf_last_run_encode(hf_memo_holders(op->core), &info, &release->ran);
 }
 
-/* For a release that does not read the hold: the client says who it is. */
-static void note_own_result(struct hf_op *op)
+/*
+ * Outside an arbiter the hold is normally not read before its release. So build
+ * the last-run record from what the client says about itself.
+ */
+static void encode_reported_result(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     struct hf_holder who = request->in.hold.holder;
 
     op->u.release.result = request->in.hold.result;
-    if (op->core->options.is_shared ||
+    if (op->core->options.in_arbiter ||
         !hf_result_is_valid(&request->in.hold.result))
         return;
     who.version = HF_RECORD_VERSION;
@@ -83,10 +102,14 @@ static void note_own_result(struct hf_op *op)
         op->core->wall.ns / 1000000 - request->in.hold.result.ran_ms;
     memcpy(who.grant, request->in.hold.grant, sizeof(who.grant));
     memcpy(who.class_name, request->class_name, sizeof(who.class_name));
-    note_result(op, &who);
+    encode_result(op, &who);
 }
 
-/* These must be the last actions of their side. */
+/*
+ * Add the put of the last-run record, and sometimes a read of old records for
+ * sweep(). These must be the last actions of the THEN side, where sweep()
+ * expects that read.
+ */
 static void put_result(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
@@ -104,7 +127,10 @@ static void put_result(struct hf_op *op)
                      SWEEP_MAX);
 }
 
-/* Delete what put_result has listed. False: there is nothing to do. */
+/*
+ * Delete the old records that put_result has read. Returns false, without
+ * sending anything, if there are none.
+ */
 static bool sweep(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
@@ -133,29 +159,34 @@ static bool sweep(struct hf_op *op)
 }
 
 /*
- * A revision identifies a grant only within one epoch of one store. If the
- * epoch is unknown, or is not that of the token (a local store can raise it and
- * keep the holds), read the hold first. So too in a shared service, where
- * anybody can know the token: the record says whose hold it is.
+ * Read the hold before releasing it. That is needed in two cases. A revision
+ * identifies a grant only within one epoch, so the record must be checked if
+ * the current epoch is unknown or is not the token's (a local store can raise
+ * its epoch and keep the holds). And in an arbiter anybody can know the token,
+ * so the record must show that the hold belongs to the client.
  */
-static void look(struct hf_op *op)
+static void read_hold(struct hf_op *op)
 {
     const struct hf_wait_queue *queue =
         hf_queues_find(&op->core->queues, op->u.release.hold.key);
 
     hf_txn_begin(&op->txn);
-    reads(op, HF_THEN);
-    /* Only the holder may cause a long queue to be read. */
+    add_reads(op, HF_THEN);
+    /* Only count a long queue until we know that the client is the holder, so
+     * that strangers cannot cause an expensive read. */
     if (!op->u.release.is_verified && hf_op_is_crowded(op, queue))
         op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
-    op->u.release.is_blind = false;
-    op->state = LOOK;
+    op->u.release.skips_reads = false;
+    op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
 
-/* The session must learn of the release. Delete its record with its last hold,
- * unless it must outlive the holds (see was_unsure); then the end of its lease
- * deletes it. */
+/*
+ * Tell the store that this release takes a hold from the lease, so that the
+ * next renewal notices. With the session's last hold also delete the session
+ * record. After an unknown outcome (was_unsure) that record must stay, and ends
+ * with the lease.
+ */
 static void update_session(struct hf_op *op)
 {
     const struct hf_release *release = &op->u.release;
@@ -169,20 +200,23 @@ static void update_session(struct hf_op *op)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.session);
 }
 
-/* No hand-off. With `even_if_awaited`, waiters find the free key when they
- * poll. */
-static void release_alone(struct hf_op *op, bool even_if_awaited)
+/*
+ * Delete the hold without a hand-off. Unless `even_if_awaited` is set, the
+ * transaction requires that nobody waits. If it is set, any waiters find the
+ * free key when they poll.
+ */
+static void release_without_handoff(struct hf_op *op, bool even_if_awaited)
 {
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->u.release.expect;
-    hf_txn_if_unchanged(&op->txn, mine(op), my_revision(op));
+    hf_txn_if_unchanged(&op->txn, hold_path(op), my_revision(op));
     if (!even_if_awaited)
         hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
-    hf_txn_delete(&op->txn, HF_THEN, mine(op));
+    hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     update_session(op);
-    op->txn.branch.is_weak = op->u.release.is_blind;
-    if (!op->u.release.is_blind)
-        reads(op, HF_OTHERWISE);
+    op->txn.branch.is_weak = op->u.release.skips_reads;
+    if (!op->u.release.skips_reads)
+        add_reads(op, HF_OTHERWISE);
     put_result(op);
     op->state = even_if_awaited ? PLAIN : TRY;
     hf_op_send(op, &op->txn.send);
@@ -212,19 +246,19 @@ static void hand_off(struct hf_op *op)
         strcmp(release->next_holders[0].hold, op->paths.hold) == 0;
 
     if (hf_is_frozen(op)) {
-        release_alone(op, true);
+        release_without_handoff(op, true);
         return;
     }
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
-    hf_txn_if_unchanged(&op->txn, mine(op), my_revision(op));
+    hf_txn_if_unchanged(&op->txn, hold_path(op), my_revision(op));
     hf_min_hold_guard(op, op->u.release.window_revision);
     put_next_holders(op);
     if (!overwritten)
-        hf_txn_delete(&op->txn, HF_THEN, mine(op));
+        hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     update_session(op);
-    reads(op, HF_OTHERWISE);
+    add_reads(op, HF_OTHERWISE);
     put_result(op);
     op->state = HANDOFF;
     hf_op_send(op, &op->txn.send);
@@ -245,24 +279,27 @@ static void pass_on_shared(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* Do we remember the hold as that of the client's session, and does nobody seem
- * to wait? Then it need not be read. */
-static bool recall(struct hf_op *op)
+/*
+ * Return whether the release can skip reading the hold: the cache shows that
+ * the hold belongs to the client's session, and nobody seems to wait. If so,
+ * prepare the release from the cached record.
+ */
+static bool use_cached_hold(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
     const struct hf_memo_grant *grant =
-        hf_memo_grant(op->core, mine(op), release->hold.token);
+        hf_memo_grant(op->core, hold_path(op), release->hold.token);
     struct hf_holder who;
 
     if (!grant || hf_op_may_exist(op, op->paths.waits) ||
-        !hf_op_may_exist(op, mine(op)) ||
+        !hf_op_may_exist(op, hold_path(op)) ||
         hf_holder_cache_decode(hf_memo_holders(op->core),
                                hf_bytes_of(grant->holder.text), &who, NULL) ||
         strcmp(who.session, release->session.id) != 0)
         return false;
-    release->is_blind = true;
+    release->skips_reads = true;
     release->has_no_session_record = !grant->has_session_record;
-    note_result(op, &who);
+    encode_result(op, &who);
     return true;
 }
 
@@ -272,9 +309,10 @@ static void release_start(struct hf_op *op)
     struct hf_request *request = op->request;
 
     if (op->state == HANDOFF || op->state == SHARED_HANDOFF) {
-        /* Started again: the epoch is now known. */
+        /* The operation was waiting for the epoch before a hand-off, and has
+         * been started again. */
         if (!op->core->seal.known || op->core->seal.sealed)
-            release_alone(op, true);
+            release_without_handoff(op, true);
         else if (op->state == HANDOFF)
             hand_off(op);
         else
@@ -287,18 +325,18 @@ static void release_start(struct hf_op *op)
     release->last = request->in.hold.last;
     if (!hf_policy_has_valid_key(op))
         return;
-    note_own_result(op);
+    encode_reported_result(op);
     hf_op_paths(op, release->hold.key,
                 release->session.id[0] ? release->session.id : NULL,
                 release->hold.grant);
     if (!op->core->seal.known ||
         op->core->seal.epoch != hf_token_epoch(release->hold.token) ||
-        (op->core->options.is_shared && !recall(op))) {
-        look(op);
+        (op->core->options.in_arbiter && !use_cached_hold(op))) {
+        read_hold(op);
         return;
     }
     release->expect = op->core->seal.identity;
-    release_alone(op, false);
+    release_without_handoff(op, false);
 }
 
 static void released(struct hf_op *op)
@@ -317,12 +355,15 @@ static void not_held(struct hf_op *op)
     const struct hf_record *who = hf_txn_record(&op->txn, READ_HOLD);
     const struct hf_record *hold = hf_txn_record(&op->txn, READ_MINE);
     struct hf_error ignored;
+    const char *why;
 
-    hf_trace(op, "nothing was changed: %s",
-             !hold ? "the hold has ended"
-             : hold->changed > my_revision(op)
-                 ? "the token is older than the hold"
-                 : "the token is not that of the hold");
+    if (!hold)
+        why = "the hold has ended";
+    else if (hold->changed > my_revision(op))
+        why = "the token is older than the hold";
+    else
+        why = "the token is not that of the hold";
+    hf_trace(op, "nothing was changed: %s", why);
 
     if (request && who && hf_policy_shows(op, op->u.release.hold.key)) {
         request->out.records.infos =
@@ -336,8 +377,12 @@ static void not_held(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_NOT_HELD);
 }
 
-/* The hold cannot simply be deleted. Find out why, and continue. */
-static void blocked(struct hf_op *op)
+/*
+ * The plain delete has failed its conditions, or somebody waits. Decide from
+ * the reads whether the hold is gone, is handed off, or is deleted despite the
+ * waiters.
+ */
+static void handle_conflict(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
     const struct hf_record *hold = hf_txn_record(&op->txn, READ_MINE);
@@ -345,7 +390,8 @@ static void blocked(struct hf_op *op)
     struct hf_holder window;
 
     if (!hold || hold->changed != my_revision(op)) {
-        /* If an earlier try had an unknown outcome, it did succeed. */
+        /* The hold is gone. If an earlier try had an unknown outcome, assume
+         * that this try deleted it. */
         if (release->unsure)
             released(op);
         else
@@ -355,32 +401,38 @@ static void blocked(struct hf_op *op)
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
-    /* Waiters may pass a duplicate window. During any other minimum hold the
-     * key is passed to nobody, and they poll. */
+    /* A duplicate window does not prevent a hand-off. Any other minimum hold
+     * does, and the waiters then poll until it ends. */
     release->window_revision =
         hf_min_hold_is_window(min_hold, &window) ? min_hold->changed : 0;
     if (release->next_count == 0 || ++release->retries > RETRIES_MAX ||
         release->hold.mode == HF_SHARED ||
         (min_hold && !release->window_revision)) {
-        release_alone(op, true);
+        release_without_handoff(op, true);
         return;
     }
     op->state = HANDOFF;
     if (op->core->seal.known ? op->core->seal.sealed : !op->request)
-        release_alone(op, true);
-    else if (hf_seal_need(op))
+        release_without_handoff(op, true);
+    else if (hf_seal_require_open(op))
         hand_off(op);
 }
 
-/* Did the client itself get this hold? That of another takes op_force.c. */
+/*
+ * Return whether the hold belongs to the client. Ending somebody else's hold
+ * needs a force-release (op_force.c).
+ */
 static bool may_release(const struct hf_op *op, const struct hf_holder *who)
 {
     return strcmp(who->session, op->u.release.session.id) == 0 ||
            hf_policy_owns(op, who->session);
 }
 
-/* Is the hold that was read the one with our token? */
-static void looked(struct hf_op *op)
+/*
+ * Handle the read of the hold: release it if it has our token and belongs to
+ * the client.
+ */
+static void handle_read(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
     const struct hf_record *hold = hf_txn_record(&op->txn, READ_MINE);
@@ -397,21 +449,23 @@ static void looked(struct hf_op *op)
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
-        /* Say whose it was, unless the named session is to be closed next. */
+        /* Report the hold's lease in the request, unless the request names a
+         * session whose lease the caller still needs in order to close it. */
         if (op->request && (!release->session.id[0] ||
-                            (op->core->options.is_shared && !release->last)))
+                            (op->core->options.in_arbiter && !release->last)))
             op->request->session.lease = hold->lease;
         if (op->txn.then[READ_WAITS].kind == HF_DO_COUNT) {
             release->is_verified = true;
-            look(op);
+            read_hold(op);
             return;
         }
-        note_result(op, &who);
-        /* A plain release would fail, and that may cost a commit. */
+        encode_result(op, &who);
+        /* If somebody waits, a plain delete would fail its condition and may
+         * still cost a commit. So go straight to the hand-off. */
         if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)
-            blocked(op);
+            handle_conflict(op);
         else
-            release_alone(op, false);
+            release_without_handoff(op, false);
     } else if (release->unsure) {
         released(op);
     } else {
@@ -420,7 +474,7 @@ static void looked(struct hf_op *op)
 }
 
 /* The hold is deleted. If it was shared and somebody waits, pass the key on. */
-static void went(struct hf_op *op)
+static void handle_deleted(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
 
@@ -436,12 +490,15 @@ static void went(struct hf_op *op)
         released(op);
 }
 
-/* Is the record of the result the reason why this try has not succeeded? A
- * local commit has an unknown outcome only if the disk has refused a write. */
+/*
+ * Return whether this try may have failed only because the store has no room
+ * for the last-run record. On SQLite a commit has an unknown outcome only if
+ * the disk has refused a write.
+ */
 static bool has_no_room_for_result(const struct hf_op *op,
                                    const struct hf_store_request *store)
 {
-    if (!op->u.release.ran.text || op->state == LOOK)
+    if (!op->u.release.ran.text || op->state == READ)
         return false;
     if (store->outcome == HF_OUTCOME_UNKNOWN)
         return op->core->options.traits.keeps_epoch ||
@@ -449,8 +506,11 @@ static bool has_no_room_for_result(const struct hf_op *op,
     return store->error.code != HF_ERR_UNAVAILABLE || store->remaining_ms;
 }
 
-/* A plain release would hide that the job has failed. If the lease is ended
- * instead, the history shows a run that died, which raises the same alarm. */
+/*
+ * Release without the last-run record. If the job has failed, a plain release
+ * would hide that from the history. So revoke its lease instead: the history
+ * then shows a run that died, which raises the same alarm.
+ */
 static void release_without_result(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
@@ -462,7 +522,7 @@ static void release_without_result(struct hf_op *op)
         hf_op_revoke_lease(op, release->lease);
         return;
     }
-    release_alone(op, op->state != TRY);
+    release_without_handoff(op, op->state != TRY);
 }
 
 static void release_answer(struct hf_op *op, struct hf_send *send)
@@ -471,7 +531,8 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
     struct hf_store_request *store = &send->store;
 
     if (op->state == SHARED_HANDOFF || op->state == SWEEP) {
-        /* Our hold is released already. If this failed, the waiters poll. */
+        /* Our hold is released already, so the outcome does not matter. If the
+         * hand-off has failed, the waiters get the key by polling. */
         released(op);
         return;
     }
@@ -485,14 +546,14 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
     }
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
-        if (op->state == LOOK)
-            looked(op);
+        if (op->state == READ)
+            handle_read(op);
         else if (op->txn.branch.held)
-            went(op);
-        else if (release->is_blind)
-            look(op);
+            handle_deleted(op);
+        else if (release->skips_reads)
+            read_hold(op);
         else
-            blocked(op);
+            handle_conflict(op);
         return;
     case HF_OUTCOME_REFUSED:
         if (++release->retries > RETRIES_MAX) {
@@ -501,22 +562,24 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
             return;
         }
         if (store->refusal == HF_REFUSED_LEASE) {
-            release_alone(op, true); /* a waiter is gone */
+            /* The lease of a waiter has ended, so give up the hand-off. */
+            release_without_handoff(op, true);
             return;
         }
         hf_seal_forget(op->core);
-        look(op);
+        read_hold(op);
         return;
     case HF_OUTCOME_UNKNOWN:
-        /* Harmless to repeat, because it compares our own revision. */
-        release->unsure = release->unsure || op->state != LOOK;
+        /* Repeating the release is safe, because it is conditional on the
+         * revision of our own hold. */
+        release->unsure = release->unsure || op->state != READ;
         if (++release->retries <= RETRIES_MAX) {
-            if (op->state == LOOK)
-                look(op);
+            if (op->state == READ)
+                read_hold(op);
             else if (has_no_room_for_result(op, store))
                 release_without_result(op);
             else
-                release_alone(op, op->state != TRY);
+                release_without_handoff(op, op->state != TRY);
             return;
         }
         break;
@@ -526,7 +589,7 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
             return;
         }
         if (op->state == HANDOFF && ++release->retries <= RETRIES_MAX) {
-            release_alone(op, true);
+            release_without_handoff(op, true);
             return;
         }
         break;

@@ -1,24 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * RENEW: send a keepalive, then read. A keepalive that succeeds does not prove
- * that the hold still exists, because a store may accept it for a lease that is
- * being revoked. So the answer to the client depends on a later read of the
- * epoch record, the session record and the holds. The client counts its
- * deadline from before the keepalive was sent.
+ * RENEW: send a keepalive for the session's lease, and then read. A successful
+ * keepalive does not prove that the holds still exist, because a store may
+ * accept it for a lease that is being revoked. So the answer depends on a later
+ * read of the epoch record, the session record and the holds. The client counts
+ * its deadline from before the keepalive was sent.
  *
- * The read is left out if the store promises, with the version of the lease,
- * that it would show the same as last time.
+ * The read is skipped if the lease has the same version as at an earlier
+ * renewal of the same holds. The store then guarantees that the read would give
+ * the same result.
  *
- * If that read finds the session revoked, the renewal is refused. The core
- * remembers that, and next time reads first, so that a client which goes on
- * asking does not keep its lease alive.
+ * If the read shows that operators have revoked the session, the renewal is
+ * refused. The core remembers such a lease and next time reads first, so that a
+ * client that keeps asking does not keep the lease alive.
  */
 #include <string.h>
 
 #include "core/force.h"
+#include "core/memo.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
-enum { START, KEEPALIVE, LOOK, LOOK_FIRST };
+enum { START, KEEPALIVE, READ, READ_FIRST };
 enum { RETRIES_MAX = 2 };
 enum { READ_EPOCH, READ_SESSION, READ_HOLDS };
 
@@ -40,7 +44,10 @@ static void keepalive(struct hf_op *op)
     op->u.renew.first = 0;
 }
 
-/* Where the core remembers that this session is revoked, or NULL. */
+/*
+ * Return the entry for this session's lease in the ring of revoked leases, or
+ * NULL.
+ */
 static hf_lease_id *find_revoked(const struct hf_op *op)
 {
     for (size_t i = 0; i < HF_REVOKED_MAX; i++) {
@@ -52,7 +59,7 @@ static hf_lease_id *find_revoked(const struct hf_op *op)
     return NULL;
 }
 
-static void look(struct hf_op *op, int state);
+static void read_holds(struct hf_op *op, int state);
 
 static void renew_start(struct hf_op *op)
 {
@@ -66,7 +73,7 @@ static void renew_start(struct hf_op *op)
     }
     for (i = 0; i < request->in.renew.hold_count; i++)
         request->in.renew.holds[i].is_held = false;
-    if (!hf_seal_need(op))
+    if (!hf_seal_require_open(op))
         return;
     if (hf_policy_has_outlived_epoch(op->core, request->session.id)) {
         hf_trace(op, "lost: the epoch has been advanced");
@@ -74,12 +81,12 @@ static void renew_start(struct hf_op *op)
         return;
     }
     if (find_revoked(op))
-        look(op, LOOK_FIRST);
+        read_holds(op, READ_FIRST);
     else
         keepalive(op);
 }
 
-/* The first hold that the current read does not cover. */
+/* Return the index of the first hold that the current read does not cover. */
 static size_t page_end(const struct hf_op *op)
 {
     size_t end = op->u.renew.first + HF_RENEW_PAGE;
@@ -89,13 +96,17 @@ static size_t page_end(const struct hf_op *op)
                : op->request->in.renew.hold_count;
 }
 
-/* A client that names no hold can learn of a forced one only by a refusal. */
-static bool is_blind(const struct hf_op *op)
+/*
+ * Return whether the renewal must also read forced/SESSION. A client that lists
+ * no holds cannot be told that one of them was force-released, so its whole
+ * renewal is refused instead.
+ */
+static bool lists_no_holds(const struct hf_op *op)
 {
-    return op->core->options.is_shared && !op->request->in.renew.hold_count;
+    return op->core->options.in_arbiter && !op->request->in.renew.hold_count;
 }
 
-static void look(struct hf_op *op, int state)
+static void read_holds(struct hf_op *op, int state)
 {
     const struct hf_request *request = op->request;
     size_t i;
@@ -112,11 +123,11 @@ static void look(struct hf_op *op, int state)
         hf_path_of_hold(path, &request->in.renew.holds[i]);
         (void)hf_txn_get(&op->txn, HF_THEN, path);
     }
-    if (is_blind(op)) {
+    if (lists_no_holds(op)) {
         hf_path_of(op->u.renew.forced, "forced", request->session.id);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.forced);
     }
-    if (op->core->options.is_shared) {
+    if (op->core->options.in_arbiter) {
         hf_path_of(op->u.renew.revoked, "revoked", request->session.id);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.revoked);
     }
@@ -125,10 +136,11 @@ static void look(struct hf_op *op, int state)
 }
 
 /*
- * Does the hold still exist? The grant id is compared too, because a revision
- * may repeat in another epoch. Errors: NOMEM; the answer is then unknown.
+ * Set ref->is_held to whether `hold` is still the client's hold. The grant id
+ * is compared as well as the revision, because a revision may repeat in another
+ * epoch. Errors: NOMEM; the answer is then unknown.
  */
-static enum hf_err judge_hold(const struct hf_record *hold,
+static enum hf_err check_hold(const struct hf_record *hold,
                               struct hf_hold_ref *ref, struct hf_error *error)
 {
     struct hf_holder who;
@@ -150,7 +162,7 @@ static void begin_again(struct hf_op *op)
     hf_seal_forget(op->core);
     if (op->u.renew.retries++ >= RETRIES_MAX)
         hf_op_fail(op, HF_ERR_SEALED, "the epoch keeps changing");
-    else if (hf_seal_need(op))
+    else if (hf_seal_require_open(op))
         keepalive(op);
 }
 
@@ -160,7 +172,7 @@ static void renewed(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-static void looked(struct hf_op *op)
+static void handle_read(struct hf_op *op)
 {
     struct hf_request *request = op->request;
     const struct hf_record *session = hf_txn_record(&op->txn, READ_SESSION);
@@ -184,11 +196,13 @@ static void looked(struct hf_op *op)
             hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE);
         struct hf_error error;
 
-        /* No version of this lease would tell of the hold of another. */
-        if (hold && op->core->options.is_shared &&
+        /* A hold on another lease does not count. Its end would not change the
+         * version of our lease, so a cached answer about it could become
+         * wrong. */
+        if (hold && op->core->options.in_arbiter &&
             hold->lease != request->session.lease)
             hold = NULL;
-        if (judge_hold(hold, &request->in.renew.holds[i], &error)) {
+        if (check_hold(hold, &request->in.renew.holds[i], &error)) {
             hf_op_fail_with(op, &error);
             return;
         }
@@ -199,17 +213,20 @@ static void looked(struct hf_op *op)
     }
     if (i < request->in.renew.hold_count) {
         op->u.renew.first = i;
-        look(op, op->state);
+        read_holds(op, op->state);
         return;
     }
     hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
-    /* Otherwise the guard of every renewal would fail from now on. */
+    /* The epoch record was rewritten with the same epoch. Drop the cached
+     * revision, or the guard of every later keepalive would fail, and each
+     * renewal would need a read. */
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     renewed(op);
 }
 
-static void kept_alive(struct hf_op *op, const struct hf_store_request *store)
+static void handle_keepalive(struct hf_op *op,
+                             const struct hf_store_request *store)
 {
     const struct hf_renew_in *in = &op->request->in.renew;
     const struct hf_seal *seal = &op->core->seal;
@@ -219,7 +236,7 @@ static void kept_alive(struct hf_op *op, const struct hf_store_request *store)
         op->core, op->request->session.id, in,
         store->guard.revision == seal->revision ? store->lease_version : 0);
     if (!hf_memo_has_renewal(&op->core->memo, op->u.renew.digest)) {
-        look(op, LOOK);
+        read_holds(op, READ);
         return;
     }
     for (size_t i = 0; i < in->hold_count; i++)
@@ -227,15 +244,20 @@ static void kept_alive(struct hf_op *op, const struct hf_store_request *store)
     renewed(op);
 }
 
+/*
+ * Return the record that says why this renewal must be refused, or NULL if the
+ * read found none.
+ */
 static const struct hf_record *revocation(const struct hf_op *op)
 {
     const struct hf_record *revoked;
 
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         return NULL;
     revoked = hf_txn_record(&op->txn, op->txn.branch.then_count - 1);
-    return !revoked && is_blind(op) ? hf_txn_record(&op->txn, READ_HOLDS)
-                                    : revoked;
+    if (!revoked && lists_no_holds(op))
+        return hf_txn_record(&op->txn, READ_HOLDS); /* forced/SESSION */
+    return revoked;
 }
 
 static void refuse_revoked(struct hf_op *op)
@@ -256,7 +278,10 @@ static void refuse_revoked(struct hf_op *op)
                    force.words.approved_by, force.words.reason);
 }
 
-/* The record has gone with its lease, or the store is another one. */
+/*
+ * The revocation that the core remembered is not in the store: it has ended
+ * with its lease, or the store was replaced. Renew in the normal way.
+ */
 static void forget_revoked(struct hf_op *op)
 {
     hf_lease_id *known = find_revoked(op);
@@ -273,13 +298,13 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
         if (op->state == KEEPALIVE) {
-            kept_alive(op, store);
+            handle_keepalive(op, store);
         } else if (revocation(op)) {
             refuse_revoked(op);
-        } else if (op->state == LOOK_FIRST) {
+        } else if (op->state == READ_FIRST) {
             forget_revoked(op);
         } else {
-            looked(op);
+            handle_read(op);
         }
         return;
     case HF_OUTCOME_REFUSED:
@@ -303,6 +328,7 @@ const struct hf_op_kind hf_op_renew = {
     .unset = sizeof(((struct hf_op *)0)->u.renew.paths),
     .start = renew_start,
     .answer = renew_answer,
-    /* The holds are in the client's memory, so do not continue. */
+    /* The list of holds is in the client's memory, so the operation must end
+     * when the client goes. */
     .gone = hf_op_end,
 };

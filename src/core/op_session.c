@@ -1,29 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * SESSION_OPEN, SESSION_CLOSE and JOB: grant a lease, end it, and record what
- * runs under it. Opening a session costs no commit, because its record is
- * written with its first hold.
+ * SESSION_OPEN grants the lease of a session, SESSION_CLOSE revokes it, and JOB
+ * tells the store which processes run under it. Opening a session writes no
+ * record, and so costs no commit. The session record is written later, by an
+ * ACQUIRE.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/hex.h"
 #include "core/op.h"
+#include "core/policy.h"
+#include "core/seal.h"
 
 static void open_start(struct hf_op *op)
 {
     const struct hf_class *class;
     const struct hf_open_in *in;
 
-    if (!op->request) { /* its client has gone while the epoch was read */
+    /* The client has gone while the epoch was being read. */
+    if (!op->request) {
         hf_op_end(op);
         return;
     }
     class = hf_policy_class(op);
     in = &op->request->in.open;
 
-    /* The id of the session names its epoch. */
-    if (!class || (op->core->options.is_shared && !hf_seal_known(op)))
+    /* In an arbiter the session id contains the epoch, so the epoch must be
+     * known first. */
+    if (!class || (op->core->options.in_arbiter && !hf_seal_require_known(op)))
         return;
     op->u.open_ttl_ms = in->ttl_ms ? in->ttl_ms : class->ttl_default_ms;
     hf_op_lease_request(op, HF_STORE_LEASE_GRANT, 0)->ttl_ms =
@@ -57,9 +62,9 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
         hf_op_fail_with(op, &store->error);
         return;
     }
-    if (op->core->options.is_shared) {
-        hf_policy_name_session(op, store->lease, op->u.open_ttl_ms,
-                               request->session.id);
+    if (op->core->options.in_arbiter) {
+        hf_policy_make_session_id(op, store->lease, op->u.open_ttl_ms,
+                                  request->session.id);
     } else {
         hf_hex_number(store->lease, 16, request->session.id);
         hf_hex(request->in.open.random, sizeof(request->in.open.random),
@@ -101,13 +106,14 @@ static void revoke_lease(struct hf_op *op)
 }
 
 /*
- * An arbiter has opened this session, and could not tell the client. The client
- * may ask another arbiter, which finds the grant and adopts the session
- * (op_acquire.c). Each of the two puts its record only if that of the other is
- * absent, so either the job runs, or the key is taken back.
+ * Mark the session as abandoned before closing it. An arbiter does this if it
+ * has opened the session and could not deliver the grant. The client may
+ * meanwhile ask another arbiter, which finds the grant and adopts the session
+ * (op_acquire.c). Each arbiter puts its record only if the other's record is
+ * absent, so either the job runs or the key is released, never both.
  *
- * The record also tells the history that no job has died (op_watch.c). That is
- * its only purpose if nobody can adopt the session.
+ * The record also tells the history that the hold did not end because a job
+ * died (op_watch.c). If nobody can adopt the session, that is its only purpose.
  */
 static void abandon(struct hf_op *op)
 {
@@ -134,7 +140,10 @@ static void close_start(struct hf_op *op)
         revoke_lease(op);
 }
 
-/* REFUSED means that the lease is gone, which is as good as ended. */
+/*
+ * Answer the client by the store's outcome. REFUSED counts as success, because
+ * it means that the lease is already gone.
+ */
 static void plain_answer(struct hf_op *op, struct hf_send *send)
 {
     if (!op->request) {
@@ -149,8 +158,11 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
     hf_op_fail_with(op, &send->store.error);
 }
 
-/* No client will close this session. And a grant that is stuck on its way to
- * the store may arrive at the moment when the store is back. */
+/*
+ * Return whether to keep trying to abandon the session during an outage. No
+ * client will ever close this session. And a grant that is still on its way to
+ * the store may commit just when the store is back.
+ */
 static bool must_try_again(const struct hf_op *op,
                            const struct hf_store_request *store)
 {
@@ -174,7 +186,9 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
     bool is_decided = op->state == CLOSE_ABANDON &&
                       send->store.outcome == HF_OUTCOME_COMMITTED;
 
-    /* A lease that is gone may have been adopted, and have served its job. */
+    /* Report the session as adopted unless our record was certainly written. If
+     * the lease is gone, another arbiter may have adopted it, and the job may
+     * have run. */
     if (op->request && op->state == CLOSE_ABANDON)
         op->request->out.close.was_adopted =
             !is_decided || !op->txn.branch.held;
@@ -210,6 +224,7 @@ const struct hf_op_kind hf_op_job = {
     .name = "JOB",
     .start = job_start,
     .answer = plain_answer,
-    /* The path of the cgroup is in the client's memory, so cancel. */
+    /* The path of the cgroup is in the client's memory, so the operation must
+     * end when the client goes. */
     .gone = hf_op_end,
 };

@@ -1,23 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * TRAIL: the arbiter has read the answer from its trail
- * (arbiter/trail/trail.c). This removes the keys that the client may not see.
+ * TRAIL: the arbiter has already read the answer from its audit trail
+ * (arbiter/trail/trail.c). This operation only removes the keys that the client
+ * may not see.
  */
 #include <string.h>
 
 #include "api/run.h"
 #include "core/op.h"
+#include "core/policy.h"
 
-static void hide(const struct hf_op *op, struct hf_trail_out *out)
+static bool shows_row(const struct hf_op *op, const struct hf_audit_row *row)
+{
+    if (strcmp(row->change, "policy") == 0)
+        return hf_policy_shows_rules(op);
+    return hf_policy_shows(op, row->key);
+}
+
+static void remove_hidden(const struct hf_op *op, struct hf_trail_out *out)
 {
     size_t rows = 0;
     size_t runs = 0;
     size_t jobs = 0;
 
     for (size_t i = 0; i < out->row_count; i++)
-        if (strcmp(out->rows[i].change, "policy") == 0
-                ? hf_policy_shows_rules(op)
-                : hf_policy_shows(op, out->rows[i].key))
+        if (shows_row(op, &out->rows[i]))
             memmove(&out->rows[rows++], &out->rows[i], sizeof(*out->rows));
     for (size_t i = 0; i < out->run_count; i++)
         if (hf_policy_shows(op, out->runs[i].key))
@@ -34,14 +41,15 @@ static void trail_start(struct hf_op *op)
 {
     struct hf_request *request = op->request;
 
-    if (!op->core->options.is_shared) {
+    if (!op->core->options.in_arbiter) {
         hf_op_fail(op, HF_ERR_USAGE, "only an arbiter keeps a trail");
         return;
     }
-    /* A prefix too: `more` would spell out a hidden key, letter by letter. */
-    if (!hf_policy_allows_look(op))
+    /* Refuse a prefix of hidden keys too. Otherwise the flag `more` would let a
+     * client guess a hidden key letter by letter. */
+    if (!hf_policy_allows_read(op))
         return;
-    hide(op, &request->out.trail);
+    remove_hidden(op, &request->out.trail);
     request->out.trail.hides =
         !request->whole && !hf_policy_shows_all(op, request->key);
     hf_op_finish(op, HF_ANSWER_DONE);

@@ -2,41 +2,59 @@
 /*
  * The waiting part of ACQUIRE. A waiter has a row in the queue of the key,
  * attached to its lease. A release passes the key to the head of the queue in
- * the same transaction; the waiter notices this by a watch on its own row.
+ * the same transaction. The waiter notices this through a watch on its own row.
  *
- * If nobody passes the key on, because the holder died, the waiter gets it by
- * polling: one transaction that takes the key if nobody holds it and nobody is
- * ahead in the queue. Since its conditions name the rows ahead, the store
- * removes those whose owners are dead. A poll that fails costs no commit: where
- * it would, the poll only reads until it finds the key free.
+ * If the holder dies, nobody passes the key on, and the waiter gets it by
+ * polling. A poll is one transaction that takes the key if nobody holds it and
+ * nobody is ahead in the queue. Its conditions name the rows ahead, which makes
+ * the SQLite store remove those whose owners are dead. On etcd a failed write
+ * would cost a commit, so there a poll only reads until it finds the key free.
  *
- * If several clients of this service wait for a key, only the first of them
- * watches and polls. The others sleep: nothing can happen to them before it
- * happens to the first, and when it no longer waits, the next one takes over.
- * A sleeping waiter has no operation, only a struct hf_waiter.
+ * If several clients of this core wait for one key, only the first of them
+ * watches and polls. The others sleep, because none of them can get the key
+ * before the first. When the first stops waiting, the next takes over. A
+ * sleeping waiter has no operation, only a struct hf_waiter.
  */
 #include <string.h>
 
 #include "base/hex.h"
 #include "core/acquire.h"
+#include "core/freeze.h"
 #include "core/min_hold.h"
+#include "core/policy.h"
+#include "core/queue.h"
+#include "core/seal.h"
+#include "core/wait.h"
+#include "core/wait_queues.h"
 
 enum { RETRIES_MAX = 12 };
-/* Waiters far back poll less often; others notice if the head is dead. */
-enum { DEEP_FACTOR = 4 };
-/* On a local store each waiter is a process that polls by itself. A crowd of
- * them shares this many polls a second. */
+/*
+ * A waiter far back in the queue polls this many times less often. The waiters
+ * near the head will notice a dead holder.
+ */
+enum { FAR_BACK_FACTOR = 4 };
+/*
+ * On a local store each waiter is a process that polls by itself. Those far
+ * back in a long queue slow down so that together they make about CROWD_POLLS
+ * polls a second. That adds at most CROWD_MAX_S seconds between two polls.
+ */
 enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
-/* All keys of one service share this many polls a second. */
+/*
+ * The polls for all keys of one core are limited to about this many a second.
+ */
 enum { SERVICE_POLLS = 2000 };
 
-/* The next in the queue polls after 25 ms first, then after 50 and so on. */
+/*
+ * The waiter at the head of the queue makes its first poll after 25 ms, and
+ * doubles that pause for each of its first five polls.
+ */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
 
 /*
- * About a second. The grant id varies it, to spread the polls of waiters.
- * Sooner at first: if the holder was killed just before we came, its last
- * processes are gone within milliseconds.
+ * Return the pause before the next poll, normally about a second. A byte of the
+ * grant id varies it, so that waiters do not poll in step. The first polls come
+ * sooner: if the holder was killed just before we came, its last processes are
+ * gone within milliseconds.
  */
 static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
 {
@@ -44,27 +62,34 @@ static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
 
     if (keys > SERVICE_POLLS)
         ms = ms * (int64_t)keys / SERVICE_POLLS;
-    else if (waiter->ahead_count == 0 && !waiter->deep &&
+    else if (waiter->ahead_count == 0 && !waiter->is_far_back &&
              waiter->early_polls < EARLY_POLLS)
         return hf_span_ms(FIRST_POLL_MS << waiter->early_polls++);
-    return hf_span_ms(waiter->deep ? (DEEP_FACTOR + waiter->crowd) * ms : ms);
+    if (waiter->is_far_back)
+        ms *= FAR_BACK_FACTOR + waiter->extra_poll_s;
+    return hf_span_ms(ms);
 }
 
-static void count_crowd(struct hf_op *op, const struct hf_acquire_seen *seen)
+/*
+ * On a local store, lengthen the pause between polls according to the length of
+ * the queue.
+ */
+static void adapt_poll_rate(struct hf_op *op,
+                            const struct hf_acquire_seen *seen)
 {
     uint64_t seconds = seen->waits ? seen->waits->count / CROWD_POLLS : 0;
 
     if (op->core->options.traits.local)
-        op->u.acquire.crowd =
+        op->u.acquire.extra_poll_s =
             (uint8_t)(seconds < CROWD_MAX_S ? seconds : CROWD_MAX_S);
 }
 
 /*
- * Where commits are expensive, a waiter joins the queue without reading it, and
- * looks afterwards. A crowd can then join in one group commit, since none of
- * them reads what the others write.
+ * Return whether to join the queue without reading it. Where commits are
+ * expensive, a waiter reads the queue only afterwards. Many waiters can then
+ * join in one group commit, since none of them reads what the others write.
  */
-static bool joins_blindly(const struct hf_op *op)
+static bool joins_without_reading(const struct hf_op *op)
 {
     return !op->core->options.traits.cheap_conflict;
 }
@@ -86,28 +111,29 @@ void hf_wait_enqueue(struct hf_op *op)
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
     hf_acquire_unless_withdrawn(op);
-    if (joins_blindly(op)) {
+    if (joins_without_reading(op)) {
         (void)hf_txn_get(&op->txn, HF_THEN, op->paths.wait);
         (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.epoch);
         (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.session);
     } else {
-        hf_acquire_reads(op, HF_THEN);
-        hf_acquire_reads(op, HF_OTHERWISE);
+        hf_acquire_add_reads(op, HF_THEN);
+        hf_acquire_add_reads(op, HF_OTHERWISE);
     }
     hf_acquire_put_session(op, HF_THEN);
     hf_txn_put(&op->txn, HF_THEN, op->paths.wait, acquire->holder_value.text,
                acquire->holder_value.size, acquire->session.lease);
-    hf_acquire_move(op, HF_ACQUIRE_ENQUEUE);
+    hf_acquire_set_state(op, HF_ACQUIRE_ENQUEUE);
     hf_op_send(op, &op->txn.send);
 }
 
-/* Does nothing block us, according to the last read? */
-static bool may_go(const struct hf_op *op, const struct hf_acquire_seen *seen)
+/* Return whether the last read shows nothing that blocks us. */
+static bool is_our_turn(const struct hf_op *op,
+                        const struct hf_acquire_seen *seen)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
 
     return !seen->hold && !seen->min_hold && acquire->ahead_count == 0 &&
-           !acquire->deep && !seen->share && !hf_is_frozen(op) &&
+           !acquire->is_far_back && !seen->share && !hf_is_frozen(op) &&
            (acquire->mode == HF_SHARED || seen->shares->count == 0);
 }
 
@@ -117,59 +143,62 @@ void hf_wait_enqueued(struct hf_op *op)
     struct hf_store_request *store = &op->txn.send.store;
     struct hf_acquire_seen seen;
 
-    if (hf_acquire_refused(op, store))
+    if (hf_acquire_handle_refusal(op, store))
         return;
     if (store->outcome == HF_OUTCOME_FAILED) {
         hf_acquire_failed(op, store);
         return;
     }
-    if (!joins_blindly(op))
-        hf_acquire_see(op, &seen);
+    if (!joins_without_reading(op))
+        hf_acquire_get_reads(op, &seen);
     else if (op->txn.branch.held)
         seen = (struct hf_acquire_seen){.wait = hf_txn_record(&op->txn, 0)};
     else
         seen = (struct hf_acquire_seen){.epoch = hf_txn_record(&op->txn, 0),
                                         .session = hf_txn_record(&op->txn, 1)};
-    count_crowd(op, &seen);
+    adapt_poll_rate(op, &seen);
     if (!op->txn.branch.held) {
-        /* The epoch or session record has changed, or this is a late copy. */
-        if (!hf_acquire_stale(op, &seen))
+        /* The epoch or session record has changed, or the client has withdrawn
+         * this request. */
+        if (!hf_acquire_handle_stale(op, &seen))
             hf_acquire_retry(op);
         return;
     }
     acquire->wait_revision = store->revision;
     acquire->wait_created = seen.wait ? seen.wait->created : store->revision;
-    acquire->looked_at = store->revision;
+    acquire->read_revision = store->revision;
     if (acquire->session.revision == 0)
         acquire->session.revision = store->revision;
     if (!seen.waits) {
         acquire->saw_free = false;
-        /* In a crowd only the first one here looks, at its first poll. */
+        /* Do not read a long queue now. Only this core's first waiter reads it,
+         * at its first poll. */
         if (hf_acquire_is_crowded(op))
-            hf_wait_stay(op);
+            hf_wait_sleep(op);
         else
-            hf_acquire_go(op);
+            hf_acquire_next_step(op);
         return;
     }
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen.waits);
     if (op->request && op->request->in.acquire.tell_early)
-        hf_acquire_tell_who(op, &seen);
-    acquire->saw_free = may_go(op, &seen);
+        hf_acquire_report_blocker(op, &seen);
+    acquire->saw_free = is_our_turn(op, &seen);
     if (acquire->saw_free)
-        hf_acquire_go(op); /* checks first whether the store is sealed */
+        /* This checks that the store is not sealed, and then polls. */
+        hf_acquire_next_step(op);
     else
-        hf_wait_stay(op);
+        hf_wait_sleep(op);
 }
 
-/* ---- sleeping ------------------------------------------------------------ */
+/* ---- sleeping ----------------------------------------------------------- */
 
 static struct hf_timers *timers_of(struct hf_core *core)
 {
     return &core->queues.timers;
 }
 
-/* End the operation, and keep of it what the waiter needs. */
-static struct hf_waiter *fall_asleep(struct hf_op *op)
+/* Save what the waiter needs to continue later, and end the operation. */
+static struct hf_waiter *save_waiter(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_waiter *waiter = acquire->waiter;
@@ -183,11 +212,11 @@ static struct hf_waiter *fall_asleep(struct hf_op *op)
     waiter->since_wall_ms = acquire->since_wall_ms;
     waiter->until = acquire->until;
     waiter->wait_revision = acquire->wait_revision;
-    waiter->looked_at = acquire->looked_at;
+    waiter->read_revision = acquire->read_revision;
     waiter->mode = acquire->mode;
     waiter->early_polls = acquire->early_polls;
-    waiter->crowd = acquire->crowd;
-    waiter->deep = acquire->deep;
+    waiter->extra_poll_s = acquire->extra_poll_s;
+    waiter->is_far_back = acquire->is_far_back;
     waiter->ahead_count = acquire->ahead_count;
     memcpy(waiter->grant, acquire->grant, sizeof(waiter->grant));
     memcpy(waiter->ahead, acquire->ahead, sizeof(waiter->ahead));
@@ -198,8 +227,12 @@ static struct hf_waiter *fall_asleep(struct hf_op *op)
     return waiter;
 }
 
-/* The reverse. NULL if out of memory: the waiter still sleeps. */
-static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
+/*
+ * Create an operation for a sleeping waiter, and restore its saved state.
+ * Returns NULL if out of memory; the waiter then still sleeps.
+ */
+static struct hf_op *restore_waiter(struct hf_core *core,
+                                    struct hf_waiter *waiter)
 {
     struct hf_acquire *acquire;
     struct hf_op *op;
@@ -224,11 +257,11 @@ static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
     acquire->until = waiter->until;
     acquire->wait_revision = waiter->wait_revision;
     acquire->wait_created = waiter->created;
-    acquire->looked_at = waiter->looked_at;
+    acquire->read_revision = waiter->read_revision;
     acquire->mode = waiter->mode;
     acquire->early_polls = waiter->early_polls;
-    acquire->crowd = waiter->crowd;
-    acquire->deep = waiter->deep;
+    acquire->extra_poll_s = waiter->extra_poll_s;
+    acquire->is_far_back = waiter->is_far_back;
     acquire->ahead_count = waiter->ahead_count;
     memcpy(acquire->grant, waiter->grant, sizeof(acquire->grant));
     memcpy(acquire->ahead, waiter->ahead, sizeof(acquire->ahead));
@@ -236,7 +269,9 @@ static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
     return op;
 }
 
-/* Watch the row of the first waiter, from its last read on. */
+/*
+ * Watch the row of the first waiter for changes since that waiter's last read.
+ */
 static void watch(struct hf_core *core, struct hf_wait_queue *queue)
 {
     struct hf_store_request *store = &queue->watch.store;
@@ -245,24 +280,25 @@ static void watch(struct hf_core *core, struct hf_wait_queue *queue)
     hf_hex(queue->first->grant, HF_GRANT_ID_SIZE, queue->row_grant);
     store->kind = HF_STORE_WATCH;
     store->prefix = hf_bytes_of(queue->row);
-    store->after = queue->first->looked_at;
-    /* The head of the queue must know that it is, because it polls for all. */
+    store->after = queue->first->read_revision;
+    /* A waiter far back polls seldom. Ask the store to wake it also when it
+     * becomes the head of the queue, which has to poll often. */
     store->wake =
-        queue->first->deep ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
+        queue->first->is_far_back ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
     hf_send(core, NULL, &queue->watch);
 }
 
-/* Let the first waiter look, in the next step, how things are. */
-static void rouse_first(struct hf_core *core, struct hf_wait_queue *queue)
+/* Make the first waiter poll in the next step. */
+static void wake_first(struct hf_core *core, struct hf_wait_queue *queue)
 {
     if (queue->first && queue->first->asleep)
         hf_timers_set(timers_of(core), &queue->first->timer, core->now);
 }
 
-void hf_wait_stay(struct hf_op *op)
+void hf_wait_sleep(struct hf_op *op)
 {
     struct hf_core *core = op->core;
-    bool deaf = op->u.acquire.deaf;
+    bool skips_watch = op->u.acquire.skips_watch;
     uint64_t created = op->u.acquire.wait_created;
     const struct hf_waiter *first;
     struct hf_waiter *waiter;
@@ -272,29 +308,30 @@ void hf_wait_stay(struct hf_op *op)
         hf_wait_leave(op);
         return;
     }
-    waiter = fall_asleep(op);
+    waiter = save_waiter(op);
     queue = waiter->queue;
     first = queue->first;
     hf_queues_position(waiter, created);
     hf_timers_set(timers_of(core), &waiter->timer, waiter->until);
     if (queue->first != first && first) {
-        /* Somebody else is the first one now. */
+        /* Another waiter has become the first of this key, so the watch is on
+         * the wrong row. */
         hf_send_cancel(core, &queue->watch);
-        rouse_first(core, queue);
+        wake_first(core, queue);
     } else if (queue->first == waiter) {
         struct hf_span pause = poll_after(waiter, core->queues.keys);
 
         hf_timers_set(
             timers_of(core), &waiter->timer,
             hf_time_min(waiter->until, hf_time_add(core->now, pause)));
-        if (!deaf)
+        if (!skips_watch)
             watch(core, queue);
     }
 }
 
 void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter)
 {
-    struct hf_op *op = wake_up(core, waiter);
+    struct hf_op *op = restore_waiter(core, waiter);
 
     if (!op) {
         hf_timers_set(timers_of(core), &waiter->timer,
@@ -307,7 +344,7 @@ void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter)
     if (hf_time_reached(waiter->until, core->now))
         hf_wait_leave(op);
     else
-        hf_acquire_go(op);
+        hf_acquire_next_step(op);
 }
 
 void hf_wait_gone(struct hf_core *core, struct hf_request *request)
@@ -342,19 +379,20 @@ void hf_wait_over(struct hf_op *op)
     if (!next || !next->asleep)
         return;
     if (acquire->has_key && acquire->mode == HF_EXCLUSIVE) {
-        /* It holds the key now, so there is nothing to see yet. */
+        /* The waiter that leaves now holds the key exclusively, so the next
+         * waiter need not poll yet. It only starts to watch. */
         hf_timers_set(
             timers_of(core), &next->timer,
             hf_time_min(next->until, hf_time_add(core->now, hf_span_ms(1000))));
         watch(core, queue);
     } else {
-        rouse_first(core, queue);
+        wake_first(core, queue);
     }
 }
 
-/* ---- looking ------------------------------------------------------------- */
+/* ---- polling ------------------------------------------------------------ */
 
-/* The path of a row that is ahead of ours. */
+/* Build and return the path of row number `place` among those ahead of ours. */
 static const char *row_ahead(struct hf_op *op, size_t place)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -367,9 +405,12 @@ static const char *row_ahead(struct hf_op *op, size_t place)
     return acquire->rows[place];
 }
 
-/* We are too far back to take the key: make the store remove dead waiters ahead
- * of us, and read. */
-static void look_from_afar(struct hf_op *op)
+/*
+ * Build the poll of a waiter that is too far back to take the key. It reads the
+ * queue. It also names the rows at the head in a writing transaction, which
+ * makes the SQLite store remove those whose owners are dead.
+ */
+static void poll_from_far_back(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     size_t i;
@@ -378,16 +419,20 @@ static void look_from_afar(struct hf_op *op)
         hf_txn_if_absent(&op->txn, row_ahead(op, i));
     if (acquire->ahead_count > 0)
         hf_txn_delete(&op->txn, HF_THEN, acquire->rows[0]);
-    hf_acquire_reads(op, HF_THEN);
-    hf_acquire_reads(op, HF_OTHERWISE);
+    hf_acquire_add_reads(op, HF_THEN);
+    hf_acquire_add_reads(op, HF_OTHERWISE);
 }
 
 static void only_read(struct hf_op *op)
 {
     op->txn.send.store.expect = op->core->seal.identity;
-    hf_acquire_reads(op, HF_THEN);
+    hf_acquire_add_reads(op, HF_THEN);
 }
 
+/*
+ * Build the poll that takes the key if it is free and all rows ahead of ours
+ * are gone.
+ */
 static void take_if_free(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -402,52 +447,55 @@ static void take_if_free(struct hf_op *op)
     for (i = 0; i < acquire->ahead_count; i++)
         hf_txn_if_absent(&op->txn, row_ahead(op, i));
     hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
-    hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
+    hf_txn_put(&op->txn, HF_THEN, hf_acquire_hold_path(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
     hf_acquire_put_min_hold(op);
-    hf_acquire_spare_share(op);
-    hf_acquire_reads(op, HF_OTHERWISE);
+    hf_acquire_unless_share_exists(op);
+    hf_acquire_add_reads(op, HF_OTHERWISE);
 }
 
-void hf_wait_look(struct hf_op *op)
+void hf_wait_poll(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
     acquire->only_reads =
         hf_is_frozen(op) ||
         (!op->core->options.traits.cheap_conflict && !acquire->saw_free);
-    if (!acquire->only_reads && !acquire->deep && !hf_acquire_need_lease(op))
+    if (!acquire->only_reads && !acquire->is_far_back &&
+        !hf_acquire_need_lease(op))
         return;
     if (!hf_acquire_encode(op))
         return;
     hf_txn_begin(&op->txn);
     if (acquire->only_reads)
         only_read(op);
-    else if (acquire->deep)
-        look_from_afar(op);
+    else if (acquire->is_far_back)
+        poll_from_far_back(op);
     else
         take_if_free(op);
-    hf_acquire_move(op, HF_ACQUIRE_LOOK);
+    hf_acquire_set_state(op, HF_ACQUIRE_POLL);
     hf_op_send(op, &op->txn.send);
 }
 
 /* Decide what to do after a poll that did not get the key. */
-static void judge_look(struct hf_op *op, const struct hf_acquire_seen *seen)
+static void continue_after_poll(struct hf_op *op,
+                                const struct hf_acquire_seen *seen)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     bool again;
     bool moved;
 
     if (!seen->wait) {
-        /* Our row is gone without a grant, but the session still exists. */
+        /* Our row is gone without a grant, but the session still exists. Join
+         * the queue again. */
         acquire->wait_revision = 0;
         hf_acquire_retry(op);
         return;
     }
     if (op->request && op->request->in.acquire.tell_early &&
         !op->request->out.acquire.blockers.infos)
-        hf_acquire_tell_who(op, seen);
+        hf_acquire_report_blocker(op, seen);
     again = seen->wait->changed != acquire->wait_revision;
     acquire->wait_revision = seen->wait->changed;
     acquire->wait_created = seen->wait->created;
@@ -457,23 +505,23 @@ static void judge_look(struct hf_op *op, const struct hf_acquire_seen *seen)
     moved =
         !acquire->only_reads && op->txn.branch.held && acquire->ahead_count > 0;
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen->waits);
-    acquire->saw_free = may_go(op, seen);
+    acquire->saw_free = is_our_turn(op, seen);
     if (moved) {
-        hf_acquire_go(op);
+        hf_acquire_next_step(op);
         return;
     }
     if ((again || acquire->saw_free) && ++acquire->retries <= RETRIES_MAX) {
-        hf_acquire_go(op);
+        hf_acquire_next_step(op);
         return;
     }
     acquire->retries = 0;
-    hf_wait_stay(op);
+    hf_wait_sleep(op);
 }
 
-void hf_wait_looked(struct hf_op *op)
+void hf_wait_polled(struct hf_op *op)
 {
     struct hf_store_request *store = &op->txn.send.store;
-    bool takes = !op->u.acquire.deep && !op->u.acquire.only_reads;
+    bool takes = !op->u.acquire.is_far_back && !op->u.acquire.only_reads;
     struct hf_acquire_seen seen;
     uint64_t revision;
 
@@ -481,26 +529,26 @@ void hf_wait_looked(struct hf_op *op)
         (store->outcome == HF_OUTCOME_UNKNOWN && op->u.acquire.only_reads)) {
         /* The store is unavailable: keep waiting until the limit, but without a
          * watch, which might wake us again and again for nothing. */
-        op->u.acquire.deaf = true;
-        hf_wait_stay(op);
+        op->u.acquire.skips_watch = true;
+        hf_wait_sleep(op);
         return;
     }
-    if (hf_acquire_refused(op, store))
+    if (hf_acquire_handle_refusal(op, store))
         return;
     if (op->txn.branch.held && takes) {
         hf_acquire_granted(op, store->revision);
         return;
     }
-    hf_acquire_see(op, &seen);
-    count_crowd(op, &seen);
-    op->u.acquire.looked_at = store->revision;
+    hf_acquire_get_reads(op, &seen);
+    adapt_poll_rate(op, &seen);
+    op->u.acquire.read_revision = store->revision;
     revision = hf_acquire_granted_at(op, &seen);
     if (revision && hf_seal_agrees(op->core, seen.epoch)) {
         hf_acquire_granted(op, revision);
         return;
     }
-    if (!hf_acquire_stale(op, &seen))
-        judge_look(op, &seen);
+    if (!hf_acquire_handle_stale(op, &seen))
+        continue_after_poll(op, &seen);
 }
 
 void hf_wait_leave(struct hf_op *op)
@@ -508,16 +556,18 @@ void hf_wait_leave(struct hf_op *op)
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, op->paths.wait, op->u.acquire.wait_revision);
     hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
-    hf_acquire_reads(op, HF_THEN);
-    hf_acquire_reads(op, HF_OTHERWISE);
-    /* Those who do not read the queue can leave it in one group commit. */
+    hf_acquire_add_reads(op, HF_THEN);
+    hf_acquire_add_reads(op, HF_OTHERWISE);
+    /* In a long queue, replace the read of the queue with a cheap count of our
+     * own row. Waiters that do not read the queue can leave it together in one
+     * group commit. */
     if (hf_acquire_is_crowded(op)) {
         op->txn.then[op->txn.branch.then_count - 1] =
             op->txn.otherwise[op->txn.branch.otherwise_count - 1] =
                 (struct hf_action){.kind = HF_DO_COUNT,
                                    .key = hf_bytes_of(op->paths.wait)};
     }
-    hf_acquire_move(op, HF_ACQUIRE_LEAVE);
+    hf_acquire_set_state(op, HF_ACQUIRE_LEAVE);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -530,7 +580,9 @@ void hf_wait_left(struct hf_op *op)
 
     if (store->outcome == HF_OUTCOME_UNKNOWN &&
         ++acquire->retries <= RETRIES_MAX) {
-        hf_wait_leave(op); /* compares a revision: harmless to repeat */
+        /* Repeating this is safe, because the delete is conditional on the
+         * revision of our row. */
+        hf_wait_leave(op);
         return;
     }
     if (store->outcome != HF_OUTCOME_COMMITTED) {
@@ -539,7 +591,7 @@ void hf_wait_left(struct hf_op *op)
         hf_op_fail_with(op, &store->error);
         return;
     }
-    hf_acquire_see(op, &seen);
+    hf_acquire_get_reads(op, &seen);
     revision = hf_acquire_granted_at(op, &seen);
     if (revision && hf_seal_continues(op->core, seen.epoch)) {
         /* The key was passed to us at the last moment. */
@@ -547,7 +599,8 @@ void hf_wait_left(struct hf_op *op)
         return;
     }
     if (revision) {
-        /* Granted in an unknown epoch. The end of the session releases it. */
+        /* The key was granted, but the epoch has changed, so we cannot make its
+         * token. The hold ends when the session does. */
         if (op->request)
             op->request->unsettled = true;
         hf_op_fail(op, HF_ERR_SEALED, "the epoch changed during the wait");

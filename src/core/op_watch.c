@@ -2,45 +2,66 @@
 /*
  * WATCH: report the changes to keys with a prefix. This is a long poll: it
  * answers when there is at least one change, and the client asks again for the
- * next ones. The store reports only puts and deletes. To find out what they
- * mean, look at all changes of one revision together.
+ * next ones. The store reports only puts and deletes. What they mean, such as a
+ * hand-off, follows from all changes of one revision together, which this file
+ * calls a step.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/page.h"
+#include "core/action.h"
 #include "core/force.h"
 #include "core/last_run.h"
+#include "core/memo.h"
 #include "core/op.h"
+#include "core/policy.h"
 
-/* A page must fit into an answer of an arbiter. */
+/*
+ * The size limit of the events in one answer, which must fit into an arbiter's
+ * HTTP response.
+ */
 enum { PAGE_BYTES_MAX = 1000000 };
 
 /* A change in the store, with its decoded record. */
 struct seen {
     const struct hf_change *change;
     bool is_epoch;
-    bool is_result;      /* `info` says how a job ended */
-    bool is_not_started; /* a result without a hold, and the client wants those
-                          */
-    bool is_last_run;    /* the result of a hold, and the client wants those */
-    bool is_record;      /* `info` is a hold, share, waiter or minimum hold */
+    /* The record is a last-run record, and `info` says how the job ended. */
+    bool is_result;
+    /* It is the result of a job that never started, and the client has asked
+     * for such events. */
+    bool is_not_started;
+    /* It is the result of a job that held the key, and the client has asked for
+     * such events. */
+    bool is_last_run;
+    /* `info` is a hold, a share, a waiter or a minimum hold. */
+    bool is_record;
     struct hf_hold_info info;
-    bool is_abandonment; /* of the session info.who.session (op_session.c) */
-    bool is_force;       /* `info` is the hold that a force-release is about */
+    /* The record marks the session info.who.session as abandoned
+     * (op_session.c). */
+    bool is_abandonment;
+    /* The record is a force-release of the hold `info`, or an operator's
+     * action. */
+    bool is_force;
     enum hf_event_kind force_kind;
     struct hf_force_words force;
 };
 
-/* About three times what it takes to decode a change and to send it. */
+/*
+ * For the limit on decoding time. Each change is charged NS_PER_CHANGE, about
+ * three times what it takes to decode and send it. A watcher need not wait
+ * while the backlog is below NS_AT_ONCE.
+ */
 enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 
 /* All changes of one revision. */
 struct step {
     const struct seen *seen;
     size_t count;
-    /* It has a result, an abandonment or a force-release. An advance of the
-     * epoch has none of them, and too many changes to search for them. */
+    /* The step contains a result, an abandonment or a force-release. Without
+     * this flag we skip the searches for them. That matters for an advance of
+     * the epoch, which has none of them but very many changes. */
     bool has_details;
     bool advances_epoch;
 };
@@ -70,8 +91,10 @@ static bool is_same_grant(const struct hf_hold_info *a,
            memcmp(a->who.grant, b->who.grant, sizeof(a->who.grant)) == 0;
 }
 
-/* Is this half of a move from the queue to a hold? That is: for a new hold, was
- * its row in the queue deleted in the same step; for a row, did it get the key?
+/*
+ * Return whether the same step has the other half of a move from the queue to a
+ * hold. For a new hold, that is the delete of its row in the queue. For a
+ * deleted row, it is the put of the hold.
  */
 static bool has_other_half(const struct step *step, const struct seen *of)
 {
@@ -88,7 +111,7 @@ static bool has_other_half(const struct step *step, const struct seen *of)
     return false;
 }
 
-/* Did a holder lose the key in the same step? */
+/* Return whether another holder lost the key in the same step. */
 static bool has_previous_holder(const struct step *step, const struct seen *of)
 {
     if (of->info.kind == HF_HOLD &&
@@ -105,7 +128,10 @@ static bool has_previous_holder(const struct step *step, const struct seen *of)
     return false;
 }
 
-/* Then the record of the force-release is reported instead of the delete. */
+/*
+ * Return whether a force-release in the same step caused this delete. The
+ * force-release is then reported instead of the delete.
+ */
 static bool is_forced(const struct step *step, const struct seen *of)
 {
     enum hf_event_kind kind =
@@ -121,14 +147,19 @@ static bool is_forced(const struct step *step, const struct seen *of)
     return false;
 }
 
-/* Each run of a cron line has a duplicate window, which is not worth events. */
+/*
+ * Return whether the record is a duplicate window. Every run of a cron line has
+ * one, so windows are not reported as events.
+ */
 static bool is_window(const struct seen *seen)
 {
     return seen->info.kind == HF_MIN_HOLD && seen->info.who.min_hold.is_window;
 }
 
-/* Is this the result of a holder whose record a waiter's has replaced? No
- * delete reports the end of that hold. */
+/*
+ * Return whether this result belongs to a holder whose record was overwritten
+ * by the next holder's. In that case no delete reports the end of the old hold.
+ */
 static bool is_handed_on(const struct step *step, const struct seen *of)
 {
     for (size_t i = 0; i < step->count; i++) {
@@ -143,7 +174,10 @@ static bool is_handed_on(const struct step *step, const struct seen *of)
     return false;
 }
 
-/* The record of an abandonment goes with the lease, as the hold does. */
+/*
+ * Return whether the hold ended because an arbiter abandoned its session. The
+ * abandonment record is on the same lease, so it is deleted in the same step.
+ */
 static bool is_taken_back(const struct step *step, const struct seen *of)
 {
     for (size_t i = 0; step->has_details && i < step->count; i++) {
@@ -154,9 +188,12 @@ static bool is_taken_back(const struct step *step, const struct seen *of)
     return false;
 }
 
-/* Find the meaning of a put. False if there is nothing to report. */
-static bool judge_put(const struct step *step, const struct seen *seen,
-                      enum hf_event_kind *kind)
+/*
+ * Set *kind to the event that a put means. Returns false if there is nothing to
+ * report.
+ */
+static bool classify_put(const struct step *step, const struct seen *seen,
+                         enum hf_event_kind *kind)
 {
     if (seen->is_force) {
         *kind = seen->force_kind;
@@ -183,8 +220,12 @@ static bool judge_put(const struct step *step, const struct seen *seen,
     return false;
 }
 
-static bool judge_delete(const struct step *step, const struct seen *seen,
-                         enum hf_event_kind *kind)
+/*
+ * Set *kind to the event that a delete means. Returns false if there is nothing
+ * to report.
+ */
+static bool classify_delete(const struct step *step, const struct seen *seen,
+                            enum hf_event_kind *kind)
 {
     bool is_waiter = seen->info.kind == HF_WAITER;
 
@@ -203,6 +244,15 @@ static bool judge_delete(const struct step *step, const struct seen *seen,
     return true;
 }
 
+static bool is_result_for(const struct hf_hold_info *ran,
+                          const struct hf_event *event)
+{
+    /* A hand-off carries the result of the previous holder of the key. */
+    if (event->kind == HF_EVENT_HANDED_OVER)
+        return ran->token && strcmp(ran->key, event->info.key) == 0;
+    return is_same_grant(ran, &event->info);
+}
+
 static bool is_asked_for(const struct hf_request *request,
                          const struct hf_hold_info *info)
 {
@@ -211,32 +261,40 @@ static bool is_asked_for(const struct hf_request *request,
     return strncmp(info->key, request->key, strlen(request->key)) == 0;
 }
 
-/* A step writes at most one result for a key. */
+/*
+ * Add the job's result to the event, if the step has one. A step writes at most
+ * one result for a key.
+ */
 static void add_result(const struct step *step, struct hf_event *event)
 {
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct hf_hold_info *ran = &step->seen[i].info;
 
-        if (!step->seen[i].is_result ||
-            !(event->kind == HF_EVENT_HANDED_OVER
-                  ? ran->token && strcmp(ran->key, event->info.key) == 0
-                  : is_same_grant(ran, &event->info)))
+        if (!step->seen[i].is_result || !is_result_for(ran, event))
             continue;
         event->result = ran->result;
-        /* etcd has no time for a release, but its arbiter has noted one. */
+        /* etcd records no time for a delete. But the releasing arbiter has
+         * written into the result how long the key was held, which gives that
+         * time. */
         if (!event->wall_ms && ran->age_ms && event->kind == HF_EVENT_RELEASED)
             event->wall_ms = hf_sum_ns(ran->who.since_wall_ms, ran->age_ms);
     }
 }
 
-/* No event is longer as JSON, where a byte of free text can take six. */
+/*
+ * Return an upper bound for the size of the event as JSON, where one byte of
+ * free text can become six.
+ */
 static size_t bytes_of(const struct seen *seen)
 {
     return hf_info_bytes(&seen->info) +
            (seen->is_force ? 6 * sizeof(seen->force) : 0);
 }
 
-/* The order of the events of a step. That of its changes is the store's own. */
+/*
+ * The events of a step are reported in this order: ends, beginnings, minimum
+ * holds. The store reports the changes of a revision in any order.
+ */
 enum { ENDED, BEGUN, KEPT, RANKS };
 
 static int rank_of(const struct seen *seen)
@@ -246,9 +304,12 @@ static int rank_of(const struct seen *seen)
     return seen->is_record && seen->info.kind == HF_MIN_HOLD ? KEPT : BEGUN;
 }
 
-/* False: this change is not reported. */
-static bool judge_change(const struct step *step, const struct seen *seen,
-                         enum hf_event_kind *kind)
+/*
+ * Set *kind to the event that a change means. Returns false if there is nothing
+ * to report.
+ */
+static bool classify_change(const struct step *step, const struct seen *seen,
+                            enum hf_event_kind *kind)
 {
     if (seen->is_last_run) {
         *kind = HF_EVENT_RELEASED;
@@ -256,8 +317,8 @@ static bool judge_change(const struct step *step, const struct seen *seen,
     }
     if (!(seen->is_record || seen->is_force || seen->is_not_started))
         return false;
-    return seen->change->is_delete ? judge_delete(step, seen, kind)
-                                   : judge_put(step, seen, kind);
+    return seen->change->is_delete ? classify_delete(step, seen, kind)
+                                   : classify_put(step, seen, kind);
 }
 
 static void fill_event(const struct hf_request *request,
@@ -274,13 +335,18 @@ static void fill_event(const struct hf_request *request,
                                                 is_taken_back(step, seen)};
     if (seen->is_last_run)
         event->info.who.epoch = hf_token_epoch(seen->info.token);
-    /* A history has got that result with the event before. */
+    /* With `not_started`, the result of the previous holder has already been
+     * reported in a RELEASED event of its own. */
     if (kind != HF_EVENT_HANDED_OVER || !request->in.watch.not_started)
         add_result(step, event);
 }
 
-static void judge_step(const struct hf_op *op, const struct step *step,
-                       size_t *bytes)
+/*
+ * Append the events of one step to the answer, as far as the client's limits
+ * allow. *bytes is the size of the answer so far.
+ */
+static void add_events_of_step(const struct hf_op *op, const struct step *step,
+                               size_t *bytes)
 {
     struct hf_request *request = op->request;
     uint32_t most = request->in.watch.most;
@@ -294,7 +360,7 @@ static void judge_step(const struct hf_op *op, const struct step *step,
             enum hf_event_kind kind;
 
             if (rank_of(seen) != rank || !is_asked_for(request, &seen->info) ||
-                !judge_change(step, seen, &kind))
+                !classify_change(step, seen, &kind))
                 continue;
             if (skip) {
                 skip--;
@@ -303,7 +369,7 @@ static void judge_step(const struct hf_op *op, const struct step *step,
             *bytes += bytes_of(seen);
             request->out.watch.more =
                 (most && request->out.watch.event_count == most) ||
-                ((most || op->core->options.is_shared) &&
+                ((most || op->core->options.in_arbiter) &&
                  *bytes > PAGE_BYTES_MAX);
             if (request->out.watch.more)
                 return;
@@ -314,7 +380,7 @@ static void judge_step(const struct hf_op *op, const struct step *step,
     }
 }
 
-static enum hf_err see_force(struct seen *seen)
+static enum hf_err decode_force(struct seen *seen)
 {
     struct hf_force force;
     enum hf_err err = hf_force_decode(&seen->change->record, &force, NULL);
@@ -324,15 +390,22 @@ static enum hf_err see_force(struct seen *seen)
     seen->is_force = true;
     seen->info = force.hold;
     seen->force = force.words;
-    seen->force_kind = !force.words.approved_by[0]      ? HF_EVENT_FORCE_ASKED
-                       : force.hold.kind == HF_MIN_HOLD ? HF_EVENT_FREED
-                       : force.fenced                   ? HF_EVENT_FORCED
-                                                        : HF_EVENT_REVOKED;
+    if (!force.words.approved_by[0])
+        seen->force_kind = HF_EVENT_FORCE_ASKED;
+    else if (force.hold.kind == HF_MIN_HOLD)
+        seen->force_kind = HF_EVENT_FREED;
+    else if (force.fenced)
+        seen->force_kind = HF_EVENT_FORCED;
+    else
+        seen->force_kind = HF_EVENT_REVOKED;
     return HF_ERR_OK;
 }
 
-/* It is reported in the same way as a force-release. */
-static enum hf_err see_action(struct seen *seen)
+/*
+ * Decode an operator's action. It uses the same members of `seen` as a
+ * force-release.
+ */
+static enum hf_err decode_action(struct seen *seen)
 {
     struct hf_event event;
     enum hf_err err = hf_action_decode(&seen->change->record, &event);
@@ -346,7 +419,7 @@ static enum hf_err see_action(struct seen *seen)
     return HF_ERR_OK;
 }
 
-static bool see_abandonment(struct seen *seen)
+static bool decode_abandonment(struct seen *seen)
 {
     const struct hf_bytes prefix = hf_bytes_of(HF_PATH_ROOT "abandoned/");
     struct hf_bytes path = seen->change->record.key;
@@ -359,22 +432,24 @@ static bool see_abandonment(struct seen *seen)
     return seen->is_abandonment;
 }
 
-/* Errors: NOMEM. */
-static enum hf_err see(struct hf_core *core, const struct hf_change *change,
-                       struct seen *seen)
+/* Decode a change into `seen`. Errors: NOMEM. */
+static enum hf_err decode_change(struct hf_core *core,
+                                 const struct hf_change *change,
+                                 struct seen *seen)
 {
     enum hf_err err;
 
     *seen = (struct seen){.change = change};
-    if (hf_force_is_news(change))
-        return see_force(seen);
-    if (hf_action_is_news(change))
-        return see_action(seen);
-    if (see_abandonment(seen))
+    if (hf_force_is_event(change))
+        return decode_force(seen);
+    if (hf_action_is_event(change))
+        return decode_action(seen);
+    if (decode_abandonment(seen))
         return HF_ERR_OK;
     seen->is_epoch = hf_bytes_is_equal(change->record.key,
                                        hf_bytes_of(HF_PATH_ROOT "epoch"));
-    /* Leave out records that cannot be parsed: somebody else put them there. */
+    /* A record that cannot be parsed is not reported, since Holdfast did not
+     * write it. */
     err = hf_holder_cache_info(hf_memo_holders(core), &change->record,
                                &seen->info, NULL);
     seen->is_record = !err;
@@ -382,16 +457,27 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
         err = hf_last_run_info(hf_memo_holders(core), &change->record,
                                &seen->info);
         seen->is_result = !err;
-        /* The trail of an arbiter watches all the time, so this is how the
-         * arbiter learns of the jobs that have ended at the others. */
+        /* Remember that this job has finished. An arbiter's audit trail watches
+         * all the time, so this is how it learns of jobs that have ended at
+         * other arbiters. */
         if (seen->is_result && seen->info.token)
             hf_memo_put_finished(core, seen->info.key, seen->info.who.grant);
     }
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 
-/* Fill request->events. False if out of memory. */
-static bool judge(struct hf_op *op, const struct hf_store_request *store)
+static bool may_see(const struct hf_op *op, const struct seen *seen)
+{
+    if (seen->force_kind == HF_EVENT_POLICY)
+        return hf_policy_shows_rules(op);
+    return hf_policy_shows(op, seen->info.key);
+}
+
+/*
+ * Turn the store's changes into the events of the answer. Returns false if out
+ * of memory.
+ */
+static bool make_events(struct hf_op *op, const struct hf_store_request *store)
 {
     struct hf_request *request = op->request;
     struct seen *seen = malloc(store->change_count * sizeof(*seen));
@@ -406,10 +492,8 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
          is_whole && !request->out.watch.more && i < store->change_count; i++) {
         struct seen *one = &seen[step.count++];
 
-        is_whole = !see(op->core, &store->changes[i], one);
-        if (one->force_kind == HF_EVENT_POLICY
-                ? !hf_policy_shows_rules(op)
-                : !hf_policy_shows(op, one->info.key))
+        is_whole = !decode_change(op->core, &store->changes[i], one);
+        if (!may_see(op, one))
             one->is_record = one->is_force = false;
         else if (!request->in.watch.not_started)
             one->is_force &= one->force_kind < HF_EVENT_FROZEN;
@@ -423,25 +507,29 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
         if (i + 1 < store->change_count &&
             store->changes[i + 1].revision == store->changes[i].revision)
             continue;
-        judge_step(op, &step, &bytes);
+        add_events_of_step(op, &step, &bytes);
         step = (struct step){.seen = seen};
     }
     free(seen);
     return is_whole;
 }
 
-static void tell(struct hf_op *op, uint64_t revision)
+static void finish_at(struct hf_op *op, uint64_t revision)
 {
     op->request->out.watch.revision = revision;
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-static void changed(struct hf_op *op)
+/*
+ * Answer with the events in the store's changes. If there are none for this
+ * client, continue to watch.
+ */
+static void handle_changes(struct hf_op *op)
 {
     const struct hf_store_request *store = &op->txn.send.store;
     uint64_t revision = store->revision;
 
-    if (store->change_count && !judge(op, store)) {
+    if (store->change_count && !make_events(op, store)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the changes");
         return;
     }
@@ -453,7 +541,7 @@ static void changed(struct hf_op *op)
     if (op->request->out.watch.event_count > 0 ||
         (op->request->in.watch.until &&
          revision >= op->request->in.watch.until)) {
-        tell(op, revision);
+        finish_at(op, revision);
         return;
     }
     free(op->request->out.watch.events);
@@ -461,8 +549,11 @@ static void changed(struct hf_op *op)
     watch_on(op, revision);
 }
 
-/* Does `*busy_until` leave time for these changes now? They are added to it. */
-static bool book(const struct hf_op *op, struct hf_time *busy_until)
+/*
+ * Add the estimated decoding time of these changes to *busy_until. Returns
+ * whether the backlog before that was small enough to decode them now.
+ */
+static bool reserve_time(const struct hf_op *op, struct hf_time *busy_until)
 {
     struct hf_time now = op->core->now;
     bool is_free = busy_until->ns < now.ns + NS_AT_ONCE;
@@ -473,28 +564,33 @@ static bool book(const struct hf_op *op, struct hf_time *busy_until)
     return is_free;
 }
 
-/* Each watcher decodes each change. In a shared service they take turns, and
- * all together get a part of the time, however many there are. */
+/*
+ * Decode the changes now, or schedule that for later. Every watcher decodes
+ * every change. So in an arbiter the watchers take turns, and together get only
+ * a fraction of the time, however many there are.
+ */
 static void take_turn(struct hf_op *op)
 {
     struct hf_time at = op->core->watch_at;
 
-    if (!op->core->options.is_shared || op->request->in.watch.is_for_trail ||
-        book(op, &op->core->watch_at))
-        changed(op);
+    if (!op->core->options.in_arbiter || op->request->in.watch.is_for_trail ||
+        reserve_time(op, &op->core->watch_at))
+        handle_changes(op);
     else
         hf_op_wake_at(op, at);
 }
 
-/* On a busy machine many turns are due at once. They must not be made up for.
+/*
+ * The watcher's turn has come. On a busy machine many turns can be overdue at
+ * once. Limit them again, so that they do not all run in one burst.
  */
 static void turn_has_come(struct hf_op *op)
 {
     struct hf_time until = op->core->decoding_until;
 
-    if (book(op, &until)) {
+    if (reserve_time(op, &until)) {
         op->core->decoding_until = until;
-        changed(op);
+        handle_changes(op);
     } else {
         hf_op_wake_at(op, op->core->decoding_until);
     }
@@ -511,7 +607,7 @@ static void watch_answer(struct hf_op *op, struct hf_send *send)
     case HF_OUTCOME_REFUSED:
         op->request->out.watch.missed = true;
         op->request->out.watch.compacted = store->compacted;
-        tell(op, store->revision);
+        finish_at(op, store->revision);
         return;
     case HF_OUTCOME_UNKNOWN:
     case HF_OUTCOME_FAILED:

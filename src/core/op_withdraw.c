@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * WITHDRAW: the client has sent an ACQUIRE several times, and needs no more
- * answers. A copy that is still on its way, to an arbiter or to the store, must
- * take no key.
+ * answers. A copy that is still on its way to an arbiter or to the store must
+ * not take the key.
  *
- * So a record with the grant id is put on a fixed lease, and whatever puts the
- * first record of a grant requires that it is absent. What the copies have got
- * by then is removed: a row in the queue, and a hold other than the one that
- * the client is using, with its minimum hold.
+ * So this operation puts the record withdrawn/GRANT on a lease of fixed length.
+ * Every transaction that puts the first record of an ACQUIRE requires that
+ * record to be absent. The operation also removes what the copies have got so
+ * far: a row in the queue and, unless the client says that it uses the grant,
+ * the hold with its minimum hold.
  */
 #include <string.h>
 
 #include "core/min_hold.h"
+#include "core/policy.h"
 
 enum { START, LEASE, PHASE, PUT, RELEASE };
 enum { RETRIES_MAX = 3 };
@@ -26,7 +28,8 @@ static void withdraw_start(struct hf_op *op)
 {
     if (!hf_policy_has_valid_key(op))
         return;
-    hf_policy_name_grant(op, op->request->in.hold.grant, op->u.withdraw.grant);
+    hf_policy_make_grant_id(op, op->request->in.hold.grant,
+                            op->u.withdraw.grant);
     hf_path_of_withdrawal(op->u.withdraw.path, op->u.withdraw.grant);
     hf_op_paths(op, op->request->key, NULL, op->u.withdraw.grant);
     op->state = LEASE;
@@ -70,7 +73,8 @@ static void release_stray_hold(struct hf_op *op)
     op->txn.branch.disturbs = found.lease;
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
-    /* While the hold exists, the minimum hold is that of its grant. */
+    /* As long as the hold exists, the key's minimum hold is the one that came
+     * with this grant, so it is safe to delete. */
     if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = RELEASE;

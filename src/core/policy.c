@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides whether a request is allowed: classes, ranges and, with the user that
- * the transport puts into a request, permissions. Pure.
+ * Decides whether a request is allowed, by the rules of its class and the
+ * identity of its client; see core/policy.h. Also makes and checks the session
+ * ids and grant ids of an arbiter.
  */
 #include <stdio.h>
 #include <string.h>
@@ -9,9 +10,16 @@
 #include "base/array.h"
 #include "base/duration.h"
 #include "base/hex.h"
+#include "core/freeze.h"
 #include "core/min_hold.h"
+#include "core/policy.h"
+#include "core/quota.h"
+#include "core/seal.h"
 
-/* A TTL in one byte: each level is a fifteenth longer than the one below. */
+/*
+ * Compress a TTL into one byte, on a logarithmic scale: each level is a
+ * fifteenth longer than the level below.
+ */
 static uint8_t ttl_level(int64_t ttl_ms)
 {
     uint8_t level = 0;
@@ -22,9 +30,10 @@ static uint8_t ttl_level(int64_t ttl_ms)
 }
 
 /*
- * The id of a session of a shared service, in hex digits: its lease, the level
- * of its TTL, the epoch in which it was opened, and a proof that this identity,
- * with this secret, got all that from us.
+ * The layout of an arbiter's session id, as offsets in hex digits. It has the
+ * lease, the level of the TTL, the epoch in which the session was opened, and a
+ * keyed hash. The hash proves that an arbiter issued these values to this
+ * identity with this client secret.
  */
 enum { ID_LEVEL = 16, ID_EPOCH = 18, ID_PROOF = 22, ID_DIGITS = 32 };
 
@@ -45,10 +54,10 @@ static uint32_t epoch_of(const char id[HF_SESSION_ID_SIZE])
     return (uint32_t)bytes[0] << 8 | bytes[1];
 }
 
-static void name_session(const struct hf_core *core,
-                         const struct hf_request *request, hf_lease_id lease,
-                         uint8_t level, uint32_t epoch,
-                         char id[HF_SESSION_ID_SIZE])
+static void make_session_id(const struct hf_core *core,
+                            const struct hf_request *request, hf_lease_id lease,
+                            uint8_t level, uint32_t epoch,
+                            char id[HF_SESSION_ID_SIZE])
 {
     char text[ID_PROOF + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
     size_t size = ID_PROOF + strlen(request->caller.identity);
@@ -69,23 +78,26 @@ static void name_session(const struct hf_core *core,
                   ID_DIGITS - ID_PROOF, id + ID_PROOF);
 }
 
-/* Have we given this id, of this lease, to the client of the request? */
+/*
+ * Return whether an arbiter issued this session id, for this lease, to the
+ * client of the request.
+ */
 static bool is_genuine(const struct hf_core *core,
                        const struct hf_request *request, hf_lease_id lease,
                        const char *session)
 {
     char id[HF_SESSION_ID_SIZE];
 
-    name_session(core, request, lease, ttl_level_of(session), epoch_of(session),
-                 id);
+    make_session_id(core, request, lease, ttl_level_of(session),
+                    epoch_of(session), id);
     return strcmp(id, session) == 0;
 }
 
-void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
-                            int64_t ttl_ms, char id[HF_SESSION_ID_SIZE])
+void hf_policy_make_session_id(const struct hf_op *op, hf_lease_id lease,
+                               int64_t ttl_ms, char id[HF_SESSION_ID_SIZE])
 {
-    name_session(op->core, op->request, lease, ttl_level(ttl_ms),
-                 op->core->seal.epoch, id);
+    make_session_id(op->core, op->request, lease, ttl_level(ttl_ms),
+                    op->core->seal.epoch, id);
 }
 
 bool hf_core_has_session(const struct hf_core *core,
@@ -98,7 +110,7 @@ bool hf_core_has_session(const struct hf_core *core,
 bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
                                    const char *session)
 {
-    return core->options.is_shared && epoch_of(session) < core->seal.epoch;
+    return core->options.in_arbiter && epoch_of(session) < core->seal.epoch;
 }
 
 bool hf_policy_has_outlived_epoch(const struct hf_core *core,
@@ -108,16 +120,16 @@ bool hf_policy_has_outlived_epoch(const struct hf_core *core,
            hf_policy_is_of_earlier_epoch(core, session);
 }
 
-void hf_policy_name_grant(const struct hf_op *op,
-                          const uint8_t asked[HF_GRANT_ID_SIZE],
-                          uint8_t grant[HF_GRANT_ID_SIZE])
+void hf_policy_make_grant_id(const struct hf_op *op,
+                             const uint8_t asked[HF_GRANT_ID_SIZE],
+                             uint8_t grant[HF_GRANT_ID_SIZE])
 {
     const struct hf_request *request = op->request;
     char text[1 + HF_GRANT_ID_SIZE + HF_IDENTITY_SIZE];
     size_t size;
 
     memcpy(grant, asked, HF_GRANT_ID_SIZE);
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         return;
     size = strlen(request->caller.identity);
     memcpy(text + 1, grant, HF_GRANT_ID_SIZE);
@@ -125,7 +137,8 @@ void hf_policy_name_grant(const struct hf_op *op,
     for (int half = 0; half < 2; half++) {
         uint64_t made;
 
-        /* No id of a session is made from such a text. */
+        /* The first letter gives each half its own hash, and separates both
+         * from the hashes for session ids. */
         text[0] = half ? 'H' : 'G';
         made = hf_siphash(op->core->options.session_key_at, text,
                           1 + HF_GRANT_ID_SIZE + size);
@@ -133,13 +146,13 @@ void hf_policy_name_grant(const struct hf_op *op,
     }
 }
 
-void hf_policy_name_holder(const struct hf_op *op, struct hf_holder *who)
+void hf_policy_set_identity(const struct hf_op *op, struct hf_holder *who)
 {
     const struct hf_caller *caller = &op->request->caller;
 
     who->uid = caller->uid;
     snprintf(who->identity, sizeof(who->identity), "%s",
-             op->core->options.is_shared ? caller->identity : "");
+             op->core->options.in_arbiter ? caller->identity : "");
 }
 
 static bool is_on_socket(const char *identity)
@@ -151,7 +164,7 @@ void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records)
 {
     const char *ours = op->request->caller.identity;
 
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         return;
     for (size_t i = 0; i < records->info_count; i++) {
         struct hf_hold_info *info = &records->infos[i];
@@ -167,19 +180,22 @@ bool hf_policy_owns(const struct hf_op *op, const char *session)
 {
     hf_lease_id lease;
 
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         return true;
     return op->request && hf_hex_u64(session, &lease) &&
            is_genuine(op->core, op->request, lease, session);
 }
 
-/* If not, the client gets the answer for a session that is gone. */
+/*
+ * Check that the client owns the session that it names. If not, answer as if
+ * the session were gone, and return false.
+ */
 static bool owns_session(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const struct hf_session_ref *session = &request->session;
 
-    if (!op->core->options.is_shared ||
+    if (!op->core->options.in_arbiter ||
         (hf_request_row(request)->sender != HF_SENDER_OWNER && !session->id[0]))
         return true;
     if (hf_core_has_session(op->core, request))
@@ -206,7 +222,7 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
 
     if (!class)
         hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
-    else if (hf_class_has_quota(class) && !op->core->options.is_shared)
+    else if (hf_class_has_quota(class) && !op->core->options.in_arbiter)
         hf_op_fail(op, HF_ERR_CONFIG,
                    "class %s has a quota, which only an arbiter enforces; use "
                    "one, or remove the quota",
@@ -216,8 +232,10 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
     return NULL;
 }
 
-/* May the client lock anything of this class? The answer does not depend on the
- * key, so it tells nothing about it. */
+/*
+ * Check that the class's `allow` list admits the client. The result does not
+ * depend on the key, so it reveals nothing about the key.
+ */
 static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
     const char *names = op->request->caller.names;
@@ -230,13 +248,16 @@ static bool allows_client(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-/* Otherwise another class would be a way around `allow`. */
+/*
+ * Check that no other class reserves the key. Otherwise a client could bypass
+ * that class's `allow` list by naming another class.
+ */
 static bool allows_key(struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const char *key = op->request->key;
 
-    if (!op->core->options.is_shared || hf_class_names(class->reserves, key))
+    if (!op->core->options.in_arbiter || hf_class_names(class->reserves, key))
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         if (!hf_class_names(classes->list[i]->reserves, key))
@@ -265,7 +286,7 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
     const struct hf_core_classes *classes = op->core->classes;
     bool is_hidden = false;
 
-    if (!op->core->options.is_shared || op->request->caller.sees_all)
+    if (!op->core->options.in_arbiter || op->request->caller.sees_all)
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
@@ -299,7 +320,7 @@ bool hf_policy_has_valid_key(struct hf_op *op)
     return false;
 }
 
-bool hf_policy_allows_look(struct hf_op *op)
+bool hf_policy_allows_read(struct hf_op *op)
 {
     if (hf_policy_shows(op, op->request->key))
         return true;
@@ -323,9 +344,11 @@ struct caller_name {
     char text[HF_IDENTITY_SIZE];
 };
 
-/* The caller's identity, but "unix:alice" for "unix:1000" if it has that name.
+/*
+ * Return the caller's identity for messages, with a user name in place of a uid
+ * if one is known: "unix:alice" for "unix:1000".
  */
-static struct caller_name name_of(const struct hf_caller *caller)
+static struct caller_name display_name(const struct hf_caller *caller)
 {
     const char *at = caller->names ? caller->names : "";
     struct caller_name name;
@@ -387,14 +410,17 @@ bool hf_policy_shows_all(const struct hf_op *op, const char *prefix)
     return hf_policy_shows(op, prefix);
 }
 
-/* It takes an operator of every class whose jobs it could stop. */
+/*
+ * The client must be an operator of every class whose jobs the freeze could
+ * stop.
+ */
 bool hf_policy_allows_freeze(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const struct hf_request *request = op->request;
     bool is_reserved = false;
 
-    if (!op->core->options.is_shared || request->caller.sees_all)
+    if (!op->core->options.in_arbiter || request->caller.sees_all)
         return true;
     for (size_t i = 0; i < classes->count; i++)
         if (reach_of(classes->list[i], request->key) == ALL)
@@ -408,7 +434,7 @@ bool hf_policy_allows_freeze(struct hf_op *op)
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of class %s, which may lock "
                    "these keys; ask one of them",
-                   name_of(&request->caller).text, class->name);
+                   display_name(&request->caller).text, class->name);
         return false;
     }
     return true;
@@ -421,10 +447,13 @@ bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
     return class && class->fenced;
 }
 
-/* This holds for who asks, too: an unknown one could be the approver. */
+/*
+ * The operator who asks must be a known person too. An unknown identity could
+ * belong to the same person who then approves.
+ */
 bool hf_policy_allows_person(struct hf_op *op)
 {
-    if (!op->core->options.is_shared)
+    if (!op->core->options.in_arbiter)
         hf_op_fail(op, HF_ERR_USAGE,
                    "only an arbiter can force a release; on this machine, end "
                    "the job or use lockctl release");
@@ -433,7 +462,7 @@ bool hf_policy_allows_person(struct hf_op *op)
                    "the arbiter does not know which person %s is; use lockctl "
                    "login, or list it for "
                    "one of the persons in its configuration",
-                   name_of(&op->request->caller).text);
+                   display_name(&op->request->caller).text);
     else
         return true;
     return false;
@@ -442,7 +471,7 @@ bool hf_policy_allows_person(struct hf_op *op)
 static void refuse_force(struct hf_op *op, const char *class_name)
 {
     const struct hf_class *class = hf_policy_find_class(op->core, class_name);
-    struct caller_name name = name_of(&op->request->caller);
+    struct caller_name name = display_name(&op->request->caller);
 
     if (class && class->operators[0])
         hf_op_fail(op, HF_ERR_DENIED,
@@ -463,7 +492,8 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
 
     if (!is_operator(op, force->hold.who.class_name))
         refuse_force(op, force->hold.who.class_name);
-    /* The identity too, because the person may have been renamed. */
+    /* Compare the identity as well as the person, because the person may have
+     * been renamed since the request. */
     else if (request->kind == HF_REQUEST_APPROVE &&
              (strcmp(request->caller.person, force->words.asked_by) == 0 ||
               strcmp(request->caller.identity, force->asked_as) == 0))
@@ -490,11 +520,14 @@ static bool allows_session(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-/* The session may have been opened in another class. Its id tells the TTL, so
- * the store need not be asked. */
+/*
+ * Check that the session's TTL is not too long for this class, since the
+ * session may have been opened in another class. The session id encodes the
+ * TTL, so the store need not be asked.
+ */
 static bool allows_lease(struct hf_op *op, const struct hf_class *class)
 {
-    if (!op->core->options.is_shared ||
+    if (!op->core->options.in_arbiter ||
         op->request->kind != HF_REQUEST_ACQUIRE ||
         ttl_level_of(op->request->session.id) <= ttl_level(class->ttl_max_ms))
         return true;
@@ -505,7 +538,11 @@ static bool allows_lease(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-/* Keep the load of an entity class away from the coord tier. */
+/*
+ * Check that a class of the entity tier locks only keys of that tier. This
+ * keeps its load away from the clusters of the coord tier
+ * (docs/internals/shards.md).
+ */
 static bool allows_tier(struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_map_config *config = op->core->options.map;
@@ -520,7 +557,11 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-/* Otherwise a client that knows nothing of slots would be one holder more. */
+/*
+ * Check that a class with slots locks only its slot keys and their queues. A
+ * client that locked the plain key would run in addition to the holders of all
+ * slots.
+ */
 static bool allows_slot(struct hf_op *op, const struct hf_class *class)
 {
     const char *key = op->request->key;
@@ -575,12 +616,15 @@ static bool allows_min_hold(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-/* Otherwise any host could keep the jobs of another one from running. */
+/*
+ * Check that a key below local/IDENTITY/ is locked only by that identity.
+ * Otherwise any host could keep the jobs of another host from running.
+ */
 static bool allows_owner(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
 
-    if (!op->core->options.is_shared ||
+    if (!op->core->options.in_arbiter ||
         !hf_key_is_of_other(request->key, request->caller.identity))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
@@ -590,13 +634,16 @@ static bool allows_owner(struct hf_op *op)
     return false;
 }
 
-/* Root needs no class, for the jobs of a host or a class that is gone. */
+/*
+ * Root may retire any job, whatever the classes say, so that it can clean up
+ * after a host or a class that no longer exists.
+ */
 bool hf_policy_may_retire_any(const struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     bool is_reserved = false, is_of_reserver = false, is_of_any = false;
 
-    if (!op->core->options.is_shared || op->request->caller.sees_all)
+    if (!op->core->options.in_arbiter || op->request->caller.sees_all)
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
@@ -609,7 +656,10 @@ bool hf_policy_may_retire_any(const struct hf_op *op)
     return is_reserved ? is_of_reserver : is_of_any;
 }
 
-/* Others need a class that would let them lock the key. */
+/*
+ * A client that is no operator needs a class that would allow it to lock the
+ * key.
+ */
 bool hf_policy_allows_forget(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
@@ -649,12 +699,15 @@ static bool allows_lock(struct hf_op *op, const struct hf_class *class)
            allows_tier(op, class);
 }
 
-/* The rules that depend on the store. */
+/*
+ * Check the rules that depend on the state of the store: seal, shard map,
+ * freezes and rate limit.
+ */
 static bool allows_now(struct hf_op *op, const struct hf_class *class)
 {
     struct hf_error error;
 
-    if (!hf_seal_need(op) || !hf_policy_allows_here(op))
+    if (!hf_seal_require_open(op) || !hf_policy_allows_here(op))
         return false;
     if (hf_freeze_check(op, &error)) {
         hf_op_fail_with(op, &error);
@@ -701,8 +754,11 @@ static bool allows_cluster(struct hf_op *op)
     return false;
 }
 
-/* Has the class changed in a way that the client, or the record that stands for
- * it, has not taken into account? */
+/*
+ * Return whether the class has changed in a way that the request does not
+ * reflect: the client used older rules to choose its key, or the class now
+ * demands a longer minimum hold than the request's record has.
+ */
 static bool is_outdated(const struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_acquire_in *asked = &op->request->in.acquire;
@@ -736,5 +792,5 @@ bool hf_policy_allows_here(struct hf_op *op)
 {
     return allows_cluster(op) &&
            (op->request->kind != HF_REQUEST_ACQUIRE ||
-            !op->core->options.is_shared || hf_policy_still_allows(op));
+            !op->core->options.in_arbiter || hf_policy_still_allows(op));
 }

@@ -1,32 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The queue of a key: rows in the store, ordered by the revision that created
- * them. Rows ahead of ours can disappear, but none can be added, so what we
- * know about them stays true. Pure.
+ * The queue of a key consists of rows in the store, ordered by the revision
+ * that created them. Rows ahead of ours can disappear, but none can be added,
+ * so a list of the rows ahead never becomes incomplete.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/hex.h"
+#include "core/age.h"
 #include "core/op.h"
+#include "core/queue.h"
 
-/* Does the key of this row fit into a path? If not, somebody else put it there.
- * It still blocks, like any row that cannot be parsed. */
+/*
+ * Return whether the row's key fits into a path buffer. If not, Holdfast did
+ * not write the row. It still blocks the queue, like any row that cannot be
+ * parsed.
+ */
 static bool is_path(const struct hf_record *row)
 {
     return row->key.size < HF_PATH_SIZE &&
            !memchr(row->key.data, '\0', row->key.size);
 }
 
-/* Rows that cannot be parsed count as exclusive, and block until they end. */
-static bool is_shared(const struct hf_record *row, struct hf_holder *who)
+/*
+ * Return whether the row asks for a shared hold. A row that cannot be parsed
+ * counts as exclusive, and blocks the queue until its lease ends.
+ */
+static bool wants_share(const struct hf_record *row, struct hf_holder *who)
 {
     return !hf_record_decode_holder(row->value, who, NULL) &&
            who->mode == HF_SHARED;
 }
 
-/* Whose row is it? False if its path is not like `mine`, which ends with the
- * grant id. */
+/*
+ * Get the grant id from the end of the row's path. Returns false if the path
+ * does not have the same form as our own path, `mine`.
+ */
 static bool read_grant(const struct hf_record *row, const char *mine,
                        uint8_t grant[HF_GRANT_ID_SIZE])
 {
@@ -44,28 +54,29 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
     size_t i;
 
     acquire->ahead_count = 0;
-    acquire->deep = false;
+    acquire->is_far_back = false;
     for (i = 0; i < rows->record_count; i++) {
         const struct hf_record *row = &rows->records[i];
 
         if (hf_bytes_is_equal(row->key, hf_bytes_of(mine)))
             return;
-        if (mode == HF_SHARED && is_shared(row, &who))
+        if (mode == HF_SHARED && wants_share(row, &who))
             continue;
         if (acquire->ahead_count == HF_AHEAD_MAX ||
             !read_grant(row, mine, acquire->ahead[acquire->ahead_count])) {
-            acquire->deep = true;
+            acquire->is_far_back = true;
             return;
         }
         acquire->ahead_count++;
     }
     /* Our own row was not among those read, so more may be ahead of it. */
-    acquire->deep = rows->count > rows->record_count;
+    acquire->is_far_back = rows->count > rows->record_count;
 }
 
-static void name_next_holder(struct hf_op *op,
-                             struct hf_next_holder *next_holder,
-                             const struct hf_record *row, struct hf_holder *who)
+static void prepare_next_holder(struct hf_op *op,
+                                struct hf_next_holder *next_holder,
+                                const struct hf_record *row,
+                                struct hf_holder *who)
 {
     char path[HF_PATH_SIZE];
 
@@ -109,13 +120,14 @@ void hf_queue_next_holders(struct hf_op *op,
         next_holder = &release->next_holders[release->next_count];
         if (!is_path(row) || hf_record_decode_holder(row->value, &who, NULL))
             return;
-        /* Its minimum hold needs a lease, so it takes the key itself. */
+        /* A waiter with a minimum hold must first get a lease for it. So it
+         * gets no hand-off, and takes the key itself. */
         if (who.min_hold.ms)
             return;
         shared = who.mode == HF_SHARED;
         if (release->next_count > 0 && !shared)
             return;
-        name_next_holder(op, next_holder, row, &who);
+        prepare_next_holder(op, next_holder, row, &who);
         if (hf_record_encode_holder(&who, &next_holder->value))
             return;
         release->next_count++;

@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Enforces the quotas of namespaces; see core/quota.h. */
 #include "core/op.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/acquire.h"
+#include "core/quota.h"
 
 #define SECOND hf_span_ms(1000)
-/* The pauses double from 4 ms, and add up to 8 s: longer than etcd's election.
+/*
+ * How often a request counts again before it is refused. The pauses double from
+ * 4 ms and add up to 8 s, which is longer than an election in etcd.
  */
 enum { RECOUNTS_MAX = 11 };
+
+/* From this many records on, the count of a namespace is reused for a while. */
 enum { LARGE = 1000 };
 
 struct hf_space *hf_space_use(struct hf_core *core, const char *key,
@@ -56,8 +62,8 @@ void hf_spaces_clear(struct hf_core *core)
     }
 }
 
-size_t hf_space_count(struct hf_txn *txn, const char *name,
-                      char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE])
+size_t hf_space_add_count(struct hf_txn *txn, const char *name,
+                          char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE])
 {
     static const char *const nouns[] = {"hold", "share", "wait", "floor"};
     size_t at = txn->branch.then_count;
@@ -77,7 +83,7 @@ static uint64_t kept_keys(const struct hf_txn *txn, size_t at)
     return hf_txn_list_of(txn, at + 3)->count;
 }
 
-void hf_space_counted(const struct hf_txn *txn, size_t at, uint64_t used[2])
+void hf_space_get_count(const struct hf_txn *txn, size_t at, uint64_t used[2])
 {
     used[HF_QUOTA_HOLDS] = hf_txn_list_of(txn, at)->count +
                            hf_txn_list_of(txn, at + 1)->count +
@@ -98,8 +104,12 @@ static bool refuse_in(struct hf_op *op, struct hf_space *space,
     return false;
 }
 
-/* A token bucket that holds one second's worth. */
-static bool take_turn(struct hf_space *space, int64_t rate, struct hf_time now)
+/*
+ * Charge one request to the rate limit, or return false if the limit is
+ * reached. This is a token bucket that holds the requests of one second.
+ */
+static bool charge_rate(struct hf_space *space, int64_t rate,
+                        struct hf_time now)
 {
     struct hf_time until = space->paid_until;
 
@@ -124,11 +134,11 @@ bool hf_quota_pay(struct hf_op *op, const struct hf_class *class)
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the quota");
         return false;
     }
-    return take_turn(space, rate, op->core->now) ||
+    return charge_rate(space, rate, op->core->now) ||
            refuse_in(op, space, HF_QUOTA_RATE, rate);
 }
 
-/* ---- ACQUIRE ------------------------------------------------------------- */
+/* ---- ACQUIRE ------------------------------------------------------------ */
 
 bool hf_quota_begin(struct hf_op *op, const struct hf_class *class)
 {
@@ -146,8 +156,11 @@ bool hf_quota_begin(struct hf_op *op, const struct hf_class *class)
     return true;
 }
 
-/* From now on the store counts our record, if it was put. */
-static void settle(struct hf_admission *quota)
+/*
+ * Our admitted write is no longer in progress. If it was committed, later
+ * counts by the store include it.
+ */
+static void end_pending_write(struct hf_admission *quota)
 {
     if (quota->pending)
         ++*quota->pending;
@@ -158,7 +171,7 @@ void hf_quota_end(struct hf_op *op)
 {
     struct hf_admission *quota = &op->u.acquire.quota;
 
-    settle(quota);
+    end_pending_write(quota);
     if (quota->space)
         quota->space->users--;
 }
@@ -168,8 +181,11 @@ static bool needs_count(const struct hf_admission *quota)
     return quota->limits[HF_QUOTA_HOLDS] || quota->limits[HF_QUOTA_WAITERS];
 }
 
-/* To count a large namespace takes the store milliseconds. So that is done once
- * a second, while no more than half of the room that was left is used. */
+/*
+ * Return whether the last count is still good enough. Counting a large
+ * namespace takes the store milliseconds. So such a count is reused for up to a
+ * second, as long as less than half of the room that it showed has been used.
+ */
 static bool may_skip_count(struct hf_op *op)
 {
     const struct hf_admission *quota = &op->u.acquire.quota;
@@ -193,7 +209,7 @@ void hf_quota_count(struct hf_op *op)
 {
     struct hf_admission *quota = &op->u.acquire.quota;
 
-    settle(quota);
+    end_pending_write(quota);
     if (!needs_count(quota))
         return;
     quota->counts_at = 0;
@@ -201,7 +217,7 @@ void hf_quota_count(struct hf_op *op)
         return;
     memcpy(quota->answered, quota->space->answered, sizeof(quota->answered));
     quota->counts_at =
-        hf_space_count(&op->txn, quota->space->name, quota->space->paths);
+        hf_space_add_count(&op->txn, quota->space->name, quota->space->paths);
 }
 
 static bool refuse(struct hf_op *op, enum hf_quota_kind kind)
@@ -212,6 +228,10 @@ static bool refuse(struct hf_op *op, enum hf_quota_kind kind)
     return refuse_in(op, quota->space, kind, quota->limits[kind]);
 }
 
+/*
+ * Use the count that was just read to decide whether there is room for another
+ * record. If this returns false, the operation has failed or will count again.
+ */
 static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
 {
     struct hf_admission *quota = &op->u.acquire.quota;
@@ -220,11 +240,13 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     uint64_t unseen = quota->space->admitted[kind] - quota->answered[kind];
     uint64_t used[2];
 
-    hf_space_counted(&op->txn, quota->counts_at, used);
+    hf_space_get_count(&op->txn, quota->counts_at, used);
     memcpy(quota->space->counted, used, sizeof(used));
     memcpy(quota->space->in_count, quota->answered, sizeof(used));
     quota->space->counted_at = op->core->now;
-    /* Waiters become holders unchecked, so the queue must not be a way in. */
+    /* If the namespace is over its quota of holds, refuse new waiters too. A
+     * waiter later becomes a holder without another check, so the queue would
+     * be a way around the quota. */
     if (holds &&
         used[HF_QUOTA_HOLDS] - kept_keys(&op->txn, quota->counts_at) > holds)
         return refuse(op, HF_QUOTA_HOLDS);
@@ -232,9 +254,10 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
         return true;
     if (used[kind] >= limit || quota->recounts == RECOUNTS_MAX)
         return refuse(op, kind);
-    /* Those writes may fail, or be in the count already. */
+    /* Only writes in progress stand in the way. They may fail, or be included
+     * in the count already, so count again after a pause. */
     hf_trace(op, "counts again: other requests may use up the quota");
-    hf_acquire_move(op, HF_ACQUIRE_START);
+    hf_acquire_set_state(op, HF_ACQUIRE_START);
     hf_op_wake_at(
         op, hf_time_add(op->core->now, hf_span_ms(4 << quota->recounts++)));
     return false;
@@ -247,7 +270,7 @@ static bool pay(struct hf_op *op)
     if (!quota->limits[HF_QUOTA_RATE] || quota->has_paid)
         return true;
     quota->has_paid =
-        take_turn(quota->space, quota->limits[HF_QUOTA_RATE], op->core->now);
+        charge_rate(quota->space, quota->limits[HF_QUOTA_RATE], op->core->now);
     return quota->has_paid || refuse(op, HF_QUOTA_RATE);
 }
 
@@ -258,8 +281,9 @@ bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind)
     if (!quota->space)
         return true;
     if (op->state != HF_ACQUIRE_READ) {
-        /* Its try has lost a race, and a try does not count. */
-        hf_acquire_go(op);
+        /* Our try has lost a race, and a try brings no count. Start again with
+         * a read. */
+        hf_acquire_next_step(op);
         return false;
     }
     if ((quota->counts_at && !has_room(op, kind)) || !pay(op))

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Builds the paths of the store's records, and encodes and decodes their JSON;
+ * see core/record.h.
+ */
 #include "core/record.h"
 
 #include <stdio.h>
@@ -85,10 +89,12 @@ void hf_path_of_hold(char to[HF_PATH_SIZE], const struct hf_hold_ref *hold)
                  hold->key);
 }
 
-/* Append a path to the room: ROOT + noun + key + behind. `noun` includes its
- * slash. */
-static const char *lay(char **room, const char *noun, const char *key,
-                       const char *behind)
+/*
+ * Write the path ROOT + noun + key + behind at *room, advance *room past it,
+ * and return the path. `noun` includes its slash.
+ */
+static const char *append_path(char **room, const char *noun, const char *key,
+                               const char *behind)
 {
     const char *const parts[] = {HF_PATH_ROOT, noun, key, behind};
     char *path = *room;
@@ -106,16 +112,17 @@ static const char *lay(char **room, const char *noun, const char *key,
     return path;
 }
 
-/* Set all paths except those of the grant. */
-static void lay_all(struct hf_paths *paths, char **room, const char *key,
-                    const char *session, const char *behind)
+/* Set all paths that do not contain a grant id. */
+static void append_common_paths(struct hf_paths *paths, char **room,
+                                const char *key, const char *session,
+                                const char *behind)
 {
-    paths->epoch = lay(room, "epoch", "", "");
-    paths->session = session ? lay(room, "session/", session, "") : "";
-    paths->hold = lay(room, "hold/", key, "");
-    paths->min_hold = lay(room, "floor/", key, "");
-    paths->shares = lay(room, "share/", key, behind);
-    paths->waits = lay(room, "wait/", key, behind);
+    paths->epoch = append_path(room, "epoch", "", "");
+    paths->session = session ? append_path(room, "session/", session, "") : "";
+    paths->hold = append_path(room, "hold/", key, "");
+    paths->min_hold = append_path(room, "floor/", key, "");
+    paths->shares = append_path(room, "share/", key, behind);
+    paths->waits = append_path(room, "wait/", key, behind);
     paths->share = paths->wait = "";
 }
 
@@ -125,18 +132,18 @@ void hf_paths_make(struct hf_paths *paths, char room[HF_PATHS_ROOM],
 {
     char behind[2 + 2 * HF_GRANT_ID_SIZE + 1] = "//";
 
-    lay_all(paths, &room, key, session, behind);
+    append_common_paths(paths, &room, key, session, behind);
     if (!grant)
         return;
     hf_hex(grant, HF_GRANT_ID_SIZE, behind + 2);
-    paths->share = lay(&room, "share/", key, behind);
-    paths->wait = lay(&room, "wait/", key, behind);
+    paths->share = append_path(&room, "share/", key, behind);
+    paths->wait = append_path(&room, "wait/", key, behind);
 }
 
 void hf_paths_prefixes(struct hf_paths *paths, char room[HF_PATHS_ROOM],
                        const char *prefix)
 {
-    lay_all(paths, &room, prefix, prefix, "");
+    append_common_paths(paths, &room, prefix, prefix, "");
 }
 
 void hf_path_of_withdrawal(char to[HF_PATH_SIZE],
@@ -204,7 +211,7 @@ static enum hf_err decode(const struct hf_field *fields, struct hf_bytes value,
     enum hf_err err =
         hf_field_decode(fields, value.data, value.size, record, &inner);
 
-    /* Do not report a valid record as damaged. */
+    /* Keep NOMEM apart from DAMAGED, because the record may well be valid. */
     if (err == HF_ERR_NOMEM)
         return hf_error_set(
             error, err, "out of memory for the %s record in the store", what);
@@ -320,7 +327,7 @@ static bool has_tail(enum hf_hold_kind kind)
     return kind == HF_SHARE || kind == HF_WAITER;
 }
 
-/* Does the path end with the grant id of the record? */
+/* Return whether `tail` is "//" followed by the grant id of the record. */
 static bool is_tail_of(const struct hf_holder *who, const char *tail)
 {
     char id[2 * HF_GRANT_ID_SIZE + 1];
@@ -330,7 +337,7 @@ static bool is_tail_of(const struct hf_holder *who, const char *tail)
            memcmp(tail + 2, id, 2 * HF_GRANT_ID_SIZE) == 0;
 }
 
-static enum hf_err no_holds_key(struct hf_error *error)
+static enum hf_err invalid_path(struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_DAMAGED,
                         "the store has a record with an invalid path");
@@ -372,24 +379,26 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
         break;
     }
     if (i == sizeof(kinds) / sizeof(kinds[0]))
-        return no_holds_key(error);
+        return invalid_path(error);
     if (has_tail(info->kind))
         key.size = key.size > TAIL_SIZE ? key.size - TAIL_SIZE : 0;
     if (key.size >= HF_KEY_SIZE)
-        return no_holds_key(error);
+        return invalid_path(error);
     memcpy(info->key, key.data, key.size);
     if (strlen(info->key) != key.size || hf_key_check(info->key, NULL))
-        return no_holds_key(error);
+        return invalid_path(error);
     info->created = record->created;
     info->lease = record->lease;
     err = hf_holder_cache_decode(cache, record->value, &info->who, error);
     if (err)
         return err;
     if (has_tail(info->kind) && !is_tail_of(&info->who, key.data + key.size))
-        return no_holds_key(error);
+        return invalid_path(error);
     if (hf_is_hold(info))
         (void)hf_token_make(info->who.epoch, record->changed, &info->token);
-    if (info->kind == HF_MIN_HOLD) /* it was put together with its hold */
+    /* A minimum hold is put together with its hold, so its revision gives the
+     * token of that grant. */
+    if (info->kind == HF_MIN_HOLD)
         (void)hf_token_make(info->who.epoch, record->changed,
                             &info->who.kept_token);
     return HF_ERR_OK;

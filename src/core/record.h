@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The records in the store: their keys ("paths" here) and their JSON. Private
- * to the core. Every path starts with HF_PATH_ROOT. KEY has no empty segment,
- * so only paths that belong to KEY start with "KEY//".
+ * The records in the store: their keys, which are called "paths" here to tell
+ * them from the keys of locks, and their JSON. Private to the core. Every path
+ * starts with HF_PATH_ROOT. A KEY has no empty segment, so only paths that
+ * belong to KEY start with "KEY//".
  *
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
- *   freezes            where nothing is granted, see core/freeze.c
+ *   freezes            where nothing is granted, see core/freeze.h
  *   policy/...         classes, persons and revocations; see arbiter/policy
- *   action             the last action of an operator, see action.c
+ *   action             the last action of an operator, see core/action.h
  *   session/ID         identity, user, host, start            (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
@@ -35,33 +36,42 @@ struct hf_paths {
     const char *epoch;
     const char *session;
     const char *hold;
-    const char *shares; /* prefix */
+    const char *shares; /* the prefix of all shares of the key */
     const char *share;
-    const char *waits; /* prefix */
+    const char *waits; /* the prefix of the key's queue */
     const char *wait;
     const char *min_hold;
 };
 
 enum { HF_PATHS_ROOM = 8 * HF_PATH_SIZE };
 
-/* Set all paths. They are stored in `room`, which must stay valid. `session`
- * and `grant` may be NULL; their paths are then empty. */
+/*
+ * Set all paths. Their text is stored in `room`, which must stay valid. If
+ * `session` or `grant` is NULL, the paths that need it are "".
+ */
 void hf_paths_make(struct hf_paths *paths, char room[HF_PATHS_ROOM],
                    const char *key, const char *session,
                    const uint8_t grant[HF_GRANT_ID_SIZE]);
+
 /* Set all paths to prefixes that match every key that starts with `prefix`.
  * `share` and `wait` are empty. */
 void hf_paths_prefixes(struct hf_paths *paths, char room[HF_PATHS_ROOM],
                        const char *prefix);
-/* Build "holdfast/NOUN/REST"; `noun` is "hold", "share" or "wait". */
+
+/*
+ * Build the path "holdfast/NOUN/REST", where `noun` names a kind of record,
+ * such as "hold".
+ */
 void hf_path_of(char to[HF_PATH_SIZE], const char *noun, const char *rest);
 
-/* The path that bars late copies of the request for a grant: withdrawn/GRANT.
+/*
+ * Build the path withdrawn/GRANT. That record keeps delayed copies of an
+ * ACQUIRE from taking effect; see op_withdraw.c.
  */
 void hf_path_of_withdrawal(char to[HF_PATH_SIZE],
                            const uint8_t grant[HF_GRANT_ID_SIZE]);
 
-/* The path of a hold: hold/KEY or share/KEY//GRANT. */
+/* Build the path of a hold: hold/KEY or share/KEY//GRANT. */
 void hf_path_of_hold(char to[HF_PATH_SIZE], const struct hf_hold_ref *hold);
 
 static inline struct hf_bytes hf_bytes_of(const char *text)
@@ -69,7 +79,10 @@ static inline struct hf_bytes hf_bytes_of(const char *text)
     return (struct hf_bytes){text, __builtin_strlen(text)};
 }
 
-/* traits->count_seen, or 0 if the store has none. */
+/*
+ * Return how many records the store's cache has at this path or prefix, or 0 if
+ * the store has no cache; see count_seen in store/store.h.
+ */
 static inline uint64_t hf_count_seen(const struct hf_store_traits *traits,
                                      const char *path)
 {
@@ -83,7 +96,7 @@ struct hf_epoch_record {
     uint32_t epoch;
     bool sealed;
     uint8_t store_id[16];
-    char name[HF_HOST_SIZE]; /* of a cluster */
+    char name[HF_HOST_SIZE]; /* the name of the etcd cluster */
     char by[HF_HOST_SIZE];
     char why[HF_NOTE_SIZE];
     int64_t at_wall_ms;
@@ -101,18 +114,27 @@ struct hf_session_record {
     int64_t since_wall_ms;
 };
 
-/* An encoded record, ready for a put. Start with {NULL}. */
+/* An encoded record, ready for a put. Initialize it with zeros. */
 struct hf_value {
-    char *text; /* free with hf_value_clear; encoding again replaces it */
+    /* Allocated. hf_value_clear frees it, and so does encoding into this value
+     * again. */
+    char *text;
     size_t size;
 };
 
 void hf_value_clear(struct hf_value *value);
-/* Errors: NOMEM, and USAGE if it has more than size_max bytes. */
+
+/*
+ * Encode the struct `record` as JSON by the table `fields`, replacing *to.
+ * Errors: NOMEM, and USAGE if the result has more than size_max bytes.
+ */
 enum hf_err hf_value_encode(const struct hf_field *fields, const void *record,
                             size_t size_max, struct hf_value *to);
-/* Errors of all four: NOMEM, and USAGE if it is too long, which cannot happen
- * with valid fields. */
+
+/*
+ * These four encode one kind of record each, replacing *to. Errors: NOMEM, and
+ * USAGE if the record is too long, which cannot happen with valid fields.
+ */
 enum hf_err hf_record_encode_holder(const struct hf_holder *holder,
                                     struct hf_value *to);
 enum hf_err hf_record_encode_session(const struct hf_session_record *session,
@@ -121,14 +143,22 @@ enum hf_err hf_record_encode_epoch(const struct hf_epoch_record *epoch,
                                    struct hf_value *to);
 enum hf_err hf_record_encode_map(const struct hf_map_record *map,
                                  struct hf_value *to);
-/* Errors: DAMAGED (the record is not valid), NOMEM. */
+
+/*
+ * These two decode one kind of record each. `error` may be NULL. Errors:
+ * DAMAGED (the record is not valid), NOMEM.
+ */
 enum hf_err hf_record_decode_holder(struct hf_bytes value,
                                     struct hf_holder *holder,
                                     struct hf_error *error);
 enum hf_err hf_record_decode_epoch(struct hf_bytes value,
                                    struct hf_epoch_record *epoch,
                                    struct hf_error *error);
-/* `found` may be NULL: there is no map. */
+
+/*
+ * Decode the shard map record, with the same errors. If `found` is NULL, the
+ * cluster has no map, and *map is zeroed.
+ */
 enum hf_err hf_record_decode_map(const struct hf_record *found,
                                  struct hf_map_record *map,
                                  struct hf_error *error);
@@ -138,27 +168,42 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 
-/* What the last records said, by a keyed hash of their JSON. A release and each
- * watcher read the same record, and to parse it is the largest part of their
- * work. Starts zeroed, with `key` set. */
+/*
+ * A cache of recently decoded holder records, looked up by a keyed hash of
+ * their JSON. A release and each watcher read the same record, and parsing it
+ * is the largest part of their work. Initialize the cache with zeros, and set
+ * `key`.
+ */
 enum { HF_HOLDERS_CACHED = 1024, HF_HOLDER_PLACES = 16384 };
 struct hf_holder_cache {
-    const uint8_t *key; /* 16 secret bytes */
+    const uint8_t *key; /* the 16 secret bytes for the hash */
     uint16_t newest;
-    uint16_t places[HF_HOLDER_PLACES]; /* by hash */
+    /* Maps a hash to an index of `hashes` and `infos`. */
+    uint16_t places[HF_HOLDER_PLACES];
     uint64_t hashes[HF_HOLDERS_CACHED];
-    /* `who`; for a last run also `token`, `age_ms` and `result`. */
+    /* An entry has `who`. For a last-run record it also has `token`, `age_ms`
+     * and `result`. */
     struct hf_hold_info infos[HF_HOLDERS_CACHED];
 };
-/* `value` is what `holder` encodes to. Returns the entry, which has no result.
- * Here and below, `cache` may be NULL, and then has no entries. */
+
+/*
+ * Add `holder`, whose encoding is `value`, to the cache. Returns the new entry,
+ * to which the caller may add a result. Here and below, a NULL `cache` acts as
+ * a cache that stays empty.
+ */
 struct hf_hold_info *hf_holder_cache_put(struct hf_holder_cache *cache,
                                          struct hf_bytes value,
                                          const struct hf_holder *holder);
+
+/* Return the entry for the encoded record `value`, or NULL. */
 const struct hf_hold_info *
 hf_holder_cache_find(const struct hf_holder_cache *cache,
                      struct hf_bytes value);
-/* Like hf_record_decode_holder and hf_record_info. */
+
+/*
+ * Like hf_record_decode_holder and hf_record_info, but they use and fill the
+ * cache.
+ */
 enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
                                    struct hf_bytes value,
                                    struct hf_holder *holder,
@@ -168,8 +213,10 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
                                  struct hf_hold_info *info,
                                  struct hf_error *error);
 
-/* DAMAGED, with both versions, if a newer program wrote this record; otherwise
- * OK, whatever is in it. */
+/*
+ * Return DAMAGED, with both versions in the message, if a newer program wrote
+ * this record. Return OK for any other record, even an invalid one.
+ */
 enum hf_err hf_record_check_version(const struct hf_record *record,
                                     struct hf_error *error);
 

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The epoch and its seal: what the core knows about the epoch record, and the
- * internal operation that reads it. If the store keeps its epoch
- * (struct hf_store_traits), it also creates the record and raises the epoch.
+ * The internal operation that reads the epoch record into the core's cache and
+ * decides whether the store is sealed; see core/seal.h. The SQLite store knows
+ * by itself which epochs are safe (keeps_epoch in store/store.h). There this
+ * operation also creates the record, and raises the epoch, without an operator.
  */
 #include <string.h>
 
+#include "core/freeze.h"
 #include "core/op.h"
+#include "core/seal.h"
 
 enum { READING, WRITING };
 enum { READ_EPOCH, READ_FREEZES, READ_MAP };
@@ -19,7 +22,8 @@ static void read_record(struct hf_op *op)
     (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_FREEZES);
     if (op->core->options.map)
         (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_MAP);
-    /* A write usually follows immediately; see struct hf_store_request. */
+    /* Tell the store that another request follows at once, so that it can keep
+     * its file lock. */
     op->txn.send.store.more = true;
     op->state = READING;
     hf_op_send(op, &op->txn.send);
@@ -41,6 +45,10 @@ static void give_up(struct hf_op *op, const struct hf_error *error)
     finish(op);
 }
 
+/*
+ * Write the epoch record with this epoch. `revision` is that of the record to
+ * replace, or 0 if there is none.
+ */
 static void write_record(struct hf_op *op, uint32_t epoch, uint64_t revision,
                          const char *why)
 {
@@ -82,8 +90,12 @@ static void write_record(struct hf_op *op, uint32_t epoch, uint64_t revision,
     hf_op_send(op, &op->txn.send);
 }
 
-static void learn(struct hf_op *op, const struct hf_epoch_record *record,
-                  uint64_t revision, enum hf_err sealed, const char *why)
+/*
+ * Store the result in the core's cache, and end the operation. If `sealed` is
+ * not OK, the store is sealed for the reason `why`.
+ */
+static void cache_epoch(struct hf_op *op, const struct hf_epoch_record *record,
+                        uint64_t revision, enum hf_err sealed, const char *why)
 {
     struct hf_seal *seal = &op->core->seal;
     const struct hf_store_checks *checks = op->core->options.traits.checks;
@@ -102,7 +114,12 @@ static void learn(struct hf_op *op, const struct hf_epoch_record *record,
     finish(op);
 }
 
-static void judge(struct hf_op *op, const struct hf_record *found)
+/*
+ * Decide whether the epoch record `found`, which may be NULL, is valid for this
+ * store. If not, replace it if the store keeps its own epoch, and otherwise
+ * treat the store as sealed.
+ */
+static void check_record(struct hf_op *op, const struct hf_record *found)
 {
     const struct hf_store_identity *identity = &op->u.seal.identity;
     const struct hf_core_options *options = &op->core->options;
@@ -114,9 +131,9 @@ static void judge(struct hf_op *op, const struct hf_record *found)
         if (keeps_epoch)
             write_record(op, identity->epoch_min, 0, "first use");
         else
-            learn(op, NULL, 0, HF_ERR_SEALED,
-                  "sealed: the store has no epoch record; "
-                  "if it is new, run lockctl cluster init");
+            cache_epoch(op, NULL, 0, HF_ERR_SEALED,
+                        "sealed: the store has no epoch record; "
+                        "if it is new, run lockctl cluster init");
         return;
     }
     if (hf_record_decode_epoch(found->value, &record, &error) ||
@@ -128,9 +145,10 @@ static void judge(struct hf_op *op, const struct hf_record *found)
         return;
     }
     if (record.sealed) {
-        learn(op, &record, found->changed, HF_ERR_SEALED,
-              "sealed: an advance of the epoch has not finished; run lockctl "
-              "epoch advance to finish it");
+        cache_epoch(
+            op, &record, found->changed, HF_ERR_SEALED,
+            "sealed: an advance of the epoch has not finished; run lockctl "
+            "epoch advance to finish it");
         return;
     }
     if (memcmp(record.store_id, identity->id, sizeof(identity->id)) != 0) {
@@ -141,8 +159,8 @@ static void judge(struct hf_op *op, const struct hf_record *found)
         if (keeps_epoch)
             write_record(op, past + 1, found->changed, "another store's file");
         else
-            learn(op, &record, found->changed, HF_ERR_SEALED,
-                  "sealed: the epoch record belongs to another store");
+            cache_epoch(op, &record, found->changed, HF_ERR_SEALED,
+                        "sealed: the epoch record belongs to another store");
         return;
     }
     if (record.epoch < identity->epoch_min) {
@@ -150,11 +168,11 @@ static void judge(struct hf_op *op, const struct hf_record *found)
             write_record(op, identity->epoch_min, found->changed,
                          "revisions might have repeated");
         else
-            learn(op, &record, found->changed, HF_ERR_SEALED,
-                  "sealed: revisions may repeat in the current epoch");
+            cache_epoch(op, &record, found->changed, HF_ERR_SEALED,
+                        "sealed: revisions may repeat in the current epoch");
         return;
     }
-    learn(op, &record, found->changed, HF_ERR_OK, "");
+    cache_epoch(op, &record, found->changed, HF_ERR_OK, "");
 }
 
 static void seal_answer(struct hf_op *op, struct hf_send *send)
@@ -165,13 +183,14 @@ static void seal_answer(struct hf_op *op, struct hf_send *send)
     case HF_OUTCOME_COMMITTED:
         if (op->state == READING) {
             op->u.seal.identity = store->identity;
-            judge(op, hf_txn_record(&op->txn, READ_EPOCH));
+            check_record(op, hf_txn_record(&op->txn, READ_EPOCH));
             return;
         }
-        break; /* written by us or by somebody else: read it again */
+        break; /* We or somebody else have written the record. Read it again. */
     case HF_OUTCOME_REFUSED:
     case HF_OUTCOME_UNKNOWN:
-        break; /* the write is conditional: reading again settles it */
+        /* The write was conditional, so it is safe to read and decide again. */
+        break;
     case HF_OUTCOME_FAILED:
         give_up(op, &store->error);
         return;
@@ -194,7 +213,7 @@ const struct hf_op_kind hf_op_seal = {
     .answer = seal_answer,
 };
 
-bool hf_seal_known(struct hf_op *op)
+bool hf_seal_require_known(struct hf_op *op)
 {
     struct hf_core *core = op->core;
     struct hf_op *reading;
@@ -216,11 +235,11 @@ bool hf_seal_known(struct hf_op *op)
     return false;
 }
 
-bool hf_seal_need(struct hf_op *op)
+bool hf_seal_require_open(struct hf_op *op)
 {
     struct hf_core *core = op->core;
 
-    if (!hf_seal_known(op))
+    if (!hf_seal_require_known(op))
         return false;
     if (!core->seal.sealed)
         return true;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Compares and merges policy stamps; see core/stamp.h. */
 #include "core/stamp.h"
 
 #include <string.h>
@@ -24,7 +25,8 @@ struct hf_stamp hf_stamp_merge(const struct hf_stamp *stored,
 {
     if (stored->at_ms <= wanted->before_ms)
         return *wanted;
-    /* Another apply is going on, and either of the two may win. */
+    /* Another policy change is in progress, and either of the two may win. So
+     * the stamp must cover both. */
     return (struct hf_stamp){.at_ms = MAX(stored->at_ms, wanted->at_ms),
                              .before_ms =
                                  MAX(stored->before_ms, wanted->before_ms),

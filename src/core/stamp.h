@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The stamp in the epoch record of a cluster says which policy a grant must
- * rest on. Every grant compares that record, so an arbiter with older rules for
- * a class grants nothing in it. See docs/internals/policy.md. Pure.
+ * The policy stamp is a part of a cluster's epoch record. It names the newest
+ * policy (the set of lock classes) and the classes that this policy changes.
+ * Every grant is conditional on the epoch record, so an arbiter that still has
+ * older rules for a class notices the stamp, and grants nothing in that class.
+ * See docs/internals/policy.md.
  */
 #ifndef HF_CORE_STAMP_H
 #define HF_CORE_STAMP_H
@@ -10,20 +12,35 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Policies are named by their `at_ms`, which rises with each apply. All zero:
- * none. */
+/*
+ * A policy is identified by its timestamp `at_ms`, which rises with each
+ * `lockctl policy apply`. A stamp of zeros outdates nothing.
+ */
 struct hf_stamp {
-    int64_t at_ms;     /* the newest policy; it may not have been written yet */
-    int64_t before_ms; /* the one that it replaces */
-    uint64_t classes;  /* the bits of the classes in which the two may differ */
+    /* The newest policy, which may not have been stored yet. */
+    int64_t at_ms;
+    int64_t before_ms; /* the policy that it replaces */
+    /* The hf_stamp_bit of each class in which the two policies may differ. */
+    uint64_t classes;
 };
 
-/* Several classes may share a bit. */
+/*
+ * Return the bit of a class, chosen by a hash of its name. Several classes may
+ * have the same bit.
+ */
 uint64_t hf_stamp_bit(const char *class_name);
-/* May the rules of the class in the policy `at_ms` be outdated? */
+
+/*
+ * Return whether the rules that the policy `at_ms` has for this class may be
+ * outdated.
+ */
 bool hf_stamp_outdates(const struct hf_stamp *stamp, int64_t at_ms,
                        const char *class_name);
-/* What to store if `stored` is there, and an apply wants to put `wanted`. */
+
+/*
+ * Return the stamp to write if the store has `stored` and a policy change wants
+ * to write `wanted`.
+ */
 struct hf_stamp hf_stamp_merge(const struct hf_stamp *stored,
                                const struct hf_stamp *wanted);
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The trace: what was decided and why, see hf_core_trace. */
+/* The trace has a line for each decision of the core; see hf_core_trace. */
 #include <stdarg.h>
 #include <string.h>
 
 #include "core/op.h"
 
-/* If nobody fetches it, the rest is lost. */
+/* If nobody fetches the trace, lines beyond this size are dropped. */
 enum { TRACE_BYTES_MAX = 65536 };
 
-/* Start with what was asked for, such as "RELEASE t/n/k: ". */
+/* Begin a line with the request and its key, such as "RELEASE t/n/k: ". */
 static void begin_line(const struct hf_op *op, struct hf_buf *to)
 {
     static const char root[] = HF_PATH_ROOT "hold/";

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Builds transactions for the store, and gets their results; see core/txn.h. */
 #include "core/txn.h"
 
 #include <stdio.h>

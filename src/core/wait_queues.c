@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The lists of this core's waiters for each key; see core/wait_queues.h. */
+#include "core/wait_queues.h"
 #include "core/op.h"
 
 #include <search.h>
@@ -7,8 +9,8 @@
 #include <string.h>
 
 /*
- * The wait queues are in a balanced tree of the C library. Unlike a hash table
- * it has no bad keys, which a client could choose, and no moment when it grows.
+ * The wait queues are in the C library's balanced tree. Unlike a hash table, it
+ * has no colliding keys that a client could choose, and never pauses to grow.
  */
 static int compare(const void *a, const void *b)
 {
@@ -64,12 +66,17 @@ struct hf_waiter *hf_queues_add(struct hf_queues *queues, const char *key)
         free(waiter);
         return NULL;
     }
-    queues->keys += waiter->queue->count++ == 0;
+    if (waiter->queue->count == 0)
+        queues->keys++;
+    waiter->queue->count++;
     queues->waiters++;
     return waiter;
 }
 
-/* Rows that one transaction created are in the order of their paths. */
+/*
+ * Return whether `a` is behind `b` in the queue. Rows that one transaction
+ * created are ordered by their paths, which end with the grant id.
+ */
 static bool is_behind(const struct hf_waiter *a, const struct hf_waiter *b)
 {
     return a->created != b->created
@@ -87,14 +94,20 @@ void hf_queues_position(struct hf_waiter *waiter, uint64_t created)
     hf_queues_displace(waiter);
     waiter->created = created;
     waiter->placed = true;
-    /* Who comes last is nearly always the last one. */
+    /* Search from the end, because a new waiter nearly always belongs there. */
     before = queue->last;
     while (before && is_behind(before, waiter))
         before = before->prev;
     waiter->prev = before;
     waiter->next = before ? before->next : queue->first;
-    *(before ? &before->next : &queue->first) = waiter;
-    *(waiter->next ? &waiter->next->prev : &queue->last) = waiter;
+    if (before)
+        before->next = waiter;
+    else
+        queue->first = waiter;
+    if (waiter->next)
+        waiter->next->prev = waiter;
+    else
+        queue->last = waiter;
 }
 
 void hf_queues_displace(struct hf_waiter *waiter)
@@ -103,8 +116,14 @@ void hf_queues_displace(struct hf_waiter *waiter)
 
     if (!waiter->placed)
         return;
-    *(waiter->prev ? &waiter->prev->next : &queue->first) = waiter->next;
-    *(waiter->next ? &waiter->next->prev : &queue->last) = waiter->prev;
+    if (waiter->prev)
+        waiter->prev->next = waiter->next;
+    else
+        queue->first = waiter->next;
+    if (waiter->next)
+        waiter->next->prev = waiter->prev;
+    else
+        queue->last = waiter->prev;
     waiter->placed = false;
 }
 
@@ -120,16 +139,16 @@ void hf_queues_remove(struct hf_queues *queues, struct hf_waiter *waiter)
         return;
     (void)tdelete(queue, &queues->tree, compare);
     queues->keys--;
-    queue->buried = queues->graveyard;
-    queues->graveyard = queue;
+    queue->next_to_free = queues->to_free;
+    queues->to_free = queue;
 }
 
-void hf_queues_bury(struct hf_queues *queues)
+void hf_queues_free_unused(struct hf_queues *queues)
 {
-    while (queues->graveyard) {
-        struct hf_wait_queue *queue = queues->graveyard;
+    while (queues->to_free) {
+        struct hf_wait_queue *queue = queues->to_free;
 
-        queues->graveyard = queue->buried;
+        queues->to_free = queue->next_to_free;
         hf_store_request_clear(&queue->watch.store);
         free(queue);
     }
@@ -144,6 +163,6 @@ void hf_queues_clear(struct hf_queues *queues)
 
         hf_queues_remove(queues, queue->first);
     }
-    hf_queues_bury(queues);
+    hf_queues_free_unused(queues);
     hf_timers_clear(&queues->timers);
 }

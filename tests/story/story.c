@@ -203,7 +203,7 @@ struct client *story_client_of(struct story *story, const char *name)
     } else if (!client->service) {
         client->store = hf_sim_open(story->world);
         options.traits = client->store->traits;
-        options.is_shared = story->is_shared;
+        options.in_arbiter = story->is_shared;
         client->service = hf_service_new(client->store, &classes, &options);
         (void)hf_service_trace(client->service); /* from now on */
     }

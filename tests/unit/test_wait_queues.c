@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/op.h"
+#include "core/wait_queues.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 

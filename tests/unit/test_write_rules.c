@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/op.h"
+#include "core/policy.h"
 #include "tests/lib/cmocka_all.h"
 
 /* One way to break a rule. */
@@ -38,7 +39,7 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
                                                   &strict};
     static const struct hf_core_classes classes = {.list = list, .count = 3};
     static const struct hf_core_options options = {
-        .answer_limit = {1000000000}, .ops_max = 8, .is_shared = true};
+        .answer_limit = {1000000000}, .ops_max = 8, .in_arbiter = true};
     struct hf_core *core = hf_core_new(&options, &classes);
     struct hf_request request = {
         .kind = kind,
@@ -51,8 +52,8 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
     size_t count;
 
     assert_non_null(core);
-    hf_policy_name_session(&naming, request.session.lease, HF_TTL_LEAST_MS,
-                           request.session.id);
+    hf_policy_make_session_id(&naming, request.session.lease, HF_TTL_LEAST_MS,
+                              request.session.id);
     snprintf(request.key, sizeof(request.key), "%s", attempt->key);
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              attempt->class_name);

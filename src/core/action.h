@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The record "action" describes the last change by an operator that no hold
+ * shows, such as a freeze. It is put in the same transaction as the change, and
+ * the next action overwrites it. No decision depends on it. It exists so that
+ * WATCH reports the change, which thus reaches the audit trail. Private to the
+ * core.
+ */
+#ifndef HF_CORE_ACTION_H
+#define HF_CORE_ACTION_H
+
+#include "core/record.h"
+
+struct hf_op;
+
+#define HF_PATH_ACTION HF_PATH_ROOT "action"
+
+/*
+ * Encode an action record. Who acted, and on which prefix, is taken from the
+ * request. `kind` is HF_EVENT_FROZEN or a later value. Errors: NOMEM.
+ */
+enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
+                             const char *why, struct hf_value *to);
+
+/*
+ * Return whether this change in the store puts the action record, or the head
+ * record of the policy.
+ */
+bool hf_action_is_event(const struct hf_change *change);
+
+/*
+ * Decode either of those records, filling all of `event`. Errors: USAGE (the
+ * record is not valid), NOMEM.
+ */
+enum hf_err hf_action_decode(const struct hf_record *record,
+                             struct hf_event *event);
+
+#endif

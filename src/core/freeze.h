@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A freeze stops new grants of the keys below a prefix until a given time. One
+ * record in the store lists all freezes. The core reads it together with the
+ * epoch record. Each change of the list also rewrites the epoch record, so that
+ * grants notice the change; see docs/internals/limits.md. Private to the core.
+ */
+#ifndef HF_CORE_FREEZE_H
+#define HF_CORE_FREEZE_H
+
+#include "core/record.h"
+
+struct hf_op;
+
+#define HF_PATH_FREEZES HF_PATH_ROOT "freezes"
+
+/*
+ * The decoded list of freezes. Initialize it with zeros. The owner frees
+ * `list`.
+ */
+struct hf_freezes {
+    uint32_t version;
+    struct hf_freeze *list;
+    size_t count;
+};
+
+/*
+ * Replace *freezes with the content of the record `found`; NULL gives an empty
+ * list. A record that cannot be parsed gives one freeze that covers all keys.
+ * Errors: NOMEM; *freezes is then unchanged.
+ */
+enum hf_err hf_freezes_decode(const struct hf_record *found,
+                              struct hf_freezes *freezes,
+                              struct hf_error *error);
+
+/*
+ * Encode the list as the value of its record. Errors: NOMEM, USAGE (the list is
+ * too long for a record).
+ */
+enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
+                              struct hf_value *to);
+
+/*
+ * Return whether the key in op->paths is frozen, according to the list that the
+ * core read last.
+ */
+bool hf_is_frozen(const struct hf_op *op);
+
+/*
+ * If the key of the request is frozen, set `error` to say by whom, why and
+ * until when, and return FROZEN. Otherwise return OK.
+ */
+enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error);
+
+/*
+ * Call this when a request has failed. In a class with "quorum_loss: open", the
+ * error UNAVAILABLE makes the client start its job without a lock. If the key
+ * is frozen, this replaces that error with FROZEN, so that the job does not
+ * start.
+ */
+void hf_freeze_stay_closed(struct hf_op *op);
+
+#endif

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Authorization: who may do what, according to the lock classes and to the
+ * identity that the transport has put into the request. Private to the core.
+ *
+ * When one of the functions hf_policy_allows_* returns false, it has failed the
+ * operation with an error that gives the reason. The functions that take a
+ * const operation only answer a question.
+ */
+#ifndef HF_CORE_POLICY_H
+#define HF_CORE_POLICY_H
+
+#include "api/request.h"
+
+struct hf_core;
+struct hf_op;
+
+/*
+ * In an arbiter: make the id of a new session. It encodes the lease, the TTL
+ * and the epoch, and a keyed hash that proves who opened the session.
+ */
+void hf_policy_make_session_id(const struct hf_op *op, hf_lease_id lease,
+                               int64_t ttl_ms, char id[HF_SESSION_ID_SIZE]);
+
+/*
+ * Derive the grant id for the records of an ACQUIRE from the id that the client
+ * has `asked` for. An arbiter hashes it together with the client's identity.
+ * Grant ids are public and are part of paths, so a client must not be able to
+ * choose the id of another client.
+ */
+void hf_policy_make_grant_id(const struct hf_op *op,
+                             const uint8_t asked[HF_GRANT_ID_SIZE],
+                             uint8_t grant[HF_GRANT_ID_SIZE]);
+
+/*
+ * Copy the uid and the identity that the transport has authenticated into the
+ * record `who`.
+ */
+void hf_policy_set_identity(const struct hf_op *op, struct hf_holder *who);
+
+/* Set `is_of_other` and `is_foreign` in the records of an answer. */
+void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records);
+
+/*
+ * Return whether `session` was opened with the identity and the secret of the
+ * request. Always true outside an arbiter.
+ */
+bool hf_policy_owns(const struct hf_op *op, const char *session);
+
+/*
+ * Return whether an arbiter opened this session in an earlier epoch than the
+ * current one. Always false outside an arbiter.
+ */
+bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
+                                   const char *session);
+
+/*
+ * Return whether an advance of the epoch has certainly ended this session.
+ * Always false on SQLite, which can raise its epoch without ending sessions.
+ * There the caller must check whether the session record still exists.
+ */
+bool hf_policy_has_outlived_epoch(const struct hf_core *core,
+                                  const char *session);
+
+/*
+ * Check that the arbiter knows which person the client is, as a force-release
+ * requires.
+ */
+bool hf_policy_allows_person(struct hf_op *op);
+
+/*
+ * Check that this person is an operator of the hold's class and, for APPROVE,
+ * is not the person who asked.
+ */
+bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
+
+/* Check that the client may freeze or thaw the prefix of its request. */
+bool hf_policy_allows_freeze(struct hf_op *op);
+
+/* Return whether the client is root, or an operator of any class. */
+bool hf_policy_is_any_operator(const struct hf_op *op);
+
+/*
+ * Check that the client may retire the expected job of its key with FORGET.
+ * Unless hf_policy_may_retire_any is true, the caller must also check that the
+ * client has run that job.
+ */
+bool hf_policy_allows_forget(struct hf_op *op);
+
+/*
+ * Return whether the client is root, or an operator of a class that may lock
+ * the key of the request.
+ */
+bool hf_policy_may_retire_any(const struct hf_op *op);
+
+/* Return the class with this name, or NULL. */
+const struct hf_class *hf_policy_find_class(const struct hf_core *core,
+                                            const char *name);
+
+/* Return whether the class exists and has "enforcement: fenced". */
+bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
+
+/*
+ * Check the syntax of the request's key. If it is invalid, fails the operation
+ * and returns false.
+ */
+bool hf_policy_has_valid_key(struct hf_op *op);
+
+/*
+ * Return the class of the request. If the class is unknown, or has a quota
+ * outside an arbiter, fails the operation and returns NULL.
+ */
+const struct hf_class *hf_policy_class(struct hf_op *op);
+
+/*
+ * Check that the shard map allows the key a new holder or waiter in this
+ * cluster. For an ACQUIRE in an arbiter, also call hf_policy_still_allows. The
+ * epoch must be known.
+ */
+bool hf_policy_allows_here(struct hf_op *op);
+
+/*
+ * Check an ACQUIRE in an arbiter again, because the policy may have changed
+ * since the request was admitted. If it is no longer allowed, fails the
+ * operation and returns false.
+ */
+bool hf_policy_still_allows(struct hf_op *op);
+
+/*
+ * Return whether the client may learn anything about `key`. If `key` is NULL,
+ * return whether it may learn about every key.
+ */
+bool hf_policy_shows(const struct hf_op *op, const char *key);
+
+/*
+ * Return whether the client may see all rules of all classes. It needs that
+ * right to see policy changes, which reveal the rules.
+ */
+bool hf_policy_shows_rules(const struct hf_op *op);
+
+/*
+ * Return whether the client may see the names and the waiver in this class, and
+ * the keys that the class reserves.
+ */
+bool hf_policy_shows_class(const struct hf_op *op,
+                           const struct hf_class *class);
+
+/* Check that the client may learn about the key of its request. */
+bool hf_policy_allows_read(struct hf_op *op);
+
+/* Return whether the client may learn about all keys with this prefix. */
+bool hf_policy_shows_all(const struct hf_op *op, const char *prefix);
+
+/*
+ * The check that each request passes before it starts: the client must own the
+ * session that it names, and meet the rules in the column RULES of request.def.
+ * If this returns false, the operation has ended, or will be started again when
+ * the epoch is known.
+ */
+bool hf_policy_admits(struct hf_op *op);
+
+#endif

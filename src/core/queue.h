@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Interprets the queue of a key, as it was read from the store. Private to the
+ * core.
+ */
+#ifndef HF_CORE_QUEUE_H
+#define HF_CORE_QUEUE_H
+
+#include "api/request.h"
+
+struct hf_acquire;
+struct hf_op;
+
+/*
+ * Set acquire->ahead to the rows that must be gone before the owner of the row
+ * `mine` may get the key: all rows ahead for an exclusive waiter, the exclusive
+ * ones for a shared waiter. `rows` is the head of the queue, oldest first.
+ */
+void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
+                    enum hf_mode mode, const struct hf_action_result *rows);
+
+/*
+ * Set release->next_holders to the waiters that get the key next, with their
+ * encoded holds. These are the head of the queue and, if that waiter is shared,
+ * the shared waiters directly behind it, up to HF_HANDOFF_MAX. There are none
+ * if the head needs a minimum hold, or if memory runs out; the waiters then
+ * find the free key when they poll.
+ */
+void hf_queue_next_holders(struct hf_op *op,
+                           const struct hf_action_result *rows);
+
+#endif
