@@ -219,11 +219,12 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
                                            .epoch = store->epoch,
                                            .revision = store->store_revision}};
     struct hf_transport *other;
+    int64_t clock_offset_ms; /* not needed to copy rows */
     enum hf_err err;
 
     memcpy(page.cluster, progress->cluster, sizeof(page.cluster));
-    err =
-        hf_trail_first_page(batch->sys, tail->transport, &page, &other, error);
+    err = hf_trail_first_page(batch->sys, tail->transport, &page, &other,
+                              &clock_offset_ms, error);
     if (!err && page.out.trail.hides)
         err = hf_error_set(error, HF_ERR_DENIED,
                            "the sink would lack reserved keys; each class that "

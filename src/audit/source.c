@@ -176,14 +176,37 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
 /* ---- the trail of an arbiter --------------------------------------------- */
 
 /*
+ * Send a TRAIL request, and set *clock_offset_ms as hf_trail_first_page does.
+ * The arbiter has read its clock between our request and its answer.
+ */
+static enum hf_err call_trail(struct hf_sys *sys,
+                              struct hf_transport *transport,
+                              struct hf_request *page, int64_t *clock_offset_ms,
+                              struct hf_error *error)
+{
+    int64_t sent_ms = sys->wall(sys).ns / 1000000;
+    enum hf_err err = hf_call(sys, transport, page, error);
+    int64_t received_ms = sys->wall(sys).ns / 1000000;
+
+    *clock_offset_ms = 0;
+    if (err)
+        return err;
+    if (page->out.trail.now_ms > received_ms)
+        *clock_offset_ms = page->out.trail.now_ms - received_ms;
+    else if (page->out.trail.now_ms < sent_ms)
+        *clock_offset_ms = page->out.trail.now_ms - sent_ms;
+    return HF_ERR_OK;
+}
+
+/*
  * Rate how incomplete a trail's answer is, roughly in ms of missing time; 0
  * means complete. Steps and skew of the arbiter's clock count against it too.
  */
-static int64_t rate_incompleteness(struct hf_sys *sys,
-                                   const struct hf_request *page)
+static int64_t rate_incompleteness(const struct hf_request *page,
+                                   int64_t clock_offset_ms)
 {
     const struct hf_trail_out *out = &page->out.trail;
-    int64_t skew_ms = llabs(out->now_ms - sys->wall(sys).ns / 1000000);
+    int64_t skew_ms = llabs(clock_offset_ms);
     int64_t lack_ms = out->missing_ms;
 
     if (!out->is_current)
@@ -195,32 +218,34 @@ static int64_t rate_incompleteness(struct hf_sys *sys,
     return lack_ms;
 }
 
-enum hf_err hf_trail_first_page(struct hf_sys *sys,
-                                struct hf_transport *transport,
-                                struct hf_request *page,
-                                struct hf_transport **other,
-                                struct hf_error *error)
+enum hf_err
+hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
+                    struct hf_request *page, struct hf_transport **other,
+                    int64_t *clock_offset_ms, struct hf_error *error)
 {
     size_t count = hf_arbiters_count(transport);
-    enum hf_err err = hf_call(sys, transport, page, error);
-    int64_t lack_ms = err ? 0 : rate_incompleteness(sys, page);
+    enum hf_err err = call_trail(sys, transport, page, clock_offset_ms, error);
+    int64_t lack_ms = err ? 0 : rate_incompleteness(page, *clock_offset_ms);
 
     *other = NULL;
     for (size_t i = 0; lack_ms > 0 && count > 1 && i < count; i++) {
         struct hf_request candidate = *page;
         struct hf_transport *candidate_transport;
         struct hf_error ignored;
+        int64_t offset_ms;
 
         memset(&candidate.out, 0, sizeof(candidate.out));
         if (hf_arbiters_open(sys, transport, i, &candidate_transport, &ignored))
             continue;
-        if (!hf_call(sys, candidate_transport, &candidate, &ignored) &&
-            rate_incompleteness(sys, &candidate) < lack_ms) {
+        if (!call_trail(sys, candidate_transport, &candidate, &offset_ms,
+                        &ignored) &&
+            rate_incompleteness(&candidate, offset_ms) < lack_ms) {
             struct hf_transport *worse = *other;
             struct hf_request swapped = *page;
 
             *page = candidate;
-            lack_ms = rate_incompleteness(sys, page);
+            *clock_offset_ms = offset_ms;
+            lack_ms = rate_incompleteness(page, offset_ms);
             candidate = swapped;
             *other = candidate_transport;
             candidate_transport = worse;
@@ -238,29 +263,26 @@ enum hf_err hf_trail_first_page(struct hf_sys *sys,
  * again.
  */
 static bool adjust_for_skew(struct reading *reading,
-                            const struct hf_request *page)
+                            const struct hf_request *page,
+                            int64_t clock_offset_ms)
 {
     struct hf_source *source = reading->source;
     struct hf_time_range *window = source->window;
-    int64_t arbiter_ms = page->out.trail.now_ms;
-    int64_t behind_ms =
-        arbiter_ms - source->sys->wall(source->sys).ns / 1000000;
-    int64_t ahead_ms = reading->now_ms - arbiter_ms;
-    int64_t skew_ms = behind_ms > ahead_ms ? behind_ms : ahead_ms;
+    int64_t skew_ms = llabs(clock_offset_ms);
 
     /*
      * Choose a "now" that is later than all rows, whose times may be a
      * millisecond ahead of the arbiter's clock.
      */
-    reading->now_ms = arbiter_ms + 3;
+    reading->now_ms = page->out.trail.now_ms + 3;
     if (window && source->is_now) {
         window->first_ms = window->last_ms = reading->now_ms;
     } else if (window && skew_ms > HF_AUDIT_SKEW_MS) {
         source->skew_ms = skew_ms;
         window->first_ms -= skew_ms + HF_AUDIT_SKEW_MS;
         window->last_ms += skew_ms + HF_AUDIT_SKEW_MS;
-    } else if (source->from_ms && ahead_ms > HF_AUDIT_SKEW_MS) {
-        source->from_ms = MAX(source->from_ms - ahead_ms, 1);
+    } else if (source->from_ms && clock_offset_ms < -HF_AUDIT_SKEW_MS) {
+        source->from_ms = MAX(source->from_ms - skew_ms, 1);
         return true;
     }
     return window && skew_ms > HF_AUDIT_SKEW_MS;
@@ -431,6 +453,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         .in.trail = {.after = reading->seam, .epoch = store->epoch}};
     const struct hf_trail_out *out = &page.out.trail;
     struct hf_transport *other, *asked;
+    int64_t clock_offset_ms;
     int64_t from_ms;
     enum hf_err err;
 
@@ -439,9 +462,9 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         page.in.trail.revision = store->store_revision;
     fill_trail_request(reading, &page);
     err = hf_trail_first_page(source->sys, source->transport, &page, &other,
-                              error);
+                              &clock_offset_ms, error);
     asked = other ? other : source->transport;
-    if (!err && adjust_for_skew(reading, &page)) {
+    if (!err && adjust_for_skew(reading, &page, clock_offset_ms)) {
         hf_request_clear(&page);
         fill_trail_request(reading, &page);
         err = hf_call(source->sys, asked, &page, error);

@@ -96,11 +96,13 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
  * and the most complete answer is used. If *other is not NULL afterwards, it is
  * the transport to the arbiter that gave this answer: ask it for the next
  * pages, and then close it.
+ *
+ * *clock_offset_ms is set to how far that arbiter's clock is at least ahead of
+ * ours. It is negative if the arbiter's clock is behind.
  */
-enum hf_err hf_trail_first_page(struct hf_sys *sys,
-                                struct hf_transport *transport,
-                                struct hf_request *page,
-                                struct hf_transport **other,
-                                struct hf_error *error);
+enum hf_err
+hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
+                    struct hf_request *page, struct hf_transport **other,
+                    int64_t *clock_offset_ms, struct hf_error *error);
 
 #endif
