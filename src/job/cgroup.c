@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "job/tree.h"
+/* Creates, uses and removes the job's cgroup; see cgroup.h. */
+#include "job/cgroup.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -16,22 +17,26 @@
 
 #include "base/proc.h"
 
-/* The usual mount points: version 2 alone, or next to version 1. */
+/* Where the cgroup v2 hierarchy is usually mounted: the first path if the
+ * system uses version 2 alone, the second if it also uses version 1. */
 static const char *const usual_mounts[] = {"/sys/fs/cgroup",
                                            "/sys/fs/cgroup/unified"};
-/* At most this many cgroups that the job created are removed; the rest stay,
- * empty. */
+/* A job may create cgroups below its own. cgroup_remove removes at most this
+ * many of them, and leaves any others behind, empty. */
 enum { REMOVALS_MAX = 256 };
-/* Names of job cgroups are this prefix and the session's id. */
+/* The name of a job's cgroup is this prefix, followed by the session id. */
 #define PREFIX "holdfast-"
-/* An empty cgroup this old was left behind; a newer one may belong to a lockrun
- * that is about to use it. */
+/* An empty job cgroup that is older than this counts as abandoned. A newer
+ * cgroup may be empty only because its lockrun has not started the job yet. */
 enum { ABANDONED_AFTER_S = 3600 };
 
 /* ---- lockrun's own cgroup ----------------------------------------------- */
 
-/* The path of lockrun's own cgroup, relative to the root of its cgroup
- * namespace. */
+/*
+ * Reads the path of lockrun's own cgroup, relative to the root of its cgroup
+ * namespace; the root itself is "". Returns 0, or an errno and a description of
+ * the failed step in *what.
+ */
 static int read_own_path(char path[PATH_MAX], const char **what)
 {
     char text[8192];
@@ -51,10 +56,14 @@ static int read_own_path(char path[PATH_MAX], const char **what)
     if (!end || end - line >= PATH_MAX)
         return ENAMETOOLONG;
     *end = '\0';
-    /* Outside of this cgroup namespace, or removed: not reachable. */
+    /* We cannot reach our cgroup if it lies outside of our cgroup namespace, or
+     * if it has been removed. */
     if (strstr(line, "/..") || strstr(line, " (deleted)"))
         return ENOENT;
-    memcpy(path, line[1] ? line : "", line[1] ? (size_t)(end - line) + 1 : 1);
+    if (line[1])
+        memcpy(path, line, (size_t)(end - line) + 1);
+    else
+        path[0] = '\0';
     return 0;
 }
 
@@ -66,7 +75,8 @@ static bool is_version_2(const char *folder)
            (unsigned long)about.f_type == CGROUP2_SUPER_MAGIC;
 }
 
-/* mountinfo escapes blanks, tabs, newlines and backslashes as \ooo. */
+/* Decodes a field of /proc/self/mountinfo in place. The kernel writes blanks,
+ * tabs, newlines and backslashes there as octal escapes (\ooo). */
 static void unescape(char *text)
 {
     char *to = text;
@@ -84,11 +94,13 @@ static void unescape(char *text)
 }
 
 /*
- * Takes a line of /proc/self/mountinfo: id, parent, device, root, mount point,
- * options, ... then " - " and the type. If it is a cgroup2 mount that contains
- * the group `own`, puts that group's directory into `folder`.
+ * Parses one line of /proc/self/mountinfo, whose fields are id, parent, device,
+ * root, mount point and options, and later " - " and the type. If the line
+ * describes a cgroup2 mount that contains the cgroup `own`, puts the directory
+ * of that cgroup into `folder` and returns true.
  */
-static bool shows(char *line, const char *own, char folder[PATH_MAX])
+static bool find_folder_in_mount(char *line, const char *own,
+                                 char folder[PATH_MAX])
 {
     char *field[5] = {NULL};
     size_t root;
@@ -117,7 +129,8 @@ static bool search_mounts(const char *own, char folder[PATH_MAX])
     if (hf_proc_read("/proc/self/mountinfo", text, sizeof(text)) < 0)
         return false;
     while (line) {
-        if (shows(strsep(&line, "\n"), own, folder) && is_version_2(folder))
+        if (find_folder_in_mount(strsep(&line, "\n"), own, folder) &&
+            is_version_2(folder))
             return true;
     }
     return false;
@@ -187,9 +200,9 @@ int cgroup_make(struct cgroup *cgroup, const char *session, const char **what)
     return make_folder(cgroup, what);
 }
 
-/* Puts the name of a child group of `fd` into `name`; false if there is
- * none. */
-static bool has_folder(int fd, char name[NAME_MAX + 1])
+/* Puts the name of any child cgroup of the directory `fd` into `name`. Returns
+ * false if there is no child cgroup. */
+static bool find_child_group(int fd, char name[NAME_MAX + 1])
 {
     int own = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *dir = own >= 0 ? fdopendir(own) : NULL;
@@ -211,8 +224,10 @@ static bool has_folder(int fd, char name[NAME_MAX + 1])
     return entry != NULL;
 }
 
-/* Removes one descendant group that has no children. False: there is none, or
- * it cannot be removed. */
+/*
+ * Removes one cgroup below the directory `top` that has no child cgroups
+ * itself. Returns false if there is no such cgroup, or if it cannot be removed.
+ */
 static bool remove_a_leaf(int top)
 {
     char name[NAME_MAX + 1];
@@ -220,11 +235,11 @@ static bool remove_a_leaf(int top)
     int fd = dup(top);
     bool done = false;
 
-    while (fd >= 0 && has_folder(fd, name)) {
+    while (fd >= 0 && find_child_group(fd, name)) {
         int next =
             openat(fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 
-        if (next >= 0 && has_folder(next, below)) {
+        if (next >= 0 && find_child_group(next, below)) {
             close(fd);
             fd = next;
             continue;
@@ -246,7 +261,8 @@ bool cgroup_remove(struct cgroup *cgroup)
     if (!is_gone && cgroup_is_empty(cgroup)) {
         for (int i = 0; i < REMOVALS_MAX && remove_a_leaf(cgroup->fd); i++)
             continue;
-        /* Even if this fails, the group is empty, so the job is gone. */
+        /* The cgroup has no processes, so the job counts as gone even if the
+         * directory cannot be removed. */
         (void)rmdir(cgroup->folder);
         is_gone = true;
     }
@@ -299,11 +315,12 @@ int cgroup_events_fd(const struct cgroup *cgroup)
     return openat(cgroup->fd, "cgroup.events", O_RDONLY | O_CLOEXEC);
 }
 
-void cgroup_events_take(int *events_fd)
+void cgroup_events_drain(int *events_fd)
 {
     char text[256];
 
-    /* The file of a removed cgroup would always poll ready. */
+    /* If the read fails, the cgroup was removed. Close the descriptor then,
+     * because poll(2) would report it as ready forever. */
     if (*events_fd >= 0 &&
         TEMP_FAILURE_RETRY(pread(*events_fd, text, sizeof(text), 0)) < 0) {
         close(*events_fd);
@@ -311,32 +328,33 @@ void cgroup_events_take(int *events_fd)
     }
 }
 
-static bool write_word(const struct cgroup *cgroup, const char *file,
-                       const char *word)
+static bool write_flag(const struct cgroup *cgroup, const char *file,
+                       const char *digit)
 {
     int fd = openat(cgroup->fd, file, O_WRONLY | O_CLOEXEC);
     bool done;
 
     if (fd < 0)
         return false;
-    done = write(fd, word, 1) == 1;
+    done = write(fd, digit, 1) == 1;
     close(fd);
     return done;
 }
 
 bool cgroup_kill(const struct cgroup *cgroup)
 {
-    return write_word(cgroup, "cgroup.kill", "1");
+    return write_flag(cgroup, "cgroup.kill", "1");
 }
 
 void cgroup_thaw(const struct cgroup *cgroup)
 {
     char text[8];
 
-    /* Read first: groups are rarely frozen, and a write takes kernel locks. */
+    /* Check before writing, because a cgroup is rarely frozen and the write
+     * takes locks in the kernel. */
     if (hf_proc_read_at(cgroup->fd, "cgroup.freeze", text, sizeof(text)) > 0 &&
         text[0] == '1')
-        (void)write_word(cgroup, "cgroup.freeze", "0");
+        (void)write_flag(cgroup, "cgroup.freeze", "0");
 }
 
 void cgroup_list(const struct cgroup *cgroup, struct pids *pids)

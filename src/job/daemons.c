@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Recognises daemons among the processes of a job; see daemons.h. */
 #include "job/daemons.h"
 
 #include <fcntl.h>
@@ -43,7 +44,8 @@ static bool is_output_of_job(const struct daemons *daemons,
 {
     struct stat other;
 
-    /* Daemons open /dev/null themselves, so it proves nothing. */
+    /* Daemons open /dev/null themselves. So a process that writes to /dev/null
+     * need not have inherited it, even if the job's output goes there too. */
     if (S_ISCHR(file->st_mode) && !stat("/dev/null", &other) &&
         file->st_rdev == other.st_rdev)
         return false;
@@ -57,8 +59,12 @@ static bool is_output_of_job(const struct daemons *daemons,
     return false;
 }
 
-/* False also if /proc does not tell us, as for a process of another user. The
- * marker and the session then decide alone. */
+/*
+ * Whether the process still writes to the job's standard output or standard
+ * error. Returns false if /proc does not reveal that, as for a process of
+ * another user; the marker and the session alone then decide whether the
+ * process is a daemon.
+ */
 static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
@@ -72,8 +78,11 @@ static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
     return false;
 }
 
-/* The job was started in our own session. A process that has gone meanwhile
- * may have left a child that is not in the list, so it counts as attached. */
+/*
+ * Whether the process has left the job's session, which is also lockrun's. A
+ * process that has exited since it was listed counts as not detached, because
+ * it may have left a child that is missing from the list.
+ */
 static bool is_detached(pid_t pid)
 {
     pid_t session = getsid(pid);
@@ -81,22 +90,23 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
-/* Unless `daemons` is NULL, the processes must not have the job's output. */
+/* Whether the job has processes and all of them are detached. If `daemons` is
+ * not NULL, they must also have closed the job's output. */
 static bool check_all(const struct daemons *daemons, struct tree *tree)
 {
     struct pids all = {.list = NULL};
-    bool is_so;
+    bool is_match;
 
     if (!tree_can_walk(tree))
         return false;
     tree_collect(tree, &all);
-    is_so = all.count > 0 && !all.is_cut;
-    for (size_t i = 0; is_so && i < all.count; i++) {
-        is_so = is_detached(all.list[i]) &&
-                !(daemons && has_output_of_job(daemons, all.list[i]));
+    is_match = all.count > 0 && !all.is_incomplete;
+    for (size_t i = 0; is_match && i < all.count; i++) {
+        is_match = is_detached(all.list[i]) &&
+                   !(daemons && has_output_of_job(daemons, all.list[i]));
     }
     pids_clear(&all);
-    return is_so;
+    return is_match;
 }
 
 bool daemons_all_detached(struct tree *tree)
@@ -106,12 +116,15 @@ bool daemons_all_detached(struct tree *tree)
 
 bool daemons_only(struct daemons *daemons, struct tree *tree)
 {
-    /* A search misses a process whose parent exits at that very moment. The
-     * second search finds it among the orphans. */
+    /*
+     * A search misses a process whose parent exits at that very moment. So we
+     * search twice: the second search finds the process among our adopted
+     * orphans.
+     */
     enum { SEARCHES = 2 };
-    bool is_so = daemons_marker_is_closed(daemons);
+    bool is_match = daemons_marker_is_closed(daemons);
 
-    for (int i = 0; is_so && i < SEARCHES; i++)
-        is_so = check_all(daemons, tree);
-    return is_so;
+    for (int i = 0; is_match && i < SEARCHES; i++)
+        is_match = check_all(daemons, tree);
+    return is_match;
 }

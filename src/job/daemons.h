@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tells daemons that a job has started, such as gpg-agent or the control master
- * of ssh, from processes that still do its work. A daemon has left the job's
- * session, and has closed what it inherited: the job's standard output and
- * standard error, and the *marker*.
+ * Distinguishes daemons that a job has started, such as gpg-agent or the
+ * control master of ssh, from processes that still do the job's work. A daemon
+ * has left the job's session, and has closed the descriptors that it inherited:
+ * the job's standard output and standard error, and the *marker*.
  *
- * The marker is the write end of a pipe that the command inherits, as it would
- * inherit the lock file from flock(1). The kernel tells the read end when the
- * last copy is closed. So as long as flock would hold its lock, there is a
- * process that is not a daemon.
+ * The marker is the write end of a pipe. The command inherits the marker just
+ * as it would inherit the lock file from flock(1), and the read end reports
+ * when the last copy is closed. So lockrun waits for a job's processes at least
+ * as long as flock would hold its lock.
  */
 #ifndef HF_JOB_DAEMONS_H
 #define HF_JOB_DAEMONS_H
@@ -18,29 +18,35 @@
 #include "job/tree.h"
 
 struct daemons {
-    /* The read end, which polls POLLHUP when the marker is closed everywhere.
-     * -1: that was noticed, or there is no marker. */
+    /*
+     * The read end of the pipe, which reports POLLHUP when the last copy of the
+     * marker is closed. It is -1 once we have noticed that, or if there is no
+     * marker.
+     */
     int fd;
     bool is_marker_closed;
-    /* The pipe that replaces standard output and error in the job; 0: the job
-     * has ours. */
+    /* The inode of the pipe that replaces the job's standard output and
+     * standard error, or 0 if the job writes to those of lockrun. */
     ino_t output_pipe;
 };
 
 /*
- * Call this before the command is started. `output_fd` is as in struct spawn.
- * Returns the marker, which the caller passes to the command and then closes.
- * Returns -1 if there is no pipe to be had; then no process counts as a daemon.
+ * Creates the marker; call this before the command is started. `output_fd` has
+ * the same meaning as in struct spawn. Returns the marker, which the caller
+ * passes to the command and then closes. Returns -1 if the pipe cannot be
+ * created; no process counts as a daemon then.
  */
 int daemons_prepare(struct daemons *daemons, int output_fd);
+/* Closes the read end of the pipe, if it is still open. */
 void daemons_clear(struct daemons *daemons);
 
 /* Whether the last copy of the marker is closed. Does not block. */
 bool daemons_marker_is_closed(struct daemons *daemons);
-/* Whether the job has processes left, and each of them has left its session.
- * False if that is unknown. */
+/* Whether the job still has processes, and all of them have left the job's
+ * session. Returns false if /proc cannot tell. */
 bool daemons_all_detached(struct tree *tree);
-/* The same, and each of them is a daemon. */
+/* Whether the job still has processes, and all of them are daemons. Returns
+ * false if /proc cannot tell. */
 bool daemons_only(struct daemons *daemons, struct tree *tree);
 
 #endif

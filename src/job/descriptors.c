@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Closes inherited descriptors; see descriptors.h. */
 #include "job/descriptors.h"
 
 #include <unistd.h>
 
 enum { FD_USUAL_MAX = 4096 };
 
-/* Kernels before 5.9 have no close_range(2): there, close only up to the usual
- * highest number. */
+/*
+ * Closes the descriptors from `first` to `last`. Kernels before 5.9 have no
+ * close_range(2); there we close them one by one, but only up to FD_USUAL_MAX.
+ */
 static void close_from_to(unsigned int first, unsigned int last)
 {
     if (!close_range(first, last, 0))
@@ -18,7 +21,8 @@ static void close_from_to(unsigned int first, unsigned int last)
 void descriptors_close_all_but(const int *kept, size_t count)
 {
     for (unsigned int from = 0;;) {
-        unsigned int next = ~0U; /* the lowest that is kept, from `from` on */
+        /* The lowest descriptor to keep that is not below `from`. */
+        unsigned int next = ~0U;
 
         for (size_t i = 0; i < count; i++) {
             if (kept[i] >= (int)from && (unsigned int)kept[i] < next)

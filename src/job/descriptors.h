@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Closes descriptors in the helper processes that lockrun forks: the guardian
- * and the one that supervises a hook. They keep only what they need; the rest
- * belongs to the caller or to lockrun.
+ * Closes inherited descriptors in the helper processes that lockrun forks, such
+ * as the guardian and the supervisor of a hook. A helper keeps only the
+ * descriptors that it needs, so that it holds no pipe or lock of lockrun or of
+ * lockrun's caller open.
  */
 #ifndef HF_JOB_DESCRIPTORS_H
 #define HF_JOB_DESCRIPTORS_H
 
 #include <stddef.h>
 
-/* `kept` is in any order; negative entries are ignored. */
+/* Closes every descriptor except the `count` descriptors in `kept`. They may be
+ * in any order, and negative entries are ignored. */
 void descriptors_close_all_but(const int *kept, size_t count);
 
 #endif

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockrun's side of the guardian: starts it and reads its reports. See
+ * guardian.h.
+ */
 #include "job/guardian.h"
 
 #include <errno.h>
@@ -11,20 +15,22 @@
 #include "job/guardian_page.h"
 
 /*
- * If the guardian is stopped, lockrun resumes it after this delay. Not
- * immediately: somebody may be stopping the whole tree, process by process.
+ * If the guardian is stopped, lockrun resumes it after this delay. lockrun does
+ * not do so immediately, because somebody may be stopping the whole tree on
+ * purpose, one process at a time.
  */
-#define WAKE_AFTER hf_span_ms(1000)
+#define RESUME_AFTER hf_span_ms(1000)
 
 /*
- * If lockrun notices the deadline more than LATE after it, lockrun was stalled,
- * and perhaps the guardian was too. The guardian then has EXTRA_TIME to
+ * If lockrun wakes up more than LATE after the deadline, it was stalled, and
+ * the guardian may have been stalled too. The guardian then gets EXTRA_TIME to
  * report that the command has started.
  */
 #define LATE hf_span_ms(20)
 #define EXTRA_TIME hf_span_ms(25)
 
-/* How often to kill a command that is still starting after the deadline. */
+/* The interval at which SIGKILL is repeated for a command that is still
+ * starting after the deadline. */
 #define KILL_AGAIN hf_span_ms(20)
 #define A_SECOND hf_span_ms(1000)
 
@@ -38,7 +44,7 @@ static struct guardian_page *make_page(const struct guardian_limits *limits)
         return NULL;
     page->term_at = limits->term_at.ns;
     page->kill_at = limits->kill_at.ns;
-    page->over_at = limits->over_at.ns;
+    page->expires_at = limits->expires_at.ns;
     return page;
 }
 
@@ -50,8 +56,8 @@ static bool has_ended(pid_t pid)
            info.si_pid == pid;
 }
 
-/* Waits for the guardian, which is about to exit; resumes it if it is
- * stopped. */
+/* Waits for the guardian, which is about to exit. Resumes the guardian if it is
+ * stopped, because the wait would not end otherwise. */
 static void reap(struct guardian *guardian)
 {
     int status = 0;
@@ -66,7 +72,8 @@ static void reap(struct guardian *guardian)
     }
 }
 
-/* Waits for a (blocked) SIGCHLD, for a second at most. False: timed out. */
+/* Waits for SIGCHLD, which must be blocked, for `most` or for one second,
+ * whichever is shorter. Returns false on a timeout. */
 static bool wait_for_child(struct hf_span most)
 {
     struct hf_span span = most.ns < A_SECOND.ns ? most : A_SECOND;
@@ -80,10 +87,12 @@ static bool wait_for_child(struct hf_span most)
 
 /*
  * Waits until the guardian has started the command. On a slow file system
- * execve() may take long; if it is not done by the deadline, the command is
- * killed before it can run. The guardian does the same, unless it is stopped. A
- * SIGCHLD taken here is not missed: the next look at the children covers all of
- * them.
+ * execve() can take a long time. If it has not completed by the deadline, we
+ * kill the command before it can run; the guardian does the same, unless it is
+ * stopped itself.
+ *
+ * This function consumes SIGCHLD. No state change is lost by that, because the
+ * caller checks all children afterwards.
  */
 static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
                            struct tree *tree)
@@ -92,11 +101,14 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
     struct pids refused = {.list = NULL};
     struct hf_time kill_at = {page->kill_at};
     struct hf_time late_at = hf_time_add(kill_at, LATE);
-    bool was_silent = false;
+    bool has_timed_out = false;
 
     for (;;) {
-        /* Read the clock before the page: a command that is found starting was
-         * then still starting at `now`, even if we are stalled in between. */
+        /*
+         * Read the clock before the page. If the page then says that the
+         * command is still starting, this was also true at `now`, even if we
+         * were stalled between the two reads.
+         */
         struct hf_time now = sys->steady(sys);
         struct hf_span left;
 
@@ -115,23 +127,26 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
         }
         if (wait_for_child(left))
             continue;
-        /* The guardian may be stopped. Or its child was stopped before
-         * execve(), and the guardian hangs in vfork(2). */
+        /*
+         * The wait timed out. The guardian may be stopped, so resume it. From
+         * the second timeout on, also resume the job: the guardian hangs in
+         * vfork(2) if its child was stopped before execve().
+         */
         (void)kill(guardian->pid, SIGCONT);
-        if (was_silent)
+        if (has_timed_out)
             tree_wake(tree);
-        was_silent = true;
+        has_timed_out = true;
     }
     guardian->was_late = guardian->was_late || page->was_late;
     pids_clear(&refused);
 }
 
 int guardian_start(struct guardian *guardian,
-                   const struct guardian_orders *orders,
+                   const struct guardian_options *options,
                    const struct spawn *spawn_, struct tree *tree, pid_t *job,
                    int *exec_errnum)
 {
-    struct guardian_page *page = make_page(&orders->limits);
+    struct guardian_page *page = make_page(&options->limits);
     pid_t lockrun = getpid();
     int errnum;
 
@@ -142,7 +157,7 @@ int guardian_start(struct guardian *guardian,
     *guardian = (struct guardian){.page = page, .stopped_at = HF_TIME_NEVER};
     guardian->pid = fork();
     if (guardian->pid == 0)
-        guardian_watch(page, orders, spawn_, tree, lockrun);
+        guardian_watch(page, options, spawn_, tree, lockrun);
     if (guardian->pid < 0) {
         errnum = errno;
         guardian->pid = 0;
@@ -150,7 +165,7 @@ int guardian_start(struct guardian *guardian,
         return errnum;
     }
     tree->guardian = guardian->pid;
-    wait_for_start(guardian, orders->sys, tree);
+    wait_for_start(guardian, options->sys, tree);
     if (page->stage == GUARDIAN_STARTED) {
         *job = page->job;
     } else if (page->stage == GUARDIAN_FAILED) {
@@ -175,21 +190,21 @@ void guardian_clear(struct guardian *guardian)
 
 bool guardian_next_change(struct guardian *guardian, struct tree_change *change)
 {
-    uint64_t told = guardian->page ? guardian->page->change : 0;
+    uint64_t packed = guardian->page ? guardian->page->change : 0;
 
-    if (told == guardian->seen)
+    if (packed == guardian->seen)
         return false;
-    guardian->seen = told;
+    guardian->seen = packed;
     *change = (struct tree_change){
         .pid = guardian->page->job,
-        .what = told >> 16 & 0xff,
-        .by_signal = told >> 15 & 1,
-        .status = (int)(told & 0x7fff),
+        .what = packed >> 16 & 0xff,
+        .by_signal = packed >> 15 & 1,
+        .status = (int)(packed & 0x7fff),
     };
     return true;
 }
 
-bool guardian_is_there(const struct guardian *guardian)
+bool guardian_is_in_charge(const struct guardian *guardian)
 {
     return guardian->pid != 0 || guardian_saw_all_gone(guardian);
 }
@@ -199,23 +214,23 @@ bool guardian_saw_all_gone(const struct guardian *guardian)
     return guardian->page && guardian->page->is_gone;
 }
 
-bool guardian_has_let_go(const struct guardian *guardian)
+bool guardian_has_left_running(const struct guardian *guardian)
 {
-    return guardian->page && guardian->page->has_let_go;
+    return guardian->page && guardian->page->has_left_running;
 }
 
-bool guardian_has_asked(const struct guardian *guardian)
+bool guardian_has_intervened(const struct guardian *guardian)
 {
-    return guardian->page && guardian->page->deed != GUARDIAN_DID_NOTHING;
+    return guardian->page && guardian->page->action != GUARDIAN_DID_NOTHING;
 }
 
 bool guardian_has_killed(const struct guardian *guardian)
 {
-    return guardian->page && guardian->page->deed == GUARDIAN_KILLED;
+    return guardian->page && guardian->page->action == GUARDIAN_KILLED;
 }
 
-bool guardian_got(const struct guardian *guardian, int number, pid_t sender,
-                  struct hf_time since)
+bool guardian_received_signal(const struct guardian *guardian, int number,
+                              pid_t sender, struct hf_time since)
 {
     return guardian->page && received_has(&guardian->page->received,
                                           guardian->pid, number, sender, since);
@@ -232,7 +247,7 @@ void guardian_changed(struct guardian *guardian,
     case TREE_STOPPED:
         guardian->stopped_at = now;
         break;
-    case TREE_WENT_ON:
+    case TREE_CONTINUED:
         guardian->stopped_at = HF_TIME_NEVER;
         break;
     }
@@ -240,7 +255,7 @@ void guardian_changed(struct guardian *guardian,
 
 struct hf_time guardian_wake_at(const struct guardian *guardian)
 {
-    return hf_time_add(guardian->stopped_at, WAKE_AFTER);
+    return hf_time_add(guardian->stopped_at, RESUME_AFTER);
 }
 
 void guardian_tick(struct guardian *guardian, struct hf_time now)
@@ -258,19 +273,19 @@ void guardian_set_limits(struct guardian *guardian,
         return;
     guardian->page->term_at = limits->term_at.ns;
     guardian->page->kill_at = limits->kill_at.ns;
-    guardian->page->over_at = limits->over_at.ns;
+    guardian->page->expires_at = limits->expires_at.ns;
 }
 
-void guardian_note_asked(struct guardian *guardian)
+void guardian_note_termination(struct guardian *guardian)
 {
     if (guardian->page)
-        guardian->page->has_asked = true;
+        guardian->page->lockrun_is_ending_job = true;
 }
 
-void guardian_let_go(struct guardian *guardian)
+void guardian_leave_running(struct guardian *guardian)
 {
     if (!guardian->pid)
         return;
-    guardian->page->may_let_go = true;
+    guardian->page->may_leave_running = true;
     (void)kill(guardian->pid, SIGCHLD);
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Memory shared by lockrun and its guardian. Each member has one writer, named
- * below. When the guardian has news, it sends lockrun SIGCHLD. For guardian*.c
- * only.
+ * The page of memory that lockrun shares with its guardian. Each member is
+ * written by only one of the two processes, as noted below. After the guardian
+ * has written a report, it wakes lockrun with SIGCHLD. Only guardian.c and
+ * guardian_watch.c include this header.
  */
 #ifndef HF_JOB_GUARDIAN_PAGE_H
 #define HF_JOB_GUARDIAN_PAGE_H
@@ -16,53 +17,65 @@
 
 enum guardian_stage {
     GUARDIAN_STARTING,
-    GUARDIAN_FAILED, /* there is no job: spawn_errnum, exec_errnum */
+    /* No job was started; spawn_errnum or exec_errnum says why. */
+    GUARDIAN_FAILED,
     GUARDIAN_STARTED
 };
 
-/* The most severe thing that the guardian did on its own. */
-enum guardian_deed {
+/* The most severe action that the guardian has taken on its own. */
+enum guardian_action {
     GUARDIAN_DID_NOTHING,
-    GUARDIAN_ASKED, /* sent SIGTERM to the job */
+    GUARDIAN_TERMINATED, /* sent SIGTERM to the job */
     GUARDIAN_KILLED
 };
 
 struct guardian_page {
-    /* Written by the guardian. The first three are valid once `stage` has
-     * changed. */
+    /* The guardian writes the following members. The first three are valid once
+     * `stage` is no longer GUARDIAN_STARTING. */
     int spawn_errnum;
     int exec_errnum;
     pid_t job;
-    _Atomic int stage; /* enum guardian_stage */
-    _Atomic int deed;  /* enum guardian_deed */
-    /* The command was killed before execve() was done. Set before `stage`. */
+    _Atomic int stage;  /* enum guardian_stage */
+    _Atomic int action; /* enum guardian_action */
+    /* The command was killed before its execve() had completed. The guardian
+     * sets this before it changes `stage`. */
     _Atomic bool was_late;
     /*
-     * The command's last state change: a counter, 8 bits for its kind (the enum
-     * in struct tree_change) and 16 for the status. An exit is stored before
-     * the process is reaped: as long as lockrun reads "running" here, the pid
-     * is the command's.
+     * The command's latest state change, packed into one word: a counter from
+     * bit 24 upward, then 8 bits for `what` of struct tree_change, one bit for
+     * `by_signal` and 15 bits for `status`. The guardian stores an exit here
+     * before it reaps the command. So the command's pid cannot have been reused
+     * as long as this word shows no exit.
      */
     _Atomic uint64_t change;
-    /* No process of the job is left; or the command has exited and the others
-     * were left running (has_let_go, which is set before is_gone). */
+    /*
+     * The guardian has finished watching. Either no process of the job is left,
+     * or the command has exited and the other processes were left running. In
+     * the second case has_left_running is set first.
+     */
     _Atomic bool is_gone;
-    _Atomic bool has_let_go;
+    _Atomic bool has_left_running;
+    /* The signals that were sent to the guardian. */
     struct received received;
 
-    /* Written by lockrun. Times are of the monotonic clock. */
+    /* lockrun writes the following members. The times are those of struct
+     * guardian_limits, in nanoseconds of the steady clock. */
     _Atomic int64_t term_at;
     _Atomic int64_t kill_at;
-    _Atomic int64_t over_at;
-    _Atomic bool has_asked;  /* SIGTERM or SIGKILL was sent to the job */
-    _Atomic bool may_let_go; /* only daemons are left */
+    _Atomic int64_t expires_at;
+    /* lockrun has sent SIGTERM or SIGKILL to the job. */
+    _Atomic bool lockrun_is_ending_job;
+    /* Only daemons are left, so the guardian may exit without ending them. */
+    _Atomic bool may_leave_running;
 };
 
-/* The guardian's own process: starts the command, detaches from everything of
- * the caller's, and watches the job. Runs in a child of the process `lockrun`
- * and ends that child. */
+/*
+ * The main function of the guardian process, which must be a child of the
+ * process `lockrun`. Starts the command, detaches from the session and the
+ * descriptors of lockrun's caller, watches the job, and then exits.
+ */
 void guardian_watch(struct guardian_page *page,
-                    const struct guardian_orders *orders,
+                    const struct guardian_options *options,
                     const struct spawn *spawn, struct tree *tree, pid_t lockrun)
     __attribute__((noreturn));
 

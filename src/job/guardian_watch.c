@@ -1,4 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The guardian process. It starts the command, reports the command's state
+ * changes to lockrun, and ends the job if lockrun dies or fails to extend the
+ * deadline. See guardian.h and docs/internals/process-tree.md.
+ *
+ * A *stall* is a period in which a process should have run but did not, because
+ * it was stopped or the machine was suspended or overloaded.
+ */
 #include "job/guardian_page.h"
 
 #include <errno.h>
@@ -15,83 +23,105 @@
 #include "job/proc.h"
 #include "job/termination.h"
 
-/* lockrun sends SIGTERM when it is due. If it did not, the guardian does so
- * this much later. */
+/* Normally lockrun sends SIGTERM to the job at term_at. If it has not done so,
+ * the guardian sends the signal this much later. */
 #define TERM_AFTER hf_span_ms(100)
-/* The same, after a stall during which lockrun did not run either. */
+/* After a stall, the guardian gives lockrun up to this long to renew the lease
+ * before it sends SIGTERM. */
 #define TERM_LATE_AFTER hf_span_ms(1000)
-/* How often to check a command that is due for SIGTERM but has a stop signal
- * pending: nothing reports when it is resumed. */
-#define STOP_LOOK_AFTER hf_span_ms(20)
-/* Waking up later than this means that the guardian was stalled. */
+/*
+ * The interval at which we check a command that is due for SIGTERM but has a
+ * stop signal pending. We must poll, because the kernel does not report when
+ * such a command is resumed.
+ */
+#define STOP_CHECK_INTERVAL hf_span_ms(20)
+/* If the guardian wakes up this much later than it planned, it was stalled. */
 #define LATE hf_span_ms(20)
 /*
- * If the guardian was stalled and the deadline has passed, lockrun gets this
- * long to ask the store first. The two longer times apply only while the
- * session file says that nobody has taken the lease; it is read every
- * LOOK_AFTER.
+ * If the deadline passed while the guardian was stalled, the guardian delays
+ * SIGKILL by one of these times, so that lockrun can try to renew the lease
+ * first. The two longer delays are for a lockrun that is stopped and one that
+ * is running. They apply only while the session file says that nobody has taken
+ * the lease; the file is read every LEASE_CHECK_INTERVAL.
  */
-#define PATIENCE hf_span_ms(25)
-#define PATIENCE_STOPPED hf_span_ms(250)
-#define PATIENCE_SLOW hf_span_ms(1000)
-#define LOOK_AFTER hf_span_ms(5)
-/* How soon a killed tree is searched for survivors again; less often after
- * SLOW_AFTER. */
+#define KILL_DELAY hf_span_ms(25)
+#define KILL_DELAY_STOPPED hf_span_ms(250)
+#define KILL_DELAY_RUNNING hf_span_ms(1000)
+#define LEASE_CHECK_INTERVAL hf_span_ms(5)
+/*
+ * After SIGKILL, the guardian searches for surviving processes every
+ * RETRY_AFTER. Once SLOW_AFTER has passed, it searches only every
+ * RETRY_SLOW_AFTER.
+ */
 #define RETRY_AFTER hf_span_ms(20)
 #define RETRY_SLOW_AFTER hf_span_ms(1000)
 #define SLOW_AFTER hf_span_ms(5000)
 
 struct guard {
     struct guardian_page *page;
-    const struct guardian_orders *orders;
+    const struct guardian_options *options;
     struct tree *tree;
     pid_t lockrun;
-    int lockrun_fd; /* pidfd; -1: lockrun has exited */
+    int lockrun_fd; /* a pidfd of lockrun, or -1 once lockrun has exited */
     int signal_fd;
-    int events_fd; /* of the cgroup, once no child is left; else -1 */
-    uint64_t changes;
-    bool has_news; /* there is something to report to lockrun */
+    /* The cgroup's event file, opened once we have no children left; -1
+     * before. */
+    int events_fd;
+    uint64_t changes; /* the number of state changes reported so far */
+    /* The page has changed, and lockrun has not been notified yet. */
+    bool has_report;
 
     struct hf_time now;
-    struct hf_time woke_late_at; /* the last time; far in the past: never */
-    bool is_patient;             /* lockrun is given time since then */
-    bool is_stopped;             /* the command is stopped */
-    struct hf_time went_on_at;   /* when it was resumed with SIGTERM due */
-    int64_t went_on_for;         /* the term_at that was due then */
-    bool has_ended; /* the command has exited; others may be running */
-    bool is_asked;  /* the guardian sent SIGTERM */
+    /* When the guardian last woke up from a stall; far in the past if it never
+     * did. */
+    struct hf_time woke_late_at;
+    /* The deadline has passed, but lockrun is being given time to renew the
+     * lease. */
+    bool is_delaying_kill;
+    bool is_stopped; /* the command is stopped */
+    /* When the command was last resumed while its SIGTERM was already due. */
+    struct hf_time resumed_at;
+    int64_t resumed_term_at; /* the value of term_at at that moment */
+    /* The command has exited; other processes of the job may still be
+     * running. */
+    bool has_ended;
+    bool is_terminating; /* the guardian has begun to send SIGTERM */
     struct termination termination;
-    bool is_killed;
-    struct hf_time kill_at; /* after SIGTERM */
-    struct hf_time retry_at;
-    struct hf_time slow_at;
+    bool is_killed;          /* the guardian has sent SIGKILL */
+    struct hf_time kill_at;  /* when SIGKILL follows the guardian's SIGTERM */
+    struct hf_time retry_at; /* when to repeat SIGKILL */
+    struct hf_time slow_at;  /* from when to repeat SIGKILL less often */
 };
 
 /* ---- reporting to lockrun ----------------------------------------------- */
 
-static void notify(struct guard *guard)
+static void notify_lockrun(struct guard *guard)
 {
-    guard->has_news = false;
+    guard->has_report = false;
     if (guard->lockrun_fd >= 0)
         (void)pidfd_send_signal(guard->lockrun_fd, SIGCHLD, NULL, 0);
 }
 
-static void tell_change(struct guard *guard, const struct tree_change *change)
+static void report_change(struct guard *guard, const struct tree_change *change)
 {
     guard->changes++;
     guard->page->change = guard->changes << 24 | (uint64_t)change->what << 16 |
                           (uint64_t)change->by_signal << 15 |
                           ((uint64_t)change->status & 0x7fff);
-    guard->has_news = true;
+    guard->has_report = true;
 }
 
-static void did(struct guard *guard, enum guardian_deed deed)
+static void report_action(struct guard *guard, enum guardian_action action)
 {
-    guard->page->deed = deed;
-    guard->has_news = true;
+    guard->page->action = action;
+    guard->has_report = true;
 }
 
-/* All signals are blocked; only record them, because lockrun may ask. */
+/*
+ * Reads the signals that were sent to the guardian. The guardian does not act
+ * on them. It only records them in the page, so that lockrun can recognise a
+ * signal that was sent to every process.
+ */
 static void drain_signals(struct guard *guard)
 {
     struct signalfd_siginfo info;
@@ -103,11 +133,11 @@ static void drain_signals(struct guard *guard)
 
 /* ---- starting the job --------------------------------------------------- */
 
-/* Detaches from everything of the caller's: session, terminal, directory and
- * descriptors. */
-static void leave(const struct guard *guard)
+/* Gives up what the guardian inherited from lockrun's caller: the session, the
+ * terminal, the working directory and the descriptors. */
+static void detach_from_caller(const struct guard *guard)
 {
-    const int kept[] = {guard->orders->state_fd, guard->signal_fd,
+    const int kept[] = {guard->options->state_fd, guard->signal_fd,
                         guard->tree->cgroup.fd, guard->lockrun_fd};
     sigset_t all;
 
@@ -126,53 +156,68 @@ static void leave(const struct guard *guard)
 
 /*
  * Records in the session file that no process of the job is left. With a cgroup
- * this is not needed, as the empty cgroup proves it, unless that is inside the
- * cgroup of another job and goes away with it, or the next holder is due
- * and may not see it. If processes were left running, it is always recorded, so
- * that the next holder does not take them for the job and kill them.
+ * this is usually unnecessary, because the empty cgroup proves it. We record it
+ * nevertheless in three cases. If lockrun is dead, the cgroup may lie inside
+ * that of another job and vanish with it. If the guardian has ended the job,
+ * the next holder is due and may be unable to see the cgroup. If processes were
+ * left running, the next holder must not mistake them for the job and kill
+ * them.
  */
-static void tell_gone(const struct guard *guard)
+static void record_job_gone(const struct guard *guard)
 {
-    if (guard->orders->state_fd >= 0 &&
-        (guard->tree->cgroup.fd < 0 || guard->page->has_let_go ||
-         guard->lockrun_fd < 0 || guard->page->deed != GUARDIAN_DID_NOTHING))
-        (void)hf_local_job_phase(guard->orders->sys, guard->orders->state_fd,
+    if (guard->options->state_fd >= 0 &&
+        (guard->tree->cgroup.fd < 0 || guard->page->has_left_running ||
+         guard->lockrun_fd < 0 || guard->page->action != GUARDIAN_DID_NOTHING))
+        (void)hf_local_job_phase(guard->options->sys, guard->options->state_fd,
                                  HF_PHASE_GONE);
 }
 
 /*
- * Records in the session file that the job is started. With a cgroup lockrun
- * has already done so. Without one it must not: if it were killed before the
- * guardian exists, nobody could record that nothing runs.
+ * Records in the session file that the job has started. Returns 0 or an errno.
+ * With a cgroup, lockrun has already recorded this. Without a cgroup lockrun
+ * must leave it to the guardian: if lockrun recorded the start and was killed
+ * before it had forked the guardian, nobody could record that nothing is
+ * running.
  */
-static int tell_started(const struct guard *guard)
+static int record_job_started(const struct guard *guard)
 {
-    if (guard->orders->state_fd < 0 || guard->tree->cgroup.fd >= 0)
+    if (guard->options->state_fd < 0 || guard->tree->cgroup.fd >= 0)
         return 0;
-    return -hf_local_job_phase(guard->orders->sys, guard->orders->state_fd,
+    return -hf_local_job_phase(guard->options->sys, guard->options->state_fd,
                                HF_PHASE_STARTED);
 }
 
-/* Without this pidfd we could not notice lockrun's exit: then start no job. */
+/*
+ * Opens a pidfd of lockrun, and returns 0 or an errno. Without the pidfd the
+ * guardian could not notice lockrun's exit, so no job is started after an
+ * error.
+ */
 static int watch_lockrun(struct guard *guard)
 {
     guard->lockrun_fd = pidfd_open(guard->lockrun, 0);
     return guard->lockrun_fd < 0 ? errno : 0;
 }
 
-/* If all was stalled since the grant, somebody else may have the key by now. */
+/*
+ * Whether the deadline is still in the future. If lockrun or the guardian has
+ * been stalled since the key was granted, somebody else may hold the key by
+ * now.
+ */
 static bool is_in_time(void *context)
 {
     const struct guard *guard = context;
-    struct hf_sys *sys = guard->orders->sys;
+    struct hf_sys *sys = guard->options->sys;
     struct hf_time kill_at = {guard->page->kill_at};
 
     return !hf_time_reached(kill_at, sys->steady(sys));
 }
 
-/* Resumes a child that was stopped, by ^Z for one, before execve(). Nobody
- * can react to the stop yet, and the child would never become the command. */
-static void let_go_on(pid_t child)
+/*
+ * Resumes a child that was stopped before execve(), for example by ^Z. lockrun
+ * cannot react to a stop at this stage, so the child would otherwise never
+ * become the command.
+ */
+static void resume_if_stopped(pid_t child)
 {
     siginfo_t info = {.si_pid = 0};
 
@@ -189,7 +234,7 @@ static void watch_start(void *context, int fd, pid_t child)
 {
     struct guard *guard = context;
     struct guardian_page *page = guard->page;
-    struct hf_sys *sys = guard->orders->sys;
+    struct hf_sys *sys = guard->options->sys;
     struct pollfd ready[] = {
         {.fd = fd, .events = POLLIN},
         {.fd = guard->lockrun_fd, .events = POLLIN},
@@ -206,7 +251,7 @@ static void watch_start(void *context, int fd, pid_t child)
         /* From now on the main loop reports what the command does. */
         if (ready[0].revents)
             return;
-        let_go_on(child);
+        resume_if_stopped(child);
         if (!page->was_late &&
             (ready[1].revents || hf_time_reached(kill_at, guard->now))) {
             /* execve() may have succeeded while we were stalled. */
@@ -214,14 +259,16 @@ static void watch_start(void *context, int fd, pid_t child)
                 return;
             page->was_late = true;
             (void)kill(child, SIGKILL);
-            /* All that is left is to wait for its exit. */
+            /* Stop polling lockrun's pidfd: we now only wait for the child to
+             * exit. */
             ready[1].fd = -1;
         }
     }
 }
 
-/* Starts the command. False: there is no job to watch. */
-static bool start(struct guard *guard, const struct spawn *spawn_)
+/* Starts the command and reports the result in the page. Returns false if the
+ * command could not be started. */
+static bool start_command(struct guard *guard, const struct spawn *spawn_)
 {
     struct guardian_page *page = guard->page;
     const struct spawn_watch watch = {is_in_time, watch_start, guard};
@@ -229,7 +276,7 @@ static bool start(struct guard *guard, const struct spawn *spawn_)
 
     page->spawn_errnum = is_in_time(guard) ? watch_lockrun(guard) : ETIME;
     if (!page->spawn_errnum)
-        page->spawn_errnum = tell_started(guard);
+        page->spawn_errnum = record_job_started(guard);
     if (!page->spawn_errnum)
         page->spawn_errnum =
             spawn_command(spawn_, &watch, &page->job, &page->exec_errnum);
@@ -239,7 +286,7 @@ static bool start(struct guard *guard, const struct spawn *spawn_)
     if (page->exec_errnum == ETIME)
         page->spawn_errnum = ETIME;
     if (!is_started)
-        tell_gone(guard);
+        record_job_gone(guard);
     page->stage = is_started ? GUARDIAN_STARTED : GUARDIAN_FAILED;
     if (getppid() == guard->lockrun)
         (void)kill(guard->lockrun, SIGCHLD);
@@ -252,16 +299,17 @@ static void terminate(struct guard *guard, struct hf_time kill_at)
 {
     struct pids refused = {.list = NULL};
 
-    guard->is_asked = true;
+    guard->is_terminating = true;
     guard->kill_at = kill_at;
     termination_begin(&guard->termination, guard->tree,
                       hf_time_since(kill_at, guard->now), guard->now, &refused);
     tree_wake(guard->tree);
     pids_clear(&refused);
-    did(guard, GUARDIAN_ASKED);
+    report_action(guard, GUARDIAN_TERMINATED);
 }
 
-/* Returns when to call it again. */
+/* Sends SIGTERM to the processes that are next in order. Returns when to call
+ * this function again. */
 static struct hf_time continue_termination(struct guard *guard)
 {
     struct pids refused = {.list = NULL};
@@ -278,10 +326,10 @@ static void kill_all(struct guard *guard)
 
     if (!guard->is_killed) {
         guard->slow_at = hf_time_add(guard->now, SLOW_AFTER);
-        /* If lockrun is already ending the job, do not report this as the
-         * guardian's doing. */
-        if (!guard->page->has_asked)
-            did(guard, GUARDIAN_KILLED);
+        /* If lockrun is already ending the job, do not report the SIGKILL as an
+         * intervention of the guardian. */
+        if (!guard->page->lockrun_is_ending_job)
+            report_action(guard, GUARDIAN_KILLED);
     }
     guard->is_killed = true;
     is_slow = hf_time_reached(guard->slow_at, guard->now);
@@ -303,56 +351,63 @@ static bool lockrun_is_stopped(const struct guard *guard)
 }
 
 /*
- * Whether to wait although the deadline has passed. If the guardian was stalled
- * when it came, lockrun probably was too and is about to ask the store. If
- * nobody has taken the key, lockrun renews the lease, and the deadline moves.
+ * Whether to delay SIGKILL although the deadline has passed. If the guardian
+ * was stalled at the deadline, lockrun probably was too, and is about to
+ * contact the store. If nobody has taken the key, lockrun then renews the lease
+ * and moves the deadline.
  */
-static bool may_wait(struct guard *guard)
+static bool may_delay_kill(struct guard *guard)
 {
-    struct hf_sys *sys = guard->orders->sys;
-    struct hf_time over_at = {guard->page->over_at};
-    struct hf_span patience = PATIENCE;
+    struct hf_sys *sys = guard->options->sys;
+    struct hf_time expires_at = {guard->page->expires_at};
+    struct hf_span delay = KILL_DELAY;
     bool is_stopped = lockrun_is_stopped(guard);
 
-    /* The lease has not expired yet. If the job is killed now, it is dead
-     * before anybody else can get the key. */
-    if (is_stopped && !hf_time_reached(over_at, guard->now))
+    /* lockrun is stopped and the lease has not expired yet. Kill the job now,
+     * so that it is dead before anybody else can get the key. */
+    if (is_stopped && !hf_time_reached(expires_at, guard->now))
         return false;
-    /* There is no session file to check: somebody else may have the key. */
-    if (guard->orders->state_fd < 0)
+    /* Without a session file we cannot rule out that somebody else has the
+     * key. */
+    if (guard->options->state_fd < 0)
         return false;
-    switch (hf_local_lease_stands(sys, guard->orders->state_fd)) {
+    switch (hf_local_lease_stands(sys, guard->options->state_fd)) {
     case HF_LOCAL_ENDED:
         return false;
     case HF_LOCAL_STANDS:
-        patience = is_stopped ? PATIENCE_STOPPED : PATIENCE_SLOW;
+        delay = is_stopped ? KILL_DELAY_STOPPED : KILL_DELAY_RUNNING;
         break;
     case HF_LOCAL_UNKNOWN:
         break;
     }
-    return !hf_time_reached(hf_time_add(guard->woke_late_at, patience),
+    return !hf_time_reached(hf_time_add(guard->woke_late_at, delay),
                             guard->now);
 }
 
-/* When to send SIGTERM. NEVER while the command is stopped: to end it we would
- * have to resume it, and it would run. */
+/*
+ * Returns when the guardian should send SIGTERM. The result is HF_TIME_NEVER if
+ * the job is already being ended, and also while the command is stopped: the
+ * command would have to be resumed to handle SIGTERM, and would then run again.
+ */
 static struct hf_time terminate_at(const struct guard *guard)
 {
     struct hf_time at = {guard->page->term_at};
     struct hf_time late;
     struct hf_span left;
 
-    if (guard->is_asked || guard->page->has_asked || guard->is_stopped)
+    if (guard->is_terminating || guard->page->lockrun_is_ending_job ||
+        guard->is_stopped)
         return HF_TIME_NEVER;
     at = hf_time_add(at, TERM_AFTER);
-    late = guard->went_on_at.ns > guard->woke_late_at.ns ? guard->went_on_at
+    late = guard->resumed_at.ns > guard->woke_late_at.ns ? guard->resumed_at
                                                          : guard->woke_late_at;
     if (late.ns <= guard->page->term_at)
         return at;
     /*
-     * Whoever resumed the command resumes lockrun as well, which then asks
-     * the store. It gets half of the remaining time; the job needs the rest to
-     * end.
+     * The command or the guardian was resumed after SIGTERM had become due.
+     * lockrun was probably resumed at the same time, and is about to contact
+     * the store. Give lockrun half of the time until SIGKILL, and leave the
+     * other half for the job to exit.
      */
     left = hf_time_since((struct hf_time){guard->page->kill_at}, late);
     left.ns /= 2;
@@ -366,14 +421,16 @@ static struct hf_time kill_due(const struct guard *guard)
 {
     struct hf_time at = {guard->page->kill_at};
 
-    return guard->is_asked ? hf_time_min(at, guard->kill_at) : at;
+    return guard->is_terminating ? hf_time_min(at, guard->kill_at) : at;
 }
 
 /*
- * SIGTERM is due, but the command was told to stop and cannot do so yet (see
- * proc_is_to_stop). Treat it as stopped: SIGTERM and SIGCONT would make it run.
+ * Returns true if SIGTERM is due, but the command has received a stop signal on
+ * which it cannot act yet (see proc_is_stopping). We treat such a command as
+ * stopped, because SIGTERM and the accompanying SIGCONT would make it run
+ * again.
  */
-static bool is_to_stop(struct guard *guard)
+static bool check_pending_stop(struct guard *guard)
 {
     struct hf_time at =
         hf_time_add((struct hf_time){guard->page->term_at}, TERM_AFTER);
@@ -382,18 +439,20 @@ static bool is_to_stop(struct guard *guard)
         !hf_time_reached(at, guard->now) || guard->has_ended ||
         !tree_can_walk(guard->tree) || !proc_is_to_stop(guard->page->job))
         return false;
-    guard->went_on_at = guard->now;
+    guard->resumed_at = guard->now;
     return true;
 }
 
-/* Does what is due. Returns when to call it again. */
-static struct hf_time judge(struct guard *guard)
+/* Sends SIGTERM or SIGKILL to the job if either is due. Returns when to call
+ * this function again. */
+static struct hf_time enforce_deadlines(struct guard *guard)
 {
     struct hf_time kill_at;
+    struct hf_time term_at;
 
-    if (guard->lockrun_fd < 0 && !guard->is_asked && !guard->is_killed)
+    if (guard->lockrun_fd < 0 && !guard->is_terminating && !guard->is_killed)
         terminate(guard,
-                  hf_time_min(hf_time_add(guard->now, guard->orders->grace),
+                  hf_time_min(hf_time_add(guard->now, guard->options->grace),
                               kill_due(guard)));
     if (guard->is_killed) {
         if (hf_time_reached(guard->retry_at, guard->now))
@@ -402,66 +461,77 @@ static struct hf_time judge(struct guard *guard)
     }
     kill_at = kill_due(guard);
     if (hf_time_reached(kill_at, guard->now)) {
-        guard->is_patient = guard->lockrun_fd >= 0 && may_wait(guard);
-        if (guard->is_patient)
-            return hf_time_add(guard->now, LOOK_AFTER);
+        guard->is_delaying_kill =
+            guard->lockrun_fd >= 0 && may_delay_kill(guard);
+        if (guard->is_delaying_kill)
+            return hf_time_add(guard->now, LEASE_CHECK_INTERVAL);
         kill_all(guard);
         return guard->retry_at;
     }
-    guard->is_patient = false;
-    if (is_to_stop(guard))
-        return hf_time_min(kill_at, hf_time_add(guard->now, STOP_LOOK_AFTER));
+    guard->is_delaying_kill = false;
+    if (check_pending_stop(guard))
+        return hf_time_min(kill_at,
+                           hf_time_add(guard->now, STOP_CHECK_INTERVAL));
     if (hf_time_reached(terminate_at(guard), guard->now))
         terminate(guard, kill_at);
-    return hf_time_min(kill_due(guard), guard->is_asked
-                                            ? continue_termination(guard)
-                                            : terminate_at(guard));
+    if (guard->is_terminating)
+        term_at = continue_termination(guard);
+    else
+        term_at = terminate_at(guard);
+    return hf_time_min(kill_due(guard), term_at);
 }
 
 /* ---- the loop ----------------------------------------------------------- */
 
-/* Whether to leave the remaining processes running: only if the command exited
- * by itself and nobody is ending the job. */
-static bool lets_go(const struct guard *guard)
+/*
+ * Whether to exit and leave the job's remaining processes running. This must
+ * have been requested, the command must have exited, and neither lockrun nor
+ * the guardian may be ending the job.
+ */
+static bool should_leave_running(const struct guard *guard)
 {
-    return (guard->orders->leaves || guard->page->may_let_go) &&
-           guard->has_ended && !guard->is_asked && !guard->is_killed &&
-           !guard->page->has_asked;
+    return (guard->options->leaves_running || guard->page->may_leave_running) &&
+           guard->has_ended && !guard->is_terminating && !guard->is_killed &&
+           !guard->page->lockrun_is_ending_job;
 }
 
-/* A command that is resumed when SIGTERM is already due gets a short delay.
- * Only once per deadline: repeated stops must not postpone SIGTERM forever. */
-static void note_going_on(struct guard *guard)
+/*
+ * Notes that the command was resumed when its SIGTERM was already due, which
+ * makes terminate_at delay the signal. The delay is granted only once per
+ * deadline, so that repeated stops cannot postpone SIGTERM forever.
+ */
+static void note_resumption(struct guard *guard)
 {
     int64_t term_at = guard->page->term_at;
 
-    if (guard->now.ns < term_at || guard->went_on_for == term_at)
+    if (guard->now.ns < term_at || guard->resumed_term_at == term_at)
         return;
-    guard->went_on_at = guard->now;
-    guard->went_on_for = term_at;
+    guard->resumed_at = guard->now;
+    guard->resumed_term_at = term_at;
 }
 
-/* Handles state changes. False: nothing is left to watch. */
-static bool look(struct guard *guard)
+/* Reaps children and reports the command's state changes. Returns false if
+ * there is nothing left to watch. */
+static bool reap_changes(struct guard *guard)
 {
     struct tree *tree = guard->tree;
     struct tree_change change;
 
-    cgroup_events_take(&guard->events_fd);
+    cgroup_events_drain(&guard->events_fd);
     while (tree_next_change(tree, &change)) {
         if (change.pid != guard->page->job)
             continue;
         if (guard->is_stopped)
-            note_going_on(guard);
+            note_resumption(guard);
         guard->is_stopped = change.what == TREE_STOPPED;
         guard->has_ended = change.what == TREE_ENDED;
-        tell_change(guard, &change);
+        report_change(guard, &change);
     }
     if (!tree->has_children &&
         (tree->cgroup.fd < 0 || cgroup_is_empty(&tree->cgroup)))
         return false;
-    guard->page->has_let_go = lets_go(guard);
-    if (guard->page->has_let_go)
+    guard->page->has_left_running = should_leave_running(guard);
+    if (guard->page->has_left_running)
         return false;
     if (tree->has_children)
         return true;
@@ -472,7 +542,7 @@ static bool look(struct guard *guard)
 
 static void wait_until(struct guard *guard, struct hf_time at)
 {
-    struct hf_sys *sys = guard->orders->sys;
+    struct hf_sys *sys = guard->options->sys;
     struct pollfd ready[] = {
         {.fd = guard->signal_fd, .events = POLLIN},
         {.fd = guard->lockrun_fd, .events = POLLIN},
@@ -481,9 +551,9 @@ static void wait_until(struct guard *guard, struct hf_time at)
 
     hf_sys_poll(sys, ready, 3, at);
     guard->now = sys->steady(sys);
-    /* A new stall does not extend the time that lockrun gets: that could go on
-     * forever. */
-    if (!guard->is_patient &&
+    /* Note a stall, unless SIGKILL is already being delayed because of an
+     * earlier one. Otherwise repeated stalls could delay SIGKILL forever. */
+    if (!guard->is_delaying_kill &&
         hf_time_reached(hf_time_add(at, LATE), guard->now))
         guard->woke_late_at = guard->now;
     drain_signals(guard);
@@ -499,27 +569,27 @@ static void finish(struct guard *guard)
 {
     if (guard->lockrun_fd < 0 && guard->tree->cgroup.fd >= 0)
         (void)cgroup_remove(&guard->tree->cgroup);
-    tell_gone(guard);
+    record_job_gone(guard);
     guard->page->is_gone = true;
-    notify(guard);
+    notify_lockrun(guard);
 }
 
 void guardian_watch(struct guardian_page *page,
-                    const struct guardian_orders *orders,
+                    const struct guardian_options *options,
                     const struct spawn *spawn_, struct tree *tree,
                     pid_t lockrun)
 {
     struct guard guard = {
         .page = page,
-        .orders = orders,
+        .options = options,
         .tree = tree,
         .lockrun = lockrun,
         .lockrun_fd = -1,
         .signal_fd = spawn_->signals->fd,
         .events_fd = -1,
         .woke_late_at = {INT64_MIN / 2},
-        .went_on_at = {INT64_MIN / 2},
-        .went_on_for = INT64_MIN,
+        .resumed_at = {INT64_MIN / 2},
+        .resumed_term_at = INT64_MIN,
     };
 
     tree_take_over(tree);
@@ -527,25 +597,28 @@ void guardian_watch(struct guardian_page *page,
         finish(&guard);
         _exit(0);
     }
-    if (!start(&guard, spawn_))
+    if (!start_command(&guard, spawn_))
         _exit(0);
-    leave(&guard);
+    detach_from_caller(&guard);
     tree_set_job(tree, page->job);
-    /* If lockrun is still our parent, the pidfd is lockrun's. Otherwise it may
-     * belong to another process with the same pid. */
+    /*
+     * If lockrun is still our parent, the pidfd certainly refers to lockrun.
+     * Otherwise lockrun has exited, and the pidfd may refer to another process
+     * that reuses its pid.
+     */
     if (getppid() != lockrun) {
         close(guard.lockrun_fd);
         guard.lockrun_fd = -1;
     }
-    guard.now = orders->sys->steady(orders->sys);
-    /* We were stalled before we got here. */
+    guard.now = options->sys->steady(options->sys);
+    /* If SIGTERM is already due, the guardian was stalled during the start. */
     if (guard.now.ns >= page->term_at)
         guard.woke_late_at = guard.now;
-    while (look(&guard)) {
-        struct hf_time at = judge(&guard);
+    while (reap_changes(&guard)) {
+        struct hf_time at = enforce_deadlines(&guard);
 
-        if (guard.has_news)
-            notify(&guard);
+        if (guard.has_report)
+            notify_lockrun(&guard);
         wait_until(&guard, at);
     }
     finish(&guard);

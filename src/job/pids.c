@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A set of process ids; see pids.h. */
 #include "job/pids.h"
 
 #include <stdlib.h>
@@ -20,7 +21,7 @@ void pids_add(struct pids *pids, pid_t pid)
         return;
     if (pids->count >= PIDS_MAX ||
         !HF_ARRAY_RESERVE(pids->list, pids->count, pids->room)) {
-        pids->is_cut = true;
+        pids->is_incomplete = true;
         return;
     }
     pids->list[pids->count++] = pid;

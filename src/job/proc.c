@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads facts about processes from /proc; see proc.h. */
 #include "job/proc.h"
 
 #include <dirent.h>
@@ -11,7 +12,7 @@
 
 #include "base/proc.h"
 
-/* Reads /proc/PID/status, which lists its signals. */
+/* Reads /proc/PID/status, which contains the signal masks of the process. */
 static bool read_status(pid_t pid, char text[4096])
 {
     char path[64];
@@ -20,7 +21,8 @@ static bool read_status(pid_t pid, char text[4096])
     return hf_proc_read(path, text, 4096) > 0;
 }
 
-/* The mask in the line that starts with `name`; 0 if there is none. */
+/* Returns the signal mask in the line of `status` that starts with `name`, or 0
+ * if there is no such line. */
 static uint64_t signal_mask(const char *status, const char *name)
 {
     const char *at = strstr(status, name);
@@ -61,7 +63,8 @@ void proc_wait_channel(pid_t pid, char to[64])
         to[0] = '\0';
 }
 
-/* The next entry that is a number; 0 at the end. */
+/* Returns the next directory entry whose name is a number, or 0 at the end of
+ * the directory. */
 static pid_t next_number(DIR *dir)
 {
     const struct dirent *entry;
@@ -81,7 +84,8 @@ static DIR *open_threads(pid_t pid)
     return opendir(path);
 }
 
-/* The kernel lists the youngest child last. */
+/* Adds the children of one thread to `to`, in the kernel's order, which has the
+ * youngest child last. */
 static bool add_children(pid_t pid, pid_t thread, struct pids *to)
 {
     char path[96];
@@ -101,7 +105,8 @@ bool proc_children(pid_t pid, struct pids *to)
     pid_t thread;
     bool was_read = false;
 
-    /* The process has exited since: that is no error. */
+    /* A missing directory means that the process has exited, which is not an
+     * error. */
     if (!dir)
         return errno == ENOENT;
     while ((thread = next_number(dir)))
@@ -111,10 +116,13 @@ bool proc_children(pid_t pid, struct pids *to)
 }
 
 /*
- * A thread in vfork(2) waits for its youngest child, in kernel_clone, _do_fork
- * or wait_for_vfork_done. The signal masks do not show that it was told to
- * stop: dash and posix_spawn(3) block all signals meanwhile, and another thread
- * may have taken the signal.
+ * Whether the thread is in vfork(2), waiting for a child that is stopped. Such
+ * a thread sleeps in the kernel function kernel_clone, _do_fork or
+ * wait_for_vfork_done, and waits for its youngest child.
+ *
+ * The signal masks are of no use in this case: dash and posix_spawn(3) block
+ * all signals during vfork(2), and another thread may have taken the stop
+ * signal.
  */
 static bool waits_for_stopped_child(pid_t pid, pid_t thread)
 {
@@ -134,16 +142,16 @@ static bool waits_for_stopped_child(pid_t pid, pid_t thread)
 
 bool proc_is_to_stop(pid_t pid)
 {
-    bool is_to_stop = has_stop_pending(pid);
+    bool is_stopping = has_stop_pending(pid);
     DIR *dir = open_threads(pid);
     pid_t thread;
 
     if (!dir)
-        return is_to_stop;
-    while (!is_to_stop && (thread = next_number(dir)))
-        is_to_stop = waits_for_stopped_child(pid, thread);
+        return is_stopping;
+    while (!is_stopping && (thread = next_number(dir)))
+        is_stopping = waits_for_stopped_child(pid, thread);
     closedir(dir);
-    return is_to_stop;
+    return is_stopping;
 }
 
 void proc_scan(struct pids *tree)
@@ -153,8 +161,8 @@ void proc_scan(struct pids *tree)
     bool found = dir != NULL;
     pid_t pid;
 
-    /* A child may be listed before its parent, so repeat until nothing is
-     * new. */
+    /* /proc may list a child before its parent, so repeat the scan until it
+     * finds no new process. */
     while (found) {
         found = false;
         rewinddir(dir);
@@ -162,7 +170,7 @@ void proc_scan(struct pids *tree)
             if (hf_proc_about(pid, &about) && pids_has(tree, about.parent) &&
                 !pids_has(tree, pid)) {
                 pids_add(tree, pid);
-                found = !tree->is_cut;
+                found = !tree->is_incomplete;
             }
         }
     }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What lockrun needs to know from /proc beyond base/proc.h. */
+/*
+ * Reads facts about processes from /proc that only lockrun needs: pending
+ * signals, wait channels and children. base/proc.h has the more general ones.
+ */
 #ifndef HF_JOB_PROC_H
 #define HF_JOB_PROC_H
 
@@ -8,20 +11,27 @@
 
 #include "job/pids.h"
 
-/* Whether this signal is pending for the process; false if that is unknown. */
+/* Whether signal `number` is pending for the process as a whole. Returns false
+ * if /proc cannot tell. */
 bool proc_is_pending(pid_t pid, int number);
 /*
- * Whether the process is as good as stopped, though the kernel has not reported
- * it. Either it will stop as soon as it can handle signals, or it is in
- * vfork(2) and its child was stopped before execve(). False if that is unknown.
+ * Whether the process is effectively stopped, although the kernel has not
+ * reported a stop. That is so if it has a stop signal pending, or if it waits
+ * in vfork(2) for a child that was stopped before execve(). Returns false if
+ * /proc cannot tell.
  */
 bool proc_is_to_stop(pid_t pid);
-/* The kernel function in which it waits; "" if unknown. */
+/* Puts the name of the kernel function in which the process sleeps into `to`,
+ * or "" if that is unknown. */
 void proc_wait_channel(pid_t pid, char to[64]);
-/* Adds the children of all threads of a process. False: unreadable. */
+/* Adds the children of all threads of a process to `to`. Returns false if /proc
+ * does not provide the lists of children. */
 bool proc_children(pid_t pid, struct pids *to);
-/* Adds all descendants of the processes in `tree`, by scanning /proc: the slow
- * way, for kernels whose /proc does not list children. */
+/*
+ * Adds all descendants of the processes in `tree`, by reading the parent of
+ * every process in /proc. This is the slow fallback for kernels whose /proc
+ * does not list children.
+ */
 void proc_scan(struct pids *tree);
 
 #endif

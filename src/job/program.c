@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds and describes the command's program; see program.h. */
 #include "job/program.h"
 
 #include <errno.h>
@@ -10,7 +11,7 @@
 /* Where execvp(3) looks when there is no PATH. */
 #define FOLDERS_WITHOUT_PATH "/bin:/usr/bin"
 
-/* They ask somebody else to do the work. */
+/* Programs that have their work done by a daemon or by another machine. */
 static const char *const front_ends[] = {
     "docker", "podman", "nerdctl", "kubectl", "systemd-run", "ssh",
     "at",     "batch",  "tmux",    "screen",  NULL};
@@ -26,7 +27,7 @@ const char *program_next(const char *folders, const char *name,
         const char *this = folders;
 
         folders = *end ? end + 1 : NULL;
-        /* Too long for a path: skip it. */
+        /* Skip a directory that would make the path too long. */
         if (size + 1 + name_size > PATH_MAX)
             continue;
         /* An empty entry means the working directory. */
@@ -39,8 +40,9 @@ const char *program_next(const char *folders, const char *name,
     return NULL;
 }
 
-/* The rest of `folders` after its first entry; NULL if there is none. */
-static const char *behind(const char *folders)
+/* Returns the rest of `folders` after its first entry, or NULL if that entry is
+ * the last. */
+static const char *skip_folder(const char *folders)
 {
     const char *end = strchrnul(folders, ':');
 
@@ -49,8 +51,9 @@ static const char *behind(const char *folders)
 
 /* ---- the absolute path -------------------------------------------------- */
 
-/* Removes "." and double slashes. ".." stays: its meaning depends on links. */
-static void clean(char *path)
+/* Removes "." components and repeated slashes from an absolute path. ".." is
+ * kept, because its meaning depends on symbolic links. */
+static void normalize_path(char *path)
 {
     char *to = path;
     const char *from = path;
@@ -73,8 +76,9 @@ static void clean(char *path)
     *to = '\0';
 }
 
-/* Whoever starts a program in another directory may leave PWD as it was. */
-static bool is_here(const char *folder)
+/* Whether `folder` is an absolute path of the working directory. PWD can be
+ * stale, because a parent that changes the directory need not update it. */
+static bool is_working_directory(const char *folder)
 {
     struct stat named;
     struct stat here;
@@ -88,7 +92,7 @@ bool program_folder(char to[PATH_MAX])
 {
     const char *named = getenv("PWD");
 
-    if (!is_here(named))
+    if (!is_working_directory(named))
         return getcwd(to, PATH_MAX) != NULL;
     memcpy(to, named, strlen(named) + 1);
     return true;
@@ -109,13 +113,14 @@ static bool make_absolute(const char *path, char absolute[PATH_MAX])
         return false;
     }
     memcpy(absolute + size, path, strlen(path) + 1);
-    clean(absolute);
+    normalize_path(absolute);
     return true;
 }
 
 /* ---- finding ------------------------------------------------------------ */
 
-/* Whether `name` looks like a lock file, given first as with flock(1). */
+/* Whether `name` looks like a lock file rather than a command. Users who know
+ * flock(1) may pass a lock file as the first argument. */
 static bool is_like_lock_file(const char *name, int errnum)
 {
     const char *end = strrchr(name, '.');
@@ -127,12 +132,13 @@ static bool is_like_lock_file(const char *name, int errnum)
            S_ISREG(about.st_mode) && about.st_size == 0;
 }
 
-static int not_found(const char *name, int errnum, struct hf_error *error)
+static int report_not_found(const char *name, int errnum,
+                            struct hf_error *error)
 {
     static const char hint[] =
         "for a shell line, a builtin or a variable in front, use -c";
-    bool is_there = errnum != ENOENT && errnum != ENOTDIR && errnum != ELOOP &&
-                    errnum != ENAMETOOLONG;
+    bool exists = errnum != ENOENT && errnum != ENOTDIR && errnum != ELOOP &&
+                  errnum != ENAMETOOLONG;
 
     if (is_like_lock_file(name, errnum))
         (void)hf_error_set(error, HF_ERR_USAGE,
@@ -147,7 +153,7 @@ static int not_found(const char *name, int errnum, struct hf_error *error)
                            strerror(errnum), hint);
     else
         (void)hf_error_set_errno(error, HF_ERR_USAGE, errnum, "%s", name);
-    return is_there ? 126 : 127;
+    return exists ? 126 : 127;
 }
 
 /* Puts the program's path into `path`. Returns 0, or an exit status with a
@@ -161,22 +167,23 @@ static int look_up(struct program *program, const char *folders,
 
     if (strchr(name, '/')) {
         if (strlen(name) >= PATH_MAX)
-            return not_found(name, ENAMETOOLONG, error);
+            return report_not_found(name, ENAMETOOLONG, error);
         memcpy(path, name, strlen(name) + 1);
-        return access(name, X_OK) ? not_found(name, errno, error) : 0;
+        return access(name, X_OK) ? report_not_found(name, errno, error) : 0;
     }
     if (!folders)
         folders = FOLDERS_WITHOUT_PATH;
     while (*name && (found = program_next(folders, name, path))) {
         if (!access(path, X_OK))
             break;
-        /* If no other one is found, report the one without permission. */
+        /* If no executable file is found later, report "permission denied"
+         * rather than "not found". */
         if (errno == EACCES)
             errnum = EACCES;
-        folders = behind(found);
+        folders = skip_folder(found);
     }
     if (!found || !*name)
-        return not_found(name, errnum, error);
+        return report_not_found(name, errnum, error);
     program->folders = found;
     return 0;
 }
@@ -236,7 +243,7 @@ void program_clear(struct program *program)
 
 /* ---- describing the program --------------------------------------------- */
 
-bool program_sends_work_away(const char *absolute)
+bool program_runs_work_elsewhere(const char *absolute)
 {
     const char *name = strrchr(absolute, '/') + 1;
     const char *const *known = front_ends;
@@ -246,8 +253,8 @@ bool program_sends_work_away(const char *absolute)
     return *known != NULL;
 }
 
-/* Whether the argument is a file: the script of an interpreter, or what the
- * program works on. */
+/* Whether the argument names a regular file, such as the script of an
+ * interpreter or the program's input. */
 static bool is_file(const char *argument)
 {
     struct stat about;
@@ -268,7 +275,8 @@ void program_describe(const struct program *program, char *const *argv,
         script = argv[1];
         script_size = strlen(script) + 1;
     }
-    /* Truncate at the front: the end of a path says more. */
+    /* If the text is too long, cut off the start of each path, because the end
+     * of a path is more informative. */
     if (script_size > HF_PROGRAM_SIZE / 2) {
         script += script_size - HF_PROGRAM_SIZE / 2;
         script_size = HF_PROGRAM_SIZE / 2;

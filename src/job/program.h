@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds the command's program as sh and env do, before the key is requested: a
- * command that does not exist is reported without taking the key. Which file
- * runs in the end is decided by execve(2) (spawn.c).
+ * Finds the command's program in the way that sh and env do. lockrun does this
+ * before it requests the key, so that a missing command is reported without
+ * taking the key. The file that finally runs is chosen later, by the execve(2)
+ * calls in spawn.c.
  */
 #ifndef HF_JOB_PROGRAM_H
 #define HF_JOB_PROGRAM_H
@@ -15,53 +16,61 @@
 #include "base/err.h"
 
 struct program {
-    const char *name; /* as given */
+    const char *name; /* the command as the user wrote it */
     /*
-     * The part of PATH that starts with the directory in which the program was
-     * found: execve(2) tries these in turn. NULL: `name` contains a slash and
-     * is the path itself.
+     * The tail of PATH, starting at the directory in which the program was
+     * found. spawn.c tries these directories in turn. NULL if `name` contains a
+     * slash and so is the path itself.
      */
     const char *folders;
-    /* Both are freed by program_clear. */
-    char *path;     /* the first path to try */
-    char *absolute; /* the same as an absolute path, links kept */
+    /* program_clear frees the following two strings. */
+    char *path; /* the first path to try */
+    /* `path` made absolute, without resolving symbolic links. */
+    char *absolute;
 };
 
 /*
- * Searches `folders` (the value of PATH; NULL if it is not set) for `name`.
- * Returns 0, or an exit status with a message in `error`: 126, 127 or that of
- * NOMEM. Call program_clear in either case. After an error `absolute` is where
- * the program should have been, a name without a slash, or NULL.
+ * Searches for the program `name` in `folders`, which is the value of PATH, or
+ * NULL if PATH is not set. Returns 0, or an exit status with a message in
+ * `error`: 126, 127 or the status of HF_ERR_NOMEM. Call program_clear in either
+ * case. After an error, `absolute` is the path at which the program was
+ * expected, or `name` itself if that has no slash, or NULL.
  */
 int program_find(struct program *program, const char *name, const char *folders,
                  struct hf_error *error);
+/* Frees the strings that program_find has allocated. */
 void program_clear(struct program *program);
-/* Whether the path is a directory, which the search accepts because its x bit
- * is set; then `error` says so. */
+/* Whether `path` is a directory; if so, sets a message in `error`. program_find
+ * accepts a directory, because its execute bit is set. */
 bool program_is_folder(const char *path, struct hf_error *error);
 
 /*
- * Puts the next directory of `folders` with `name` appended into `path`.
- * Returns that part of `folders`, or NULL at the end. Calls only functions that
- * are safe in a child after vfork().
+ * Builds the next candidate path: the first usable directory of the
+ * colon-separated list `folders`, with `name` appended. Returns a pointer to
+ * that directory's entry in `folders`, or NULL if there is none. Safe to call
+ * in a child after vfork().
  */
 const char *program_next(const char *folders, const char *name,
                          char path[PATH_MAX]);
 
-/* The working directory as the shell shows it in PWD, with symbolic links; or
- * else as the kernel does. False: it has no path any more (errno). */
+/*
+ * Puts the path of the working directory into `to`. Prefers PWD, which keeps
+ * symbolic links as the shell shows them, and falls back to getcwd(3). Returns
+ * false and sets errno if the directory has no path any more.
+ */
 bool program_folder(char to[PATH_MAX]);
 
 /*
- * Describes the command for others: the program, and its first argument if that
- * is a file, such as the script of an interpreter. Never other arguments, which
+ * Describes the command for other users who look at the lock. The description
+ * is the program's path, plus the first argument if that is a file, such as the
+ * script of an interpreter. Other arguments are never included, because they
  * may contain passwords.
  */
 void program_describe(const struct program *program, char *const *argv,
                       char to[HF_PROGRAM_SIZE]);
 
-/* Whether the program starts its work elsewhere, where our signals do not reach
- * it (docker, ssh, at). */
-bool program_sends_work_away(const char *absolute);
+/* Whether the program is known to start its work outside of our process tree,
+ * where our signals do not reach it. Examples are docker, ssh and at. */
+bool program_runs_work_elsewhere(const char *absolute);
 
 #endif

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The signals that another process has got, in memory that it shares with us.
- * Tells whether a signal to lockrun was meant for lockrun alone.
+ * A record of the signals that a helper process (the guardian or the signal
+ * sentinel) has received, kept in memory that the helper shares with lockrun.
+ * lockrun uses the record to find out whether a signal was sent to lockrun
+ * alone or to other processes too.
  */
 #ifndef HF_JOB_RECEIVED_SIGNALS_H
 #define HF_JOB_RECEIVED_SIGNALS_H
@@ -13,20 +15,26 @@
 
 #include "base/time.h"
 
-/* All but the real-time signals. */
+/* Signals below this number are recorded, which excludes only the real-time
+ * signals. */
 enum { RECEIVED_SIGNALS = 32 };
 
-/* For each signal the last process that sent it, and when. */
+/* For each signal number: the process that sent the signal last, and when, in
+ * nanoseconds of the steady clock. */
 struct received {
     _Atomic pid_t from[RECEIVED_SIGNALS];
     _Atomic int64_t at[RECEIVED_SIGNALS];
 };
 
-/* For the process that got the signal; it blocks all of them. */
+/* Records a signal. Called by the helper process that received it, which keeps
+ * all signals blocked. */
 void received_note(struct received *received, int number, pid_t sender,
                    struct hf_time now);
-/* Whether process `pid`, which notes its signals in `received`, has got this
- * one from `sender` since `since`. */
+/*
+ * Whether the helper process `pid`, which records its signals in `received`,
+ * has received signal `number` from `sender` since `since`. A signal that is
+ * still pending for the helper counts, whoever sent it.
+ */
 bool received_has(const struct received *received, pid_t pid, int number,
                   pid_t sender, struct hf_time since);
 

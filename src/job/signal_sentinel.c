@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The signal sentinel; see signal_sentinel.h. */
 #include "job/signal_sentinel.h"
 
 #include <errno.h>
@@ -13,8 +14,8 @@
 #include "job/descriptors.h"
 #include "job/proc.h"
 
-static _Noreturn void listen(struct received *received, struct hf_sys *sys,
-                             pid_t lockrun)
+static _Noreturn void record_signals(struct received *received,
+                                     struct hf_sys *sys, pid_t lockrun)
 {
     sigset_t all;
     siginfo_t info;
@@ -43,12 +44,15 @@ void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys)
 
     if (received == MAP_FAILED)
         return;
-    /* A fork without SIGCHLD at the end: waiting for children means waiting for
-     * the job. The order of the arguments differs between processors, but all
-     * are 0. */
+    /*
+     * This is fork(2) without an exit signal. waitid(2) then ignores the
+     * sentinel, so that waiting for all children still means waiting for the
+     * job only. The order of the arguments of clone(2) differs between
+     * processors, which does not matter because all of them are 0.
+     */
     sentinel->pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
     if (sentinel->pid == 0)
-        listen(received, sys, lockrun);
+        record_signals(received, sys, lockrun);
     sentinel->received = received;
     if (sentinel->pid < 0)
         sentinel_stop(sentinel);
@@ -75,8 +79,8 @@ bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
         !received_has(sentinel->received, sentinel->pid, number, sender, since))
         return false;
     at = sentinel->received->at[number];
-    if (at == sentinel->told[number])
+    if (at == sentinel->reported_at[number])
         return proc_is_pending(sentinel->pid, number);
-    sentinel->told[number] = at;
+    sentinel->reported_at[number] = at;
     return true;
 }

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A process in the process group of lockrun that only notes its signals. What
- * it gets was sent to the whole group (`kill %1`, timeout(1)), so the command
- * has got it as well; the kernel tells lockrun no difference. Used by job.c,
- * and by lockfence pg run, which stands before a command in the same way.
+ * The signal sentinel is a process in lockrun's process group that does nothing
+ * but record the signals that it receives. Such a signal was sent to the whole
+ * group, as by `kill %1` or timeout(1), so the command has received it too and
+ * lockrun must not forward it. The kernel itself does not tell lockrun whether
+ * a signal was sent to the group.
+ *
+ * Used by cmd/lockrun/job.c, and by `lockfence pg run`, which also forwards
+ * signals to a command.
  */
 #ifndef HF_JOB_SIGNAL_SENTINEL_H
 #define HF_JOB_SIGNAL_SENTINEL_H
@@ -15,21 +19,24 @@
 #include "job/received_signals.h"
 
 struct sentinel {
-    struct received *received; /* NULL: there is no sentinel */
+    struct received *received; /* NULL if no sentinel is running */
     pid_t pid;
-    int64_t
-        told[RECEIVED_SIGNALS]; /* the time of what sentinel_got has reported */
+    /* For each signal, the arrival time that sentinel_received_signal reported
+     * last. */
+    int64_t reported_at[RECEIVED_SIGNALS];
 };
 
 /*
- * Starts it; all signals must be blocked. Then sentinel->pid is a child that
- * waitid(2) does not report, and that does not count as one; the kernel kills
- * it when lockrun exits. Without resources there is no sentinel.
+ * Starts the sentinel. The caller must have blocked all signals. The sentinel
+ * is a child that ordinary calls of waitid(2) ignore, and the kernel kills it
+ * when the caller exits. If resources are lacking, no sentinel is started and
+ * no error is reported.
  */
 void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys);
+/* Kills and reaps the sentinel, if one is running. */
 void sentinel_stop(struct sentinel *sentinel);
-/* Whether `sender` has sent signal `number` to the group since `since`. Reports
- * each signal once. */
+/* Whether `sender` has sent signal `number` to the process group since `since`.
+ * Returns true only once for each signal that was sent. */
 bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
                   struct hf_time since);
 

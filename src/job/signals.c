@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads lockrun's signals from a signalfd; see signals.h. */
 #include "job/signals.h"
 
 #include <stdio.h>
@@ -6,40 +7,42 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-/* These report a fault in lockrun itself and keep their default action. */
+/* These signals report a fault in lockrun itself, so they keep their default
+ * action. */
 static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS};
 
-/* What the kernel sends to a process for its own write: to a pipe without a
- * reader, or beyond the limit for the size of files. */
-static const int own[] = {SIGPIPE, SIGXFSZ};
-enum { OWN_COUNT = sizeof(own) / sizeof(own[0]) };
+/* The kernel sends these signals to a process whose write fails, because the
+ * pipe has no reader or the file would exceed the size limit. */
+static const int write_signals[] = {SIGPIPE, SIGXFSZ};
+enum { WRITE_SIGNAL_COUNT = sizeof(write_signals) / sizeof(write_signals[0]) };
 
 void signals_begin(struct signals *signals)
 {
     sigset_t blocked;
 
     sigemptyset(&blocked);
-    for (size_t i = 0; i < OWN_COUNT; i++)
-        sigaddset(&blocked, own[i]);
+    for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++)
+        sigaddset(&blocked, write_signals[i]);
     sigprocmask(SIG_BLOCK, &blocked, &signals->given);
 }
 
-void signals_give_back(const struct signals *signals)
+void signals_restore(const struct signals *signals)
 {
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
     struct sigaction former;
 
-    /* Ignoring a signal discards it if it is pending. */
-    for (size_t i = 0; i < OWN_COUNT; i++) {
-        sigaction(own[i], &ignore, &former);
-        sigaction(own[i], &former, NULL);
+    /* Discard these signals if they are pending, by ignoring them for a
+     * moment. */
+    for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++) {
+        sigaction(write_signals[i], &ignore, &former);
+        sigaction(write_signals[i], &former, NULL);
     }
     if (signals->child_ignored)
         sigaction(SIGCHLD, &ignore, NULL);
     sigprocmask(SIG_SETMASK, &signals->given, NULL);
 }
 
-bool signals_take(struct signals *signals)
+bool signals_capture(struct signals *signals)
 {
     struct sigaction child = {.sa_handler = SIG_DFL};
     struct sigaction former;
@@ -57,16 +60,19 @@ bool signals_take(struct signals *signals)
     return signals->fd >= 0;
 }
 
-static bool is_own(const struct signalfd_siginfo *info)
+static bool is_from_own_write(const struct signalfd_siginfo *info)
 {
     bool is_known = false;
 
-    for (size_t i = 0; i < OWN_COUNT; i++)
-        is_known = is_known || own[i] == (int)info->ssi_signo;
+    for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++)
+        is_known = is_known || write_signals[i] == (int)info->ssi_signo;
     return is_known && info->ssi_pid == (uint32_t)getpid();
 }
 
-/* A signalfd reports blocked signals even if they are ignored. */
+/*
+ * Whether the signal's disposition is to ignore it. We must check this
+ * ourselves, because a signalfd reports a blocked signal even if it is ignored.
+ */
 static bool is_ignored(int number)
 {
     struct sigaction now;
@@ -89,10 +95,12 @@ static bool reached_group(const struct signalfd_siginfo *info)
         return true;
     case SIGHUP:
     case SIGCONT:
-        /* If we lead the session, the kernel sends a hangup to us alone. */
+        /* The kernel sends a hangup to the foreground process group, but if
+         * lockrun is the session leader, only to lockrun. */
         return getsid(0) != getpid();
     default:
-        /* For example a timer that was set before lockrun was started. */
+        /* Other signals from the kernel go to lockrun alone, such as that of a
+         * timer that was set before lockrun was started. */
         return false;
     }
 }
@@ -104,7 +112,7 @@ bool signals_next(struct signals *signals, struct arrived *arrived)
     while (read(signals->fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
         int number = (int)info.ssi_signo;
 
-        if (is_ignored(number) || is_own(&info))
+        if (is_ignored(number) || is_from_own_write(&info))
             continue;
         *arrived = (struct arrived){.number = number,
                                     .reached_group = reached_group(&info),
@@ -114,7 +122,7 @@ bool signals_next(struct signals *signals, struct arrived *arrived)
     return false;
 }
 
-void signals_stop_us(void)
+void signals_stop_self(void)
 {
     const struct sigaction usual = {.sa_handler = SIG_DFL};
     struct sigaction former;

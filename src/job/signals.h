@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads signals to lockrun from a descriptor, so that they interrupt nothing,
- * and tells where each came from and whether the job has already got it. The
- * job gets the signal mask and dispositions that lockrun was started with.
+ * Reads lockrun's signals from a signalfd, so that they interrupt nothing. For
+ * each signal it reports the sender, and whether the kernel sent the signal to
+ * the job as well. It also remembers the signal mask and the dispositions with
+ * which lockrun was started, because the job must get the same ones.
  */
 #ifndef HF_JOB_SIGNALS_H
 #define HF_JOB_SIGNALS_H
@@ -11,48 +12,68 @@
 #include <stdbool.h>
 
 struct signals {
-    int fd; /* readable when a signal has arrived; -1 before signals_take */
-    sigset_t given;     /* the signal mask that lockrun was started with */
-    bool child_ignored; /* SIGCHLD was ignored, and must be for the job */
+    /* The signalfd, which is readable when a signal has arrived; -1 before
+     * signals_capture. */
+    int fd;
+    sigset_t given; /* the signal mask that lockrun was started with */
+    /* SIGCHLD was ignored when lockrun started, so the job must start with
+     * SIGCHLD ignored too. */
+    bool child_ignored;
 };
 
+/* A signal that lockrun has received. */
 struct arrived {
     int number;
-    /* The kernel sent it to the whole foreground process group (^C, a hangup, a
-     * new window size): the job has got it already. */
+    /*
+     * The kernel sent the signal to the whole foreground process group, as it
+     * does for ^C, a hangup or a new window size. So the job has received it
+     * already.
+     */
     bool reached_group;
-    pid_t sender; /* 0: the kernel, or a process in another pid namespace */
+    /* 0 if the sender is the kernel or a process in another pid namespace. */
+    pid_t sender;
 };
 
-/* Notes the signals that lockrun was started with. From now on none kills it
- * for a write of its own, which fails with an error as well. Call this first.
+/*
+ * Saves the signal mask with which lockrun was started, and blocks SIGPIPE and
+ * SIGXFSZ, so that a failed write returns an error instead of killing lockrun.
+ * Call this before the other functions.
  */
 void signals_begin(struct signals *signals);
-/* For a command that takes the place of lockrun: everything as it was. */
-void signals_give_back(const struct signals *signals);
+/* Restores the original signal mask and dispositions. Call this before lockrun
+ * replaces itself with a command. */
+void signals_restore(const struct signals *signals);
 /*
- * From now on no signal interrupts or ends lockrun, except those that report a
- * fault in lockrun itself. False: no descriptor available (errno).
+ * Blocks all signals and opens the signalfd. From now on no signal interrupts
+ * or ends lockrun, except those that report a fault in lockrun itself. Returns
+ * false and sets errno if the descriptor cannot be opened.
  */
-bool signals_take(struct signals *signals);
-/* False: none has arrived. Signals that were ignored when lockrun was started
- * are never reported. */
+bool signals_capture(struct signals *signals);
+/*
+ * Reads the next signal into *arrived, without blocking. Returns false if none
+ * has arrived. Signals that were ignored when lockrun was started are never
+ * reported.
+ */
 bool signals_next(struct signals *signals, struct arrived *arrived);
 
 /*
- * Stops lockrun, until SIGCONT, as ^Z stops a program that does not catch it.
- * Does nothing in a process group without a shell to resume it (ssh -t, the
- * command of a terminal window).
+ * Stops lockrun until it receives SIGCONT, just as ^Z stops a program that does
+ * not catch SIGTSTP. Has no effect in an orphaned process group, where there is
+ * no shell to resume lockrun (as under `ssh -t`, or as the command of a
+ * terminal window).
  */
-void signals_stop_us(void);
+void signals_stop_self(void);
 
-/* Names it without "SIG": "TERM", "RTMIN+3", or the number. `to` has room for
- * 16 bytes. */
+/*
+ * Writes the name of a signal without "SIG" into `to`, and returns `to`.
+ * Examples are "TERM" and "RTMIN+3"; a signal without a name is written as its
+ * number.
+ */
 const char *signal_name(int number, char to[16]);
-/* Whether its default action is to end the process. */
+/* Whether the default action of the signal is to end the process. */
 bool signal_ends(int number);
-/* Whether its default action is to stop the process. (SIGSTOP cannot be
- * caught.) */
+/* Whether the signal is SIGTSTP, SIGTTIN or SIGTTOU, whose default action is to
+ * stop the process. SIGSTOP is left out, because it cannot be caught. */
 bool signal_stops(int number);
 
 #endif

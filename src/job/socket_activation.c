@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "job/spawn.h"
+/*
+ * Passes a service manager's sockets and watchdog on to the command; see
+ * socket_activation.h.
+ */
+#include "job/socket_activation.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -8,7 +12,7 @@
 static const char *const names[ACTIVATION_MAX] = {"LISTEN_PID=",
                                                   "WATCHDOG_PID="};
 
-static void drop(char **environment, const char *name)
+static void remove_variable(char **environment, const char *name)
 {
     char **to = environment;
 
@@ -40,7 +44,7 @@ void activation_find(struct activation *activation, char **environment,
         has_sockets = has_sockets || i == 0;
     }
     if (has_sockets)
-        drop(environment, "LISTEN_PIDFDID=");
+        remove_variable(environment, "LISTEN_PIDFDID=");
 }
 
 void activation_readdress(struct activation *activation, pid_t pid)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Starts the command with clone3(2) or fork(2); see spawn.h. */
 #include "job/spawn.h"
 
 #include <errno.h>
@@ -13,19 +14,24 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* The child calls only a few functions, but builds paths. */
+/* The size of the child's stack. The child calls only a few functions, but
+ * builds paths on its stack. */
 enum { STACK_BYTES = 8192 + 2 * PATH_MAX };
 
 struct child {
     const struct spawn *spawn;
     const struct spawn_watch *watch;
     pid_t parent;
-    int tell_fd; /* the errno of execve() is written there; -1: none */
-    volatile int exec_errno; /* and stored here, if memory is shared */
+    /* The child writes the errno of a failed execve() to this pipe; -1 if the
+     * child shares our memory. */
+    int errno_fd;
+    /* The child also stores the errno here, which the parent sees if they share
+     * memory. */
+    volatile int exec_errno;
 };
 
 /* Whether execvp(3) tries the next directory after this error. */
-static bool goes_on(int errnum)
+static bool continues_search(int errnum)
 {
     switch (errnum) {
     case EACCES:
@@ -40,7 +46,8 @@ static bool goes_on(int errnum)
     }
 }
 
-/* Returns only on failure: the errno to report. */
+/* Tries to execute the program from each remaining directory of PATH. Returns
+ * only on failure, with the errno to report. */
 static int exec_first_that_works(const struct spawn *spawn)
 {
     const struct program *program = spawn->program;
@@ -51,7 +58,7 @@ static int exec_first_that_works(const struct spawn *spawn)
 
     execve(program->path, spawn->argv, spawn->envp);
     errnum = errno;
-    while (folders && goes_on(errnum)) {
+    while (folders && continues_search(errnum)) {
         was_refused = was_refused || errnum == EACCES;
         folders = strchr(folders, ':');
         if (folders)
@@ -64,16 +71,16 @@ static int exec_first_that_works(const struct spawn *spawn)
     return was_refused ? EACCES : errnum;
 }
 
-/* Lets a descriptor (or -1) survive execve(), if possible under a number that
- * no script uses for its own files. */
+/* Lets the command inherit `fd`, if possible under a high number that no script
+ * uses for its own files. Does nothing if `fd` is -1. */
 static void pass_to_command(int fd)
 {
     if (fd >= 0 && fcntl(fd, F_DUPFD, INHERITED_FD_LEAST) < 0)
         (void)fcntl(fd, F_SETFD, 0);
 }
 
-/* Runs in the child. Returns only if the child could not become the command:
- * its exit status. */
+/* Runs in the child: prepares its descriptors and signals, and executes the
+ * command. Returns only on failure, with the child's exit status. */
 static int become_command(void *argument)
 {
     struct child *child = argument;
@@ -82,9 +89,9 @@ static int become_command(void *argument)
     int errnum;
 
     /*
-     * Kill the command if the guardian is killed. This is only a second safety
-     * net: programs that change their user lose it, and it does not reach the
-     * command's children.
+     * Have the kernel kill the command if the guardian is killed. This is only
+     * an additional safeguard: a program that changes its user loses the
+     * setting, and the command's children do not inherit it.
      */
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != child->parent)
@@ -101,27 +108,29 @@ static int become_command(void *argument)
     if (spawn->signals->child_ignored)
         sigaction(SIGCHLD, &ignore, NULL);
     sigprocmask(SIG_SETMASK, &spawn->signals->given, NULL);
-    errnum = child->watch->may_start(child->watch->context)
-                 ? exec_first_that_works(spawn)
-                 : ETIME;
+    if (child->watch->may_start(child->watch->context))
+        errnum = exec_first_that_works(spawn);
+    else
+        errnum = ETIME;
     child->exec_errno = errnum;
-    if (child->tell_fd >= 0)
-        (void)!write(child->tell_fd, &errnum, sizeof(errnum));
+    if (child->errno_fd >= 0)
+        (void)!write(child->errno_fd, &errnum, sizeof(errnum));
     return 127;
 }
 
 #if defined(__x86_64__) && defined(SYS_clone3)
 #define HAS_CLONE3 1
 /*
- * clone3(2) with a separate stack for the child, which calls `run` on it and
- * exits with the result. The C library has no wrapper for this, and C code
- * cannot do it: the call would return twice on one stack.
+ * Calls clone3(2) with a separate stack, on which the child calls `run` and
+ * then exits with its result. This needs assembly: the C library has no wrapper
+ * for clone3(2), and a C function cannot return in a child that has a different
+ * stack.
  */
 static long clone3_run(struct clone_args *args, int (*run)(void *),
                        void *argument)
 {
     register int (*function)(void *) __asm__("r12") = run;
-    register void *given __asm__("r13") = argument;
+    register void *saved_argument __asm__("r13") = argument;
     long result;
 
     __asm__ volatile("syscall\n\t"
@@ -137,21 +146,22 @@ static long clone3_run(struct clone_args *args, int (*run)(void *),
                      "1:"
                      : "=a"(result)
                      : "0"((long)SYS_clone3), "D"(args), "S"(sizeof(*args)),
-                       "r"(function), "r"(given), [end] "i"(SYS_exit_group)
+                       "r"(function),
+                       "r"(saved_argument), [end] "i"(SYS_exit_group)
                      : "rcx", "r11", "memory", "cc");
     return result;
 }
 
 /* Starts the command in the cgroup. Until execve() the child uses our memory,
  * and we are suspended. */
-static int borrow_memory(const struct spawn *spawn,
-                         const struct spawn_watch *watch, pid_t *pid,
-                         int *exec_errno)
+static int spawn_with_vfork(const struct spawn *spawn,
+                            const struct spawn_watch *watch, pid_t *pid,
+                            int *exec_errno)
 {
     struct child child = {
-        .spawn = spawn, .watch = watch, .parent = getpid(), .tell_fd = -1};
-    /* On the heap, because compilers and sanitizers must not see what the child
-     * writes to it as part of our own stack. */
+        .spawn = spawn, .watch = watch, .parent = getpid(), .errno_fd = -1};
+    /* The child's stack is on the heap, so that compilers and sanitizers do not
+     * mistake the child's writes for writes to our own stack. */
     char *stack = malloc(STACK_BYTES);
     struct clone_args args = {
         .flags = CLONE_VM | CLONE_VFORK | CLONE_INTO_CGROUP,
@@ -160,22 +170,23 @@ static int borrow_memory(const struct spawn *spawn,
         .stack_size = STACK_BYTES,
         .cgroup = (uint64_t)spawn->cgroup_fd,
     };
-    long made;
+    long created;
 
     if (!stack)
         return ENOMEM;
-    made = clone3_run(&args, become_command, &child);
+    created = clone3_run(&args, become_command, &child);
     free(stack);
-    if (made < 0)
-        return (int)-made;
-    *pid = (pid_t)made;
+    if (created < 0)
+        return (int)-created;
+    *pid = (pid_t)created;
     *exec_errno = child.exec_errno;
     return 0;
 }
 #endif
 
-/* fork(2), into the job's cgroup if there is one. */
-static pid_t make_copy(int cgroup_fd)
+/* Works like fork(2), but creates the child in the cgroup `cgroup_fd` unless
+ * that is -1. */
+static pid_t fork_into_cgroup(int cgroup_fd)
 {
 #ifdef SYS_clone3
     struct clone_args args = {
@@ -193,27 +204,30 @@ static pid_t make_copy(int cgroup_fd)
     return -1;
 }
 
-static int fork_off(const struct spawn *spawn, const struct spawn_watch *watch,
-                    pid_t *pid, int *exec_errno)
+static int spawn_with_fork(const struct spawn *spawn,
+                           const struct spawn_watch *watch, pid_t *pid,
+                           int *exec_errno)
 {
     struct child child = {.spawn = spawn, .watch = watch, .parent = getpid()};
     int errnum = 0;
     int ends[2];
-    pid_t made; /* not *pid, which may be in memory shared with the child */
+    /* Do not store the result in *pid directly: *pid may be in shared memory,
+     * where the child would overwrite it with 0. */
+    pid_t created;
 
     if (pipe2(ends, O_CLOEXEC))
         return errno;
-    child.tell_fd = ends[1];
+    child.errno_fd = ends[1];
     *exec_errno = 0;
-    made = make_copy(spawn->cgroup_fd);
-    if (made == 0)
+    created = fork_into_cgroup(spawn->cgroup_fd);
+    if (created == 0)
         _exit(become_command(&child));
-    if (made < 0)
+    if (created < 0)
         errnum = errno;
     close(ends[1]);
     if (!errnum) {
-        *pid = made;
-        watch->watch(watch->context, ends[0], made);
+        *pid = created;
+        watch->watch(watch->context, ends[0], created);
         (void)!read(ends[0], exec_errno, sizeof(*exec_errno));
     }
     close(ends[0]);
@@ -226,9 +240,9 @@ static int spawn_once(const struct spawn *spawn,
 {
 #ifdef HAS_CLONE3
     if (spawn->cgroup_fd >= 0)
-        return borrow_memory(spawn, watch, pid, exec_errno);
+        return spawn_with_vfork(spawn, watch, pid, exec_errno);
 #endif
-    return fork_off(spawn, watch, pid, exec_errno);
+    return spawn_with_fork(spawn, watch, pid, exec_errno);
 }
 
 static int spawn_as_script(const struct spawn *spawn,

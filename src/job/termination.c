@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Sends SIGTERM to a job from the top down; see termination.h. */
 #include "job/termination.h"
 
 #include <signal.h>
@@ -10,12 +11,14 @@
 /* The kernel does not report that a process has lost its parent, so we poll. */
 #define TICK hf_span_ms(50)
 
-/* The subreapers, lockrun and its guardian, adopt the orphans of the job. */
+/* Whether the parent of the process has exited. lockrun and its guardian are
+ * subreapers, so one of them has then become the new parent. */
 static bool is_orphan(const struct tree *tree, pid_t pid)
 {
     struct hf_proc_about about;
 
-    /* A process that /proc does not show has no place in the order. */
+    /* A process that /proc does not show counts as an orphan, because we cannot
+     * tell whose exit it should wait for. */
     return !hf_proc_about(pid, &about) || about.parent == getpid() ||
            about.parent == tree->guardian;
 }
@@ -34,8 +37,9 @@ void termination_begin(struct termination *termination, struct tree *tree,
 {
     termination_clear(termination);
     tree_collect(tree, &termination->pending);
-    /* Without a complete list of the processes there can be no order. */
-    if (!tree_can_walk(tree) || termination->pending.is_cut) {
+    /* Without a complete list of the processes we cannot keep an order, so
+     * signal all of them at once. */
+    if (!tree_can_walk(tree) || termination->pending.is_incomplete) {
         termination_clear(termination);
         tree_signal(tree, SIGTERM, TREE_ALL, refused);
         return;
@@ -53,8 +57,11 @@ void termination_tick(struct termination *termination, struct tree *tree,
     bool is_all_due = hf_time_reached(termination->rest_at, now);
     struct pids due = {.list = NULL};
 
-    /* A process that has got no signal yet goes on starting children. The list
-     * grows during the loop, which thus finds their children too. */
+    /*
+     * A process that has not been signalled yet may have started more children,
+     * so add them. The list grows during the loop, which therefore finds their
+     * descendants too.
+     */
     for (size_t i = 0; i < pending->count; i++)
         (void)proc_children(pending->list[i], pending);
     for (size_t i = 0; i < pending->count; i++) {

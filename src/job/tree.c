@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds, signals and reaps the processes of a job; see tree.h. */
 #include "job/tree.h"
 
 #include <errno.h>
@@ -12,7 +13,7 @@
 #include "base/proc.h"
 #include "job/proc.h"
 
-/* The limit for following a chain of ancestors. */
+/* We follow a chain of parents for at most this many steps. */
 enum { ANCESTORS_MAX = 4096 };
 
 void tree_init(struct tree *tree)
@@ -23,22 +24,23 @@ void tree_init(struct tree *tree)
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     /*
      * A shell that runs `exec lockrun` leaves us its children, such as those of
-     * process substitutions. They are the caller's, not part of the job.
+     * process substitutions. They belong to our caller, and are not part of the
+     * job.
      */
     if (!waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT))
-        (void)proc_children(getpid(), &tree->strangers);
+        (void)proc_children(getpid(), &tree->excluded);
 }
 
 void tree_take_over(struct tree *tree)
 {
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    pids_clear(&tree->strangers);
+    pids_clear(&tree->excluded);
     tree->walk_is_known = false;
 }
 
 void tree_spare(struct tree *tree, pid_t pid)
 {
-    pids_add(&tree->strangers, pid);
+    pids_add(&tree->excluded, pid);
 }
 
 void tree_set_job(struct tree *tree, pid_t job)
@@ -61,12 +63,12 @@ void tree_clear(struct tree *tree)
     if (tree->cgroup.fd >= 0)
         (void)cgroup_remove(&tree->cgroup);
     cgroup_clear(&tree->cgroup);
-    pids_clear(&tree->strangers);
+    pids_clear(&tree->excluded);
 }
 
 /* ---- state changes ------------------------------------------------------ */
 
-static void tell(const siginfo_t *info, struct tree_change *change)
+static void decode_change(const siginfo_t *info, struct tree_change *change)
 {
     *change = (struct tree_change){
         .pid = info->si_pid, .what = TREE_ENDED, .status = info->si_status};
@@ -81,27 +83,27 @@ static void tell(const siginfo_t *info, struct tree_change *change)
         change->what = TREE_STOPPED;
         break;
     case CLD_CONTINUED:
-        change->what = TREE_WENT_ON;
+        change->what = TREE_CONTINUED;
         break;
     default:
         break;
     }
 }
 
-static void take_told(struct tree *tree)
+static void reap_reported(struct tree *tree)
 {
     siginfo_t info;
 
-    if (!tree->told)
+    if (!tree->unreaped)
         return;
     (void)TEMP_FAILURE_RETRY(
-        waitid(P_PID, (id_t)tree->told, &info, WEXITED | WNOHANG));
-    pids_remove(&tree->strangers, tree->told);
-    if (tree->told == tree->job)
+        waitid(P_PID, (id_t)tree->unreaped, &info, WEXITED | WNOHANG));
+    pids_remove(&tree->excluded, tree->unreaped);
+    if (tree->unreaped == tree->job)
         tree_forget_job(tree);
-    if (tree->told == tree->guardian)
+    if (tree->unreaped == tree->guardian)
         tree->guardian = 0;
-    tree->told = 0;
+    tree->unreaped = 0;
 }
 
 static int wait_for_any(siginfo_t *info, int flags)
@@ -113,33 +115,34 @@ bool tree_next_change(struct tree *tree, struct tree_change *change)
 {
     siginfo_t info = {.si_pid = 0};
 
-    take_told(tree);
+    reap_reported(tree);
     if (wait_for_any(&info, WEXITED | WNOHANG | WNOWAIT)) {
-        /* Other errors say nothing about children. */
+        /* Only ECHILD proves that we have no children. */
         tree->has_children = errno != ECHILD;
         return false;
     }
     tree->has_children = true;
     if (info.si_pid != 0)
-        tree->told = info.si_pid;
+        tree->unreaped = info.si_pid;
     else if (wait_for_any(&info, WSTOPPED | WCONTINUED | WNOHANG) ||
              info.si_pid == 0)
         return false;
-    tell(&info, change);
+    decode_change(&info, change);
     return true;
 }
 
 /* Whether none of our children belongs to the job. */
-static bool has_only_strangers(const struct tree *tree)
+static bool has_only_excluded_children(const struct tree *tree)
 {
     struct pids children = {.list = NULL};
-    bool is_so = tree->strangers.count > 0 &&
-                 proc_children(getpid(), &children) && !children.is_cut;
+    bool are_excluded = tree->excluded.count > 0 &&
+                        proc_children(getpid(), &children) &&
+                        !children.is_incomplete;
 
-    for (size_t i = 0; i < children.count && is_so; i++)
-        is_so = pids_has(&tree->strangers, children.list[i]);
+    for (size_t i = 0; i < children.count && are_excluded; i++)
+        are_excluded = pids_has(&tree->excluded, children.list[i]);
     pids_clear(&children);
-    return is_so;
+    return are_excluded;
 }
 
 bool tree_cgroup_is_gone(struct tree *tree)
@@ -147,7 +150,7 @@ bool tree_cgroup_is_gone(struct tree *tree)
     return tree->cgroup.fd < 0 || cgroup_remove(&tree->cgroup);
 }
 
-void tree_let_go(struct tree *tree)
+void tree_leave_running(struct tree *tree)
 {
     if (tree_cgroup_is_gone(tree))
         return;
@@ -157,7 +160,7 @@ void tree_let_go(struct tree *tree)
 
 bool tree_is_gone(struct tree *tree)
 {
-    if (tree->has_children && !has_only_strangers(tree))
+    if (tree->has_children && !has_only_excluded_children(tree))
         return false;
     return tree_cgroup_is_gone(tree);
 }
@@ -188,9 +191,9 @@ void tree_collect(struct tree *tree, struct pids *to)
         proc_scan(to);
         pids_remove(to, getpid());
     }
-    for (size_t i = 0; i < tree->strangers.count; i++)
-        pids_remove(to, tree->strangers.list[i]);
-    /* The list grows during the loop: it adds children of children. */
+    for (size_t i = 0; i < tree->excluded.count; i++)
+        pids_remove(to, tree->excluded.list[i]);
+    /* The list grows during the loop, which therefore finds all descendants. */
     for (size_t i = 0; is_listed && i < to->count; i++)
         (void)proc_children(to->list[i], to);
     pids_remove(to, tree->guardian);
@@ -207,17 +210,18 @@ void tree_list(struct tree *tree, struct pids *to)
             (hf_proc_about(all.list[i], &about) && !about.is_over))
             pids_add(to, all.list[i]);
     }
-    to->is_cut = to->is_cut || all.is_cut;
+    to->is_incomplete = to->is_incomplete || all.is_incomplete;
     pids_clear(&all);
 }
 
 /* ---- signals ------------------------------------------------------------ */
 
 /*
- * Whether `pid` is one of ours. Call this while holding a pidfd for it: the pid
- * may have been reused, and a stranger must not get the signal.
+ * Whether `pid` belongs to the job. Call this while holding a pidfd for the
+ * process, and then signal it through that pidfd. Otherwise the pid could be
+ * reused after the check, and an unrelated process would get the signal.
  */
-static bool is_ours(struct tree *tree, pid_t pid)
+static bool belongs_to_job(struct tree *tree, pid_t pid)
 {
     struct hf_proc_about about;
     struct pids members = {.list = NULL};
@@ -228,7 +232,7 @@ static bool is_ours(struct tree *tree, pid_t pid)
 
     for (int i = 0; i < limit && hf_proc_about(at, &about); i++) {
         if (about.parent == self)
-            return !pids_has(&tree->strangers, at);
+            return !pids_has(&tree->excluded, at);
         if (about.parent <= 1)
             break;
         at = about.parent;
@@ -257,7 +261,7 @@ bool tree_signal_one(struct tree *tree, pid_t pid, int number)
     fd = pidfd_open(pid, 0);
     if (fd < 0)
         return true;
-    if (is_ours(tree, pid) && pidfd_send_signal(fd, number, NULL, 0))
+    if (belongs_to_job(tree, pid) && pidfd_send_signal(fd, number, NULL, 0))
         is_permitted = errno != EPERM;
     close(fd);
     return is_permitted;
@@ -273,15 +277,15 @@ static bool is_guardian(pid_t pid)
 static bool has_guardians(struct tree *tree)
 {
     struct pids all = {.list = NULL};
-    bool has = false;
+    bool is_found = false;
 
     if (!tree_can_walk(tree))
         return false;
     tree_collect(tree, &all);
-    for (size_t i = 0; i < all.count && !has; i++)
-        has = is_guardian(all.list[i]);
+    for (size_t i = 0; i < all.count && !is_found; i++)
+        is_found = is_guardian(all.list[i]);
     pids_clear(&all);
-    return has;
+    return is_found;
 }
 
 void tree_signal(struct tree *tree, int number, enum tree_whom whom,
@@ -312,7 +316,8 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
     pids_clear(&all);
 }
 
-/* Stopped, or about to stop when it returns from the kernel. */
+/* Whether the process is stopped, or will stop when it returns from the
+ * kernel. */
 static bool is_stopped(pid_t pid)
 {
     struct hf_proc_about about;
@@ -337,8 +342,8 @@ void tree_wake(struct tree *tree)
 
 void tree_kill(struct tree *tree, struct pids *refused)
 {
-    if (!tree->has_spared) {
-        tree->has_spared = true;
+    if (!tree->has_killed_before) {
+        tree->has_killed_before = true;
         if (has_guardians(tree)) {
             tree_signal(tree, SIGKILL, TREE_NO_GUARDIANS, refused);
             return;

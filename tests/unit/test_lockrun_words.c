@@ -405,7 +405,7 @@ static void a_truncated_set_is_marked_as_such(void **state)
     nth_malloc_fail(1);
     pids_add(&pids, 5);
     assert_true(nth_malloc_end());
-    assert_true(pids.is_cut);
+    assert_true(pids.is_incomplete);
     assert_false(pids_has(&pids, 5));
     pids_clear(&pids);
 }

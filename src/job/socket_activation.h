@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A service manager passes sockets and a watchdog to a single process, which it
+ * names by pid in the variables LISTEN_PID and WATCHDOG_PID. What it passed to
+ * lockrun is meant for the command, so this module replaces lockrun's pid in
+ * these variables with the command's. Variables that name another process stay
+ * unchanged.
+ */
+#ifndef HF_JOB_SOCKET_ACTIVATION_H
+#define HF_JOB_SOCKET_ACTIVATION_H
+
+#include <sys/types.h>
+
+enum { ACTIVATION_MAX = 2, ACTIVATION_BYTES = 32 };
+
+struct activation {
+    int count;
+    struct {
+        char text[ACTIVATION_BYTES]; /* NAME=PID */
+        char *number;                /* points to the PID within `text` */
+    } list[ACTIVATION_MAX];
+};
+
+/*
+ * Finds the variables that name the pid `lockrun` in `environment`, a list for
+ * execve(2). Replaces their entries with pointers to writable copies in
+ * `activation`, which must live as long as the list. If LISTEN_PID is among
+ * them, also removes LISTEN_PIDFDID, which identifies the same process in
+ * another way.
+ */
+void activation_find(struct activation *activation, char **environment,
+                     pid_t lockrun);
+/*
+ * Writes `pid` into the variables that activation_find has found. Calls no
+ * other function, so that it is safe in a child that shares its parent's
+ * memory.
+ */
+void activation_readdress(struct activation *activation, pid_t pid);
+
+#endif
