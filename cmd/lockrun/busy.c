@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Inspects and describes the holder of a key; see busy.h. */
 #include "cmd/lockrun/busy.h"
 
 #include <errno.h>
@@ -31,8 +32,11 @@ static const char *relation_of(const struct hf_hold_info *info)
 }
 
 #define NS_PER_S INT64_C(1000000000)
-/* The wall clock counts as set when the date and the age differ by more than
- * this. An answer may be a moment old. */
+/*
+ * If a hold's recorded date and its age disagree by more than this, we assume
+ * that a wall clock was changed. Smaller differences are normal, because the
+ * store's answer may be a moment old.
+ */
 #define SLEW_NS (2 * NS_PER_S)
 
 uint64_t busy_pid_namespace(void)
@@ -43,10 +47,11 @@ uint64_t busy_pid_namespace(void)
 }
 
 /*
- * Normally prints the date in the record, like every list. If the wall clock
- * was set since then, or is not that of the holder's host, the date is computed
- * from the age, so that it is never in the future. Both are truncated to whole
- * seconds.
+ * Appends since when the key is held. Normally this is the date in the record,
+ * which lockctl shows too. But our wall clock may have been changed since then,
+ * or may differ from that of the holder's host. The date is then computed from
+ * the hold's age, so that it is never in the future. Date and age are truncated
+ * to whole seconds.
  */
 static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
                       struct hf_buf *to)
@@ -63,7 +68,8 @@ static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
                         hf_duration_print(ago).text);
 }
 
-/* Whether the holder claims our host name, and no identity contradicts it. */
+/* Whether the holder runs on this host: it reports our host name, and its
+ * authenticated identity does not contradict that. */
 static bool is_on_this_host(const struct hf_hold_info *info)
 {
     struct utsname here;
@@ -72,8 +78,11 @@ static bool is_on_this_host(const struct hf_hold_info *info)
            strcmp(info->who.host, here.nodename) == 0;
 }
 
-/* An enrolled host is known by the name in its certificate. A client on the
- * arbiter's socket can claim any name, and must not pass for such a host. */
+/*
+ * Appends the holder's host. An enrolled host is shown with the name in its
+ * certificate. A client on the arbiter's Unix socket can claim any host name,
+ * so the text marks it, lest it be mistaken for an enrolled host.
+ */
 static void add_host(const struct hf_holder *who, bool is_local,
                      struct hf_buf *to)
 {
@@ -97,7 +106,8 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                         who->program[0] ? who->program : "a program", who->pid);
     if (is_local && who->pid_namespace && own && who->pid_namespace != own)
         (void)hf_buf_add_str(to, " in another pid namespace");
-    /* On another host, the same number may be another user, unless it is 0. */
+    /* Look up the user's name only for a local holder or for root, because any
+     * other uid may belong to a different user on the holder's host. */
     if (is_local || who->uid == 0)
         (void)hf_buf_printf(to, ", user %s", hf_user_name(who->uid).text);
     (void)hf_buf_add_str(to, ") on ");
@@ -105,24 +115,27 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
     add_since(info, sys, to);
     if (who->note[0])
         (void)hf_buf_printf(to, ", note \"%s\"", who->note);
-    if (info->lease_known && info->phase == HF_PHASE_LEFT)
-        (void)hf_buf_printf(
-            to, "; its command exited at %s with %d, %s",
-            hf_date_print(info->left.wall_ms).text, (int)info->left.status,
-            info->proof == HF_PROOF_LIVES
-                ? "but processes that it started are still running"
-                : "and whether processes that it started are still running is "
-                  "unknown");
+    if (info->lease_known && info->phase == HF_PHASE_LEFT) {
+        const char *leftovers = "and whether processes that it started are "
+                                "still running is unknown";
+
+        if (info->proof == HF_PROOF_LIVES)
+            leftovers = "but processes that it started are still running";
+        (void)hf_buf_printf(to, "; its command exited at %s with %d, %s",
+                            hf_date_print(info->left.wall_ms).text,
+                            (int)info->left.status, leftovers);
+    }
 }
 
 bool busy_is_here(const struct hf_hold_info *info)
 {
-    /* The first pid namespace has the same number on all machines. */
+    /* Compare the host too, because the initial pid namespace has the same
+     * number on all machines. */
     return is_on_this_host(info) &&
            info->who.pid_namespace == busy_pid_namespace();
 }
 
-bool busy_is_over(const struct hf_hold_info *info)
+bool busy_is_stale(const struct hf_hold_info *info)
 {
     return info->proof == HF_PROOF_DEAD || !info->lease_known ||
            info->lease_remaining_ms < 0;
@@ -134,29 +147,30 @@ bool busy_is_dying(const struct hf_hold_info *info)
 
     if (!hf_is_hold(info) || !hf_proc_is_ours() || !busy_is_here(info))
         return false;
-    /* /proc may hide other users' processes (hidepid). */
-    return hf_proc_about((pid_t)info->who.pid, &about)
-               ? about.is_ending
-               : kill((pid_t)info->who.pid, 0) && errno == ESRCH;
+    if (hf_proc_about((pid_t)info->who.pid, &about))
+        return about.is_ending;
+    /* /proc may hide the processes of other users (hidepid), so ask the kernel
+     * whether the process exists. */
+    return kill((pid_t)info->who.pid, 0) && errno == ESRCH;
 }
 
 void busy_show(const struct hf_open_options *store, const char *key,
                struct hf_sys *sys, struct hf_request *request)
 {
-    struct hf_open_options looking = *store;
+    struct hf_open_options options = *store;
     struct hf_transport *transport;
 
     *request = (struct hf_request){.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
-    looking.read_only = true;
-    if (hf_open(sys, &looking, &transport, NULL))
+    options.read_only = true;
+    if (hf_open(sys, &options, &transport, NULL))
         return;
     (void)snprintf(request->key, sizeof(request->key), "%s", key);
     (void)!hf_call(sys, transport, request, NULL);
     transport->ops->close(transport);
 }
 
-void busy_look(const struct hf_open_options *store, const char *key,
-               struct hf_sys *sys, struct hf_hold_info *info)
+void busy_refresh(const struct hf_open_options *store, const char *key,
+                  struct hf_sys *sys, struct hf_hold_info *info)
 {
     struct hf_request request;
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Describes the holder of a key in one line for people. The text is the same
- * when lockrun gives up, with --watch and with --dry-run.
+ * Inspects the holder of a key, and describes it in one line for people.
+ * lockrun prints the same description when it gives up on a busy key, with
+ * --watch, and with --dry-run.
  */
 #ifndef LOCKRUN_BUSY_H
 #define LOCKRUN_BUSY_H
@@ -15,41 +16,46 @@
 /* Longer descriptions are truncated. */
 enum { BUSY_BYTES_MAX = 1500 };
 
-/* The pid namespace of this process, to tell whether a recorded pid is valid
- * here; 0 if the kernel does not say. */
+/* Returns the inode number of our pid namespace, or 0 if it is unknown. A
+ * recorded pid is meaningful only in the namespace in which it was recorded. */
 uint64_t busy_pid_namespace(void);
 
 /*
- * Puts all holders of `key` and at least the first waiter into request->infos;
- * none if the store does not answer. Opens the store a second time, because the
- * session uses the first. The caller clears *request.
+ * Asks the store who holds `key`. Fills request->out.records with all holders
+ * and at least the first waiter; the list is empty if the store does not
+ * answer. This opens a second connection to the store, because the session is
+ * using the first. The caller clears *request.
  */
 void busy_show(const struct hf_open_options *store, const char *key,
                struct hf_sys *sys, struct hf_request *request);
 
 /*
- * Asks the store for the lease of this hold. Without an answer *info stays as
- * it is. Opens the store a second time, so call it only before giving up.
+ * Reads the record *info from the store again, which adds the state of its
+ * lease. *info stays unchanged if the store does not answer or no longer has
+ * the record. This opens a second connection to the store, so use it only when
+ * lockrun is about to give up.
  */
-void busy_look(const struct hf_open_options *store, const char *key,
-               struct hf_sys *sys, struct hf_hold_info *info);
+void busy_refresh(const struct hf_open_options *store, const char *key,
+                  struct hf_sys *sys, struct hf_hold_info *info);
 
-/* Whether the recorded pid is that of a process in this pid namespace. */
+/* Whether the holder runs on this host and in our pid namespace, so that its
+ * recorded pid is meaningful here. */
 bool busy_is_here(const struct hf_hold_info *info);
 
-/* Whether the lockrun that holds the key was killed. Known only for a lockrun
- * in this pid namespace. */
+/* Whether the lockrun that holds the key has died or is exiting. Returns false
+ * for a holder outside of our pid namespace, where we cannot tell. */
 bool busy_is_dying(const struct hf_hold_info *info);
 
 /*
- * Appends "is held by PROGRAM (pid N, user U) on HOST since T (S ago), note
- * \"...\"". The command's arguments are private and never shown. If the lease
- * is known and only leftover processes of the job hold the key, the text says
- * so.
+ * Appends a description such as `is held by PROGRAM (pid N, user U) on HOST
+ * since T (S ago), note "..."`. The command's arguments are private and never
+ * shown. If the holder's command has exited and only its leftover processes
+ * keep the key, the description says so.
  */
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                    struct hf_buf *to);
-/* Whether a run would get the key in spite of this record. */
-bool busy_is_over(const struct hf_hold_info *info);
+/* Whether the record no longer blocks the key, because its holder is known to
+ * be dead or its lease has expired or is gone. */
+bool busy_is_stale(const struct hf_hold_info *info);
 
 #endif

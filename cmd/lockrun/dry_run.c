@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Implements --dry-run; see dry_run.h. */
+#include "cmd/lockrun/dry_run.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +21,8 @@
 #include "cmd/lockrun/event.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/nested.h"
+#include "cmd/lockrun/slots.h"
 
 static void add_line(const char *name, const char *line, struct hf_buf *out)
 {
@@ -74,7 +77,8 @@ static void add_span(const char *name, struct hf_span span, const char *more,
                         more);
 }
 
-/* The mode, and the exit status if the key is busy. */
+/* Appends the lock mode and the exit status for a busy key, unless they are the
+ * defaults. */
 static void add_mode(const struct lockrun_options *options, struct hf_buf *out)
 {
     if (options->mode == HF_SHARED)
@@ -86,27 +90,26 @@ static void add_mode(const struct lockrun_options *options, struct hf_buf *out)
             options->skips ? " and print nothing" : "");
 }
 
-/* How long lockrun would wait for the key, run the job and block the key. */
+/* Appends how long lockrun would wait for the key, how long the job may run,
+ * and the minimum hold. */
 static void add_times(const struct lockrun_options *options,
                       const struct hf_class *class, struct hf_buf *out)
 {
-    bool is_bounded =
-        options->wait.is_given && options->wait.span.ns != INT64_MAX;
-    bool is_long =
-        options->wait.is_given || options->watches || options->restarts;
-    struct hf_span wait =
-        is_bounded
-            ? options->wait.span
-            : hf_span_ms(is_long ? class->wait_max_ms : class->wait_default_ms);
+    struct hf_span wait = hf_span_ms(class->wait_default_ms);
+    const char *origin = ", set by the class";
 
+    if (options->wait.is_given && options->wait.span.ns != INT64_MAX) {
+        wait = options->wait.span;
+        origin = "";
+    } else if (options->wait.is_given || options->watches ||
+               options->restarts) {
+        wait = hf_span_ms(class->wait_max_ms);
+        origin = ", the maximum of the class";
+    }
     if (options->is_try || wait.ns == 0)
         (void)hf_buf_add_str(out, "wait     no\n");
     else
-        add_span("wait    ", wait,
-                 is_bounded ? ""
-                 : is_long  ? ", the maximum of the class"
-                            : ", set by the class",
-                 out);
+        add_span("wait    ", wait, origin, out);
     if (options->max_run.is_given)
         add_span("max-run ", options->max_run.span, "", out);
     else if (class->hold_max_ms > 0)
@@ -116,8 +119,9 @@ static void add_times(const struct lockrun_options *options,
         add_span("hold-min", limits_hold_min(options, class), "", out);
 }
 
-/* If the holder is an outer lockrun that runs this command, apply --nested. */
-static enum hf_err judge_nesting(const struct lockrun_options *options,
+/* If the key is held by an outer lockrun, inside whose job we run, reports what
+ * --nested would do. */
+static enum hf_err check_nesting(const struct lockrun_options *options,
                                  const char *key, const struct hf_request *show,
                                  struct hf_buf *out, struct hf_error *error)
 {
@@ -125,7 +129,7 @@ static enum hf_err judge_nesting(const struct lockrun_options *options,
 
     if (!outer || (outer->kind == HF_SHARE && options->mode == HF_SHARED))
         return HF_ERR_OK;
-    if (nested_judge(options, key, outer, error))
+    if (nested_check(options, key, outer, error))
         return error->code;
     (void)hf_buf_printf(out, "nested   joins the hold of pid %u\n",
                         (unsigned int)outer->who.pid);
@@ -151,13 +155,13 @@ static enum hf_err add_slots(struct hf_transport *transport, const char *key,
         (void)hf_buf_printf(
             out, "slots    %u%s\nnow      %u free\n", slots.count,
             slots.is_one_per_host ? ", one per host" : "", free_count);
-        err = judge_nesting(options, key, &list, out, error);
+        err = check_nesting(options, key, &list, out, error);
     }
     hf_request_clear(&list);
     return err;
 }
 
-/* Adds the holder of the key, or "free". */
+/* Appends a line that describes the holder of the key, or says "free". */
 static enum hf_err add_holder(struct hf_transport *transport, const char *key,
                               struct hf_sys *sys,
                               const struct lockrun_options *options,
@@ -171,13 +175,13 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
     err = hf_call(sys, transport, &show, error);
     if (!err) {
         if (show.out.records.info_count > 0 &&
-            !busy_is_over(&show.out.records.infos[0])) {
+            !busy_is_stale(&show.out.records.infos[0])) {
             (void)hf_buf_add_str(&text, "the key ");
             busy_describe(&show.out.records.infos[0], sys, &text);
         }
         hf_escape_line(out, "now      %s", text.data ? text.data : "free");
         hf_buf_clear(&text);
-        err = judge_nesting(options, key, &show, out, error);
+        err = check_nesting(options, key, &show, out, error);
     }
     hf_request_clear(&show);
     return err;
@@ -203,10 +207,10 @@ static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
     return err;
 }
 
-static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
-                        const struct lockrun_options *options,
-                        const struct program *program, struct hf_buf *out,
-                        struct hf_error *error)
+static enum hf_err add_plan(struct hf_transport *transport, struct hf_sys *sys,
+                            const struct lockrun_options *options,
+                            const struct program *program, struct hf_buf *out,
+                            struct hf_error *error)
 {
     struct hf_store_name name = hf_store_name(options->store);
     struct hf_request describe = {.kind = HF_REQUEST_DESCRIBE};
@@ -219,7 +223,7 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
     err = hf_call(sys, transport, &describe, error);
     if (!err)
         err =
-            limits_judge(options, rules,
+            limits_check(options, rules,
                          !hf_supports(transport, HF_FEATURE_MANY_HOSTS), error);
     if (!err)
         err = naming_key(options, program, rules, key, error);
@@ -231,9 +235,10 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
         hf_escape_line(out, "store    %s%s%s", transport->name,
                        name.from ? ", named by " : "",
                        name.from ? name.from : "");
-        err = limits_slots(options, rules)
-                  ? add_slots(transport, key, sys, options, rules, out, error)
-                  : add_holder(transport, key, sys, options, out, error);
+        if (limits_slots(options, rules))
+            err = add_slots(transport, key, sys, options, rules, out, error);
+        else
+            err = add_holder(transport, key, sys, options, out, error);
     }
     if (!err)
         err = add_freezes(transport, key, sys, out, error);
@@ -242,8 +247,9 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
 }
 
 /* Checks that the store can be written or created. */
-static enum hf_err try_store(const char *store_path, const char *folder,
-                             struct hf_error *error)
+static enum hf_err check_store_access(const char *store_path,
+                                      const char *folder,
+                                      struct hf_error *error)
 {
     int errnum = 0;
 
@@ -252,26 +258,30 @@ static enum hf_err try_store(const char *store_path, const char *folder,
     if (errnum == ENOENT)
         errnum =
             faccessat(AT_FDCWD, folder, W_OK | X_OK, AT_EACCESS) ? errno : 0;
-    return errnum ? hf_error_set_errno(error,
-                                       errnum == EACCES ? HF_ERR_DENIED
-                                                        : HF_ERR_UNAVAILABLE,
-                                       errnum, "open %s", store_path)
-                  : HF_ERR_OK;
+    if (!errnum)
+        return HF_ERR_OK;
+    return hf_error_set_errno(
+        error, errnum == EACCES ? HF_ERR_DENIED : HF_ERR_UNAVAILABLE, errnum,
+        "open %s", store_path);
 }
 
-/* Checks what a read-only open of the store does not: that the descriptor of
- * --json-fd and the store are writable. */
-static enum hf_err look_ahead(const struct lockrun_options *options,
-                              struct hf_transport *transport,
-                              struct hf_error *error)
+/*
+ * Checks that the store and the descriptor of --json-fd are writable. A real
+ * run would fail otherwise, but a dry run would not notice, because it opens
+ * the store read-only.
+ */
+static enum hf_err check_write_access(const struct lockrun_options *options,
+                                      struct hf_transport *transport,
+                                      struct hf_error *error)
 {
     const char *store_path = transport->name;
     const char *slash = strrchr(store_path, '/');
     char folder[PATH_MAX];
     struct stat about;
 
-    if (options->json_fd.is_given && !events_fit((int)options->json_fd.number))
-        return events_refuse(options->json_fd.number, error);
+    if (options->json_fd.is_given &&
+        !events_fd_is_writable((int)options->json_fd.number))
+        return events_fd_error(options->json_fd.number, error);
     if (!transport->path || !slash || slash == store_path ||
         !hf_store_name(options->store).from)
         return HF_ERR_OK;
@@ -281,7 +291,7 @@ static enum hf_err look_ahead(const struct lockrun_options *options,
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot open the store's directory %s",
                                   folder);
-    return try_store(store_path, folder, error);
+    return check_store_access(store_path, folder, error);
 }
 
 int dry_run(struct hf_sys *sys, const struct lockrun_options *options,
@@ -301,8 +311,8 @@ int dry_run(struct hf_sys *sys, const struct lockrun_options *options,
     if (!status && program_is_folder(program.path, error))
         status = 126;
     if (!status && !hf_open(sys, &store, &transport, error)) {
-        if (!look_ahead(options, transport, error) &&
-            !look(transport, sys, options, &program, out, error)) {
+        if (!check_write_access(options, transport, error) &&
+            !add_plan(transport, sys, options, &program, out, error)) {
             add_command(options, &program, out);
             error->code = HF_ERR_OK;
         }

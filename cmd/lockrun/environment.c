@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Builds the environment of the job or of a hook; see environment.h. */
 #include "cmd/lockrun/environment.h"
 
 #include <inttypes.h>
@@ -8,8 +9,11 @@
 
 #include "api/token.h"
 
-/* The first JOB_NAME_COUNT are set for jobs, all of them for hooks. A job keeps
- * the caller's variables with the other names. */
+/*
+ * The variables that lockrun controls. The first JOB_NAME_COUNT apply to jobs,
+ * and all of them apply to hooks. A job inherits any of the remaining variables
+ * from lockrun's caller unchanged.
+ */
 static const char *const names[] = {
     "LOCK_TOKEN",       "LOCK_KEY",          "LOCK_CLASS",
     "LOCK_SESSION",     "LOCK_EPOCH",        "LOCK_REVISION",
@@ -25,8 +29,9 @@ enum {
     BYTES_MAX = 16384
 };
 
-/* An entry without '=' is no variable and is kept. */
-static bool is_ours(const char *entry, size_t name_count)
+/* Whether `entry` sets one of the first `name_count` variables of `names`. An
+ * entry without '=' sets no variable, and so never matches. */
+static bool is_lock_variable(const char *entry, size_t name_count)
 {
     if (strncmp(entry, "LOCK_", 5) != 0)
         return false;
@@ -118,7 +123,7 @@ enum hf_err environment_make(struct environment *environment,
                             "out of memory for the environment");
     }
     for (size_t i = 0; i < count; i++) {
-        if (!is_ours(given[i], name_count))
+        if (!is_lock_variable(given[i], name_count))
             environment->list[used++] = given[i];
     }
     for (size_t at = 0; at < text->size; at += strlen(text->data + at) + 1) {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The job's environment: the caller's, unchanged, but with the LOCK_* of this
- * lease in place of any that were there. (socket_activation.c then adapts the
- * variables that name lockrun's pid.) A hook's environment also says what
- * happened.
+ * Builds the environment of the job or of a hook. It is the environment of
+ * lockrun's caller, except that the LOCK_* variables of this run replace any
+ * that were there. A hook gets further LOCK_* variables that say what happened.
+ * For the job, job/socket_activation.h afterwards adapts the variables that
+ * name lockrun's pid.
  */
 #ifndef LOCKRUN_ENVIRONMENT_H
 #define LOCKRUN_ENVIRONMENT_H
@@ -15,40 +16,55 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-/* Only for hooks. */
+/* The event for which a hook is run. */
 struct environment_event {
     const char *name;   /* "busy", "doubt", "lost", "failure" */
     const char *reason; /* a message for people */
-    int status;         /* lockrun's exit status; negative: still running */
-    uint32_t lockrun;   /* lockrun's pid; 0: not passed */
+    /* lockrun's exit status, or a negative number while the job is still
+     * running. */
+    int status;
+    uint32_t lockrun; /* lockrun's pid, or 0 to leave LOCK_PID unset */
     const struct hf_hold_info *holder; /* the holder of the key, or NULL */
-    const char *since; /* since when it holds the key: RFC 3339 */
+    const char *since; /* when the holder got the key, in RFC 3339 format */
 };
 
+/* The values of the LOCK_* variables. */
 struct environment_words {
-    uint64_t token; /* 0: no key is held, so there is no session and no state */
+    /* The fencing token, or 0 if no key is held. With 0, only `key`,
+     * `class_name` and `event` are used. */
+    uint64_t token;
     const char *key;
     const char *class_name;
     const char *session;
     bool is_shared;
-    const char *state; /* path of the state file; NULL: none */
-    const char *store; /* absolute; NULL: the default one of the user */
-    const struct environment_event *event; /* NULL: this is for the job */
+    const char *state; /* the path of the state file, or NULL */
+    /* The store's address or absolute path, or NULL for the user's default
+     * store. */
+    const char *store;
+    /* The event for a hook, or NULL for the environment of the job. */
+    const struct environment_event *event;
 };
 
 struct environment {
     char **list; /* for execve(2) */
-    /* Bytes that the LOCK_* take of the kernel's limit for arguments and
-     * environment. */
+    /* The number of bytes that the LOCK_* variables count against the kernel's
+     * limit for arguments and environment. */
     size_t added;
-    struct hf_buf text; /* the LOCK_* entries; the others are borrowed */
+    /* The strings of the LOCK_* entries. All other entries of `list` point into
+     * the caller's environment. */
+    struct hf_buf text;
 };
 
-/* `given` is borrowed and must outlive it. Errors: NOMEM. */
+/*
+ * Builds an environment from the NULL-terminated list `given` and from `words`.
+ * The strings of `given` are borrowed, and must outlive the result. Errors:
+ * NOMEM.
+ */
 enum hf_err environment_make(struct environment *environment,
                              char *const *given,
                              const struct environment_words *words,
                              struct hf_error *error);
+/* Frees what environment_make has allocated. */
 void environment_clear(struct environment *environment);
 
 #endif

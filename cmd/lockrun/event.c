@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Writes the events of --json; see event.h. */
 #include "cmd/lockrun/event.h"
 
 #include <fcntl.h>
@@ -14,7 +15,7 @@ static const char *const names[EVENT_COUNT] = {
 #undef EVENT
 };
 
-bool events_fit(int fd)
+bool events_fd_is_writable(int fd)
 {
     int flags = fcntl(fd, F_GETFL);
 
@@ -24,14 +25,16 @@ bool events_fit(int fd)
 bool events_open(struct events *events, int fd, struct hf_sys *sys,
                  const char *key)
 {
-    *events = (struct events){
-        .fd = fd, .are_instead = fd == STDERR_FILENO, .sys = sys, .key = key};
-    if (!events_fit(fd))
+    *events = (struct events){.fd = fd,
+                              .replaces_messages = fd == STDERR_FILENO,
+                              .sys = sys,
+                              .key = key};
+    if (!events_fd_is_writable(fd))
         return false;
     return fd <= STDERR_FILENO || !fcntl(fd, F_SETFD, FD_CLOEXEC);
 }
 
-enum hf_err events_refuse(int64_t fd, struct hf_error *error)
+enum hf_err events_fd_error(int64_t fd, struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_USAGE,
                         "--json-fd: descriptor %lld is not open for writing",
@@ -47,7 +50,8 @@ bool event_begin(struct event *event, struct events *events,
         return false;
     event->events = events;
     now = events->sys->wall(events->sys);
-    /* With the newline this is PIPE_BUF, which a pipe takes atomically. */
+    /* With its newline, a line has at most PIPE_BUF bytes, so a write to a pipe
+     * is atomic. */
     hf_buf_init(&event->line, PIPE_BUF - 1);
     hf_json_begin_line(&event->json, &event->line);
     hf_json_text(&event->json, "time", hf_utc_print(now, 3).text);
@@ -62,10 +66,10 @@ bool event_begin(struct event *event, struct events *events,
 void event_end(struct event *event)
 {
     struct events *events = event->events;
-    bool is_put = false;
+    bool is_written = false;
 
     if (!hf_json_end_line(&event->json))
-        is_put = put_line(events->fd, event->line.data, event->line.size);
-    events->missed = is_put ? 0 : events->missed + 1;
+        is_written = put_line(events->fd, event->line.data, event->line.size);
+    events->missed = is_written ? 0 : events->missed + 1;
     hf_buf_clear(&event->line);
 }

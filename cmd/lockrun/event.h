@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * --json: reports events as JSON objects, one per line, for programs. Like
- * say.h it never waits for a reader: a line that cannot be written is dropped,
- * and the next one that can says how many were ("missed"). Without --json it
- * costs nothing.
+ * Implements --json, which reports events to other programs as JSON objects,
+ * one per line. Like say.h, this module never waits for a reader. A line that
+ * cannot be written is dropped, and the next line that can be written has the
+ * number of dropped lines in its member "missed". Use it like this:
  *
  *     struct event event;
  *
@@ -31,10 +31,11 @@ enum event_kind {
 
 struct events {
     int fd;
-    bool are_instead; /* replace the text messages: both go to stderr */
-    uint64_t missed;  /* lines dropped since the last one written */
+    /* The events go to standard error, where they replace the text messages. */
+    bool replaces_messages;
+    uint64_t missed; /* lines dropped since the last one written */
     struct hf_sys *sys;
-    const char *key; /* "": not known yet */
+    const char *key; /* the lock's key, or "" while it is not known yet */
 };
 
 struct event {
@@ -43,18 +44,27 @@ struct event {
     struct hf_json json;
 };
 
-/* events_fit: whether `fd` is open for writing. events_refuse: the error
- * (USAGE) for one that is not. */
-bool events_fit(int fd);
-enum hf_err events_refuse(int64_t fd, struct hf_error *error);
-/* Prepares `fd` for events; above 2 it is not inherited by the job. False: it
- * is not open for writing. */
+/* Whether `fd` is open for writing. */
+bool events_fd_is_writable(int fd);
+/* Sets and returns the USAGE error for a --json-fd that is not open for
+ * writing. */
+enum hf_err events_fd_error(int64_t fd, struct hf_error *error);
+/*
+ * Prepares to write events to `fd`, and keeps the job from inheriting `fd` if
+ * it is above 2. `key` is borrowed, and read again for each event. Returns
+ * false if `fd` is not open for writing.
+ */
 bool events_open(struct events *events, int fd, struct hf_sys *sys,
                  const char *key);
 
-/* False: events are off (`events` is NULL); do not use *event then. */
+/*
+ * Begins an event with the members "time", "event" and "key"; the caller may
+ * add others to event->json. Returns false if `events` is NULL, which means
+ * that events are off; *event must not be used then.
+ */
 bool event_begin(struct event *event, struct events *events,
                  enum event_kind kind);
+/* Writes the event, or drops it if that would block, and frees its memory. */
 void event_end(struct event *event);
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Implements --explain; see explain.h. */
+#include "cmd/lockrun/explain.h"
 
 #include "cmd/lockrun/options.h"
 #include "job/signals.h"
 
-/* What to do about each error. */
+/* Advice for the user, for each error that has some. */
 static const char *const remedies[HF_ERR_COUNT] = {
     [HF_ERR_USAGE] = "Nothing was run. See lockrun --help.",
     [HF_ERR_UNAVAILABLE] = "Nothing was run. The message names the path or the "
@@ -28,7 +29,8 @@ static const char or_the_command[] = "Or the command itself exited with this "
 static enum hf_err explain_exit(const struct hf_exit *exits, int code,
                                 struct hf_buf *out)
 {
-    /* The table's row 128 stands for 128 plus a signal; 128 itself is none. */
+    /* The table's row for 128 describes the statuses 128+n of signals. It does
+     * not apply to 128 itself, because there is no signal 0. */
     for (; exits->text; exits++) {
         if (exits->status == code && code != 128)
             return hf_buf_printf(out, "%d: %s.\n%s", code, exits->text,

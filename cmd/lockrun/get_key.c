@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The first part of a run: the class's rules, the key, and the wait for it. */
+/*
+ * The first part of a run: gets the rules of the class, chooses the key, and
+ * waits for it.
+ */
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
@@ -9,13 +12,18 @@
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/nested.h"
+#include "cmd/lockrun/not_started.h"
 #include "cmd/lockrun/run.h"
+#include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/unlocked.h"
 
-/* How long to wait for a dying holder to go, and how often to check it. */
-#define DYING_LOOK hf_span_ms(500)
+/* How long we wait for a killed holder's job to end, and the interval at which
+ * we check. */
+#define DYING_WAIT hf_span_ms(500)
 enum { DYING_STEP_NS = 3000000 };
 
-/* The first of those in our way, or NULL. */
+/* Returns the first holder or waiter that blocks our request, or NULL. */
 static struct hf_hold_info *first_blocker(const struct run *run)
 {
     const struct hf_records *blockers =
@@ -24,39 +32,45 @@ static struct hf_hold_info *first_blocker(const struct run *run)
     return blockers->info_count ? blockers->infos : NULL;
 }
 
-static int64_t wanted_ms(const struct run *run)
+/* Returns how long the options ask to wait for the key, or -1 if the class's
+ * default applies. */
+static int64_t requested_wait_ms(const struct run *run)
 {
     const struct lockrun_options *options = run->options;
     int64_t longest = run->rules.wait_max_ms;
 
-    /* The wait was already over when we waited for the dying holder. */
+    /* A retry after wait_for_dying_holder does not wait, because the time to
+     * wait was already over before it. */
     if (options->is_try || run->has_seen_dying)
         return 0;
     if (options->wait.is_given && options->wait.span.ns != INT64_MAX)
         return hf_span_to_ms_up(options->wait.span);
-    /* "forever" means as long as the class allows. */
-    return options->wait.is_given || options->watches || options->restarts
-               ? longest
-               : -1;
+    /* "-w forever", which --watch and --restart imply, means as long as the
+     * class allows. */
+    if (options->wait.is_given || options->watches || options->restarts)
+        return longest;
+    return -1;
 }
 
-/* Applies the rules of the class. Returns 0, or an exit status. */
+/* Checks the options against the rules of the class, sets run->key, and begins
+ * to capture signals. Returns 0 or an exit status. */
 static int choose_key(struct run *run)
 {
     struct hf_error error;
 
-    if (limits_judge(run->options, &run->rules,
+    if (limits_check(run->options, &run->rules,
                      !hf_supports(run->transport, HF_FEATURE_MANY_HOSTS),
                      &error) ||
         naming_key(run->options, &run->program, &run->rules, run->key, &error))
         return run_fail(run, &error);
     say_step(&run->say, "class %s, key %s", run->rules.name, run->key);
-    return run_take_signals(run);
+    return run_capture_signals(run);
 }
 
 static int64_t wait_ms(const struct run *run)
 {
-    return wanted_ms(run) < 0 ? run->rules.wait_default_ms : wanted_ms(run);
+    return requested_wait_ms(run) < 0 ? run->rules.wait_default_ms
+                                      : requested_wait_ms(run);
 }
 
 static int begin_slots(struct run *run)
@@ -76,7 +90,7 @@ static int request_key(struct run *run)
     int status;
 
     run->rules = *hf_session_rules(run->session);
-    unlocked_learn(run);
+    unlocked_save_rules(run);
     if (run->options->watches && !run->watch.transport &&
         watch_start(&run->watch, run->sys, &run->store, &error))
         return run_fail(run, &error);
@@ -86,7 +100,7 @@ static int request_key(struct run *run)
     if (run->options->expect_every.is_given)
         run_expect(run, false);
     memcpy(want.key, run->key, sizeof(want.key));
-    want.wait_ms = wanted_ms(run);
+    want.wait_ms = requested_wait_ms(run);
     want.digest = run->rules.digest;
     run->asked_at = run->now;
     if (limits_slots(run->options, &run->rules))
@@ -95,20 +109,21 @@ static int request_key(struct run *run)
     return 0;
 }
 
-static int fail_or_go_without(struct run *run, bool *may_run)
+static int fail_or_run_unlocked(struct run *run, bool *may_run)
 {
     enum hf_err err = hf_session_error(run->session)->code;
     struct hf_hold_info outer;
     int status;
 
-    /* Inside the job that holds the key, this is nothing new. */
+    /* A freeze or a quota refuses new holds only. If we run inside the job that
+     * already holds the key, --nested decides instead. */
     if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
         nested_look_up(run, &outer))
         return nested_end(run, &outer);
-    status = unlocked_may_start(run)
-                 ? choose_key(run)
-                 : run_fail(run, hf_session_error(run->session));
-
+    if (unlocked_may_start(run))
+        status = choose_key(run);
+    else
+        status = run_fail(run, hf_session_error(run->session));
     *may_run = !run->cause;
     if (*may_run)
         unlocked_begin(run);
@@ -123,28 +138,30 @@ static int busy_status(const struct lockrun_options *options)
 }
 
 /*
- * If the holder's lockrun was killed, its guardian is ending the job and the
+ * If the holder's lockrun was killed, its guardian is ending the job, and the
  * key will be free in a moment. Wait for that, rather than report a holder that
- * is gone before anybody reads the message. True: the holder is dead.
+ * is gone before anybody reads the message. Returns true if the holder is now
+ * dead, so that the caller should ask for the key again.
  */
-static bool holder_went(struct run *run)
+static bool wait_for_dying_holder(struct run *run)
 {
     const struct hf_hold_info *first = first_blocker(run);
-    struct hf_time limit = hf_time_add(run->now, DYING_LOOK);
+    struct hf_time limit = hf_time_add(run->now, DYING_WAIT);
     const struct timespec step = {.tv_nsec = DYING_STEP_NS};
     struct hf_hold_info holder;
 
-    /* An arbiter cannot see that a holder is dead. */
+    /* Only a local store can see that a holder is dead; an arbiter waits for
+     * the lease to expire. */
     if (run->has_seen_dying || !first || !hf_session_is_local(run->session))
         return false;
     holder = *first;
     while (busy_is_dying(&holder) && !hf_time_reached(limit, run->now)) {
-        busy_look(&run->store, run->key, run->sys, &holder);
+        busy_refresh(&run->store, run->key, run->sys, &holder);
         if (holder.lease_known && holder.proof == HF_PROOF_DEAD)
             return run->has_seen_dying = true;
         /* Signals that arrive here are handled later. */
         (void)nanosleep(&step, NULL);
-        run_turn(run);
+        run_read_clocks(run);
     }
     return false;
 }
@@ -154,8 +171,11 @@ static bool has_waited(const struct run *run)
     return wait_ms(run) > 0;
 }
 
-/* A key that was made from the command line has hashes, which nobody wants to
- * read. The result is the subject of what busy_describe says about `holder`. */
+/*
+ * Returns what messages call the lock, as the subject of busy_describe's text
+ * about `holder`. The key is shown only if the user chose it, because a key
+ * that was derived from the command line contains unreadable hashes.
+ */
 static const char *name_of_lock(const struct run *run,
                                 const struct hf_hold_info *holder)
 {
@@ -165,7 +185,11 @@ static const char *name_of_lock(const struct run *run,
                                                  : "this job's lock";
 }
 
-/* Nobody wants to type such a key either. lockctl ls lists it. */
+/*
+ * Prints that the key was refused, with a lockctl command that shows details.
+ * For a key that was derived from the command line we suggest `lockctl ls`,
+ * because such a key is too long to type.
+ */
 static void say_refused(const struct run *run, const char *what)
 {
     const char *store = hf_store_name(run->options->store).text;
@@ -176,7 +200,7 @@ static void say_refused(const struct run *run, const char *what)
         run->options->key ? "show " : "ls", run->options->key ? key : "");
 }
 
-static int tell_busy(struct run *run)
+static int report_busy(struct run *run)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
     const struct lockrun_options *options = run->options;
@@ -185,7 +209,11 @@ static int tell_busy(struct run *run)
     struct hf_hold_info outer;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     bool is_duplicate = busy->out.acquire.is_duplicate;
-    /* Cron would mail it, from all hosts but one. */
+    /*
+     * A duplicate means that another host is running this scheduled job or has
+     * just run it. Report that only on a terminal: under cron, every host but
+     * one would send a mail.
+     */
     bool is_silent = options->skips || (is_duplicate && !isatty(STDERR_FILENO));
     const char *what;
 
@@ -200,12 +228,13 @@ static int tell_busy(struct run *run)
     (void)hf_buf_printf(&text, "%s ", name_of_lock(run, holder));
     if (holder &&
         (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
-        busy_look(&run->store, run->key, run->sys, holder);
+        busy_refresh(&run->store, run->key, run->sys, holder);
         busy_describe(holder, run->sys, &text);
     } else {
         (void)hf_buf_add_str(&text, "is taken");
     }
-    /* Without waiting there is no place in the queue. */
+    /* A request that did not wait had no place in the queue, so report only how
+     * many others are waiting. */
     if (waiting && !has_waited(run))
         (void)hf_buf_printf(&text, "; %" PRIu64 " waiting", waiting);
     else if (waiting && busy->out.acquire.position == 1)
@@ -227,14 +256,13 @@ static int tell_busy(struct run *run)
     return busy_status(options);
 }
 
-/* Leaves the queue. */
 static void leave_queue(struct run *run)
 {
     hf_session_abandon(run->session, run->now, run->wall);
-    run_see_session_out(run);
+    run_wait_for_session_end(run);
 }
 
-static int leave(struct run *run, int number)
+static int end_wait_by_signal(struct run *run, int number)
 {
     char name[16];
 
@@ -245,24 +273,29 @@ static int leave(struct run *run, int number)
     return STATUS_SIGNAL + number;
 }
 
-/* Called whenever nothing has happened; acts when waiting has begun. Returns 0,
- * or an exit status if --nested ends the run. */
-static int look_at_holder(struct run *run)
+/*
+ * Runs once, as soon as we know that we have to wait: reports the wait, and
+ * checks whether the holder is an outer lockrun. Returns 0, or an exit status
+ * if --nested ends the run.
+ */
+static int check_holder_once(struct run *run)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
     bool is_blocked = first_blocker(run) || busy->out.acquire.blockers.waiting;
     struct hf_hold_info outer;
 
-    if (run->knows_holder || run->slots.is_choosing)
+    if (run->has_begun_waiting || run->slots.is_choosing)
         return 0;
-    /* So far we only wait for the answer of an arbiter. */
+    /* No blocker is known yet, so we are merely waiting for the arbiter's
+     * answer. */
     if (!hf_session_is_local(run->session) && !is_blocked)
         return 0;
-    run->knows_holder = true;
-    /* Are we about to wait for the lockrun that runs us? */
+    run->has_begun_waiting = true;
+    /* If the holder is the lockrun inside whose job we run, the wait would
+     * never end. */
     if (!nested_find(run, &outer)) {
         say_step(&run->say, "waiting for %s", run->key);
-        /* The holder that was found when we joined the queue. */
+        /* Report the holder that blocked us when we joined the queue. */
         if (is_blocked)
             run_event_busy(run, EVENT_WAITING, first_blocker(run));
         return 0;
@@ -271,8 +304,12 @@ static int look_at_holder(struct run *run)
     return nested_end(run, &outer);
 }
 
-/* The session has no news. Returns 0, or an exit status. */
-static int wait_a_while(struct run *run)
+/*
+ * Called when the session has nothing to report. Does the periodic work of
+ * --slots and --watch, and then sleeps until something happens. Returns 0 or an
+ * exit status.
+ */
+static int wait_for_event(struct run *run)
 {
     bool was_choosing = run->slots.is_choosing;
     int status = slots_tick(run);
@@ -281,24 +318,33 @@ static int wait_a_while(struct run *run)
 
     if (status || was_choosing != run->slots.is_choosing)
         return status;
-    status = look_at_holder(run);
+    status = check_holder_once(run);
     if (status)
         return status;
-    if (run->knows_holder) {
+    if (run->has_begun_waiting) {
         watch_tick(&run->watch, run->key, run->sys, &run->say);
         at = hf_time_min(at, watch_wake_at(&run->watch));
     }
     run_wait(run, at, -1);
     number = run->late_signal ? run->late_signal : run_take_ending_signal(run);
-    return number ? leave(run, number) : 0;
+    return number ? end_wait_by_signal(run, number) : 0;
 }
 
-/* The class has changed between our look at its rules and our request for the
- * key. */
+/* Whether the request failed because the class was changed after we had read
+ * its rules. */
 static bool has_outdated_rules(const struct run *run)
 {
     return !run->slots.count &&
            hf_session_error(run->session)->code == HF_ERR_OUTDATED;
+}
+
+/* Whether an answer of "busy" ends the run. Otherwise the run asks for a key
+ * again, with a new session. */
+static bool gives_up_when_busy(struct run *run)
+{
+    if (run->slots.count)
+        return run->slots.why_busy != NULL;
+    return !wait_for_dying_holder(run);
 }
 
 int run_get_key(struct run *run, bool *is_held)
@@ -306,7 +352,7 @@ int run_get_key(struct run *run, bool *is_held)
     int status = 0;
 
     while (!status && !*is_held) {
-        switch (run_next_news(run)) {
+        switch (run_next_session_event(run)) {
         case HF_NEWS_READY:
             if (!run->slots.count)
                 status = request_key(run);
@@ -319,9 +365,8 @@ int run_get_key(struct run *run, bool *is_held)
                 *is_held = true;
             break;
         case HF_NEWS_BUSY:
-            if (run->slots.count ? run->slots.why_busy != NULL
-                                 : !holder_went(run))
-                return tell_busy(run);
+            if (gives_up_when_busy(run))
+                return report_busy(run);
             status = run_open_session(run);
             break;
         case HF_NEWS_PLACE_LOST:
@@ -334,11 +379,11 @@ int run_get_key(struct run *run, bool *is_held)
                 run_name(run));
             break;
         case HF_NEWS_NONE:
-            status = wait_a_while(run);
+            status = wait_for_event(run);
             break;
         case HF_NEWS_FAILED:
             if (!slots_may_retry(run) && !has_outdated_rules(run))
-                return fail_or_go_without(run, is_held);
+                return fail_or_run_unlocked(run, is_held);
             status = run_open_session(run);
             break;
         case HF_NEWS_ENDED:

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Runs one hook under a supervisor process; see hook.h. */
+#include "cmd/lockrun/hook.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,16 +12,17 @@
 #include "job/descriptors.h"
 #include "job/tree.h"
 
-/* How often, and how soon, surviving processes are killed again. */
+/* After the time limit, SIGKILL is sent up to KILLS_MAX times, at this
+ * interval, until no process of the hook is left. */
 enum { KILLS_MAX = 50, KILL_AGAIN_NS = 20000000 };
-/* Sent through the pipe when the hook was killed; otherwise a status, 0 to
- * 255. */
+/* The supervisor sends lockrun one int through a pipe: the hook's exit status
+ * (0 to 255), or this value if it has killed the hook. */
 enum { WAS_KILLED = -1 };
 
 /* ---- in the supervisor -------------------------------------------------- */
 
-static _Noreturn void become_line(const char *line, char *const *envp,
-                                  const struct signals *signals, pid_t parent)
+static _Noreturn void exec_shell(const char *line, char *const *envp,
+                                 const struct signals *signals, pid_t parent)
 {
     char *argv[] = {(char *)(uintptr_t) "sh", (char *)(uintptr_t) "-c",
                     (char *)(uintptr_t)line, NULL};
@@ -36,11 +38,14 @@ static _Noreturn void become_line(const char *line, char *const *envp,
     _exit(errno == ENOENT ? 127 : 126);
 }
 
-/* Detaches from the caller's terminal and closes lockrun's descriptors: an
- * inherited one would keep a lock held. */
-static void leave(int told_fd)
+/*
+ * Detaches from the caller's terminal and closes lockrun's descriptors, because
+ * an inherited descriptor could keep a file lock held. The hook's standard
+ * output then goes to standard error.
+ */
+static void detach_from_caller(int status_fd)
 {
-    const int kept[] = {STDERR_FILENO, told_fd};
+    const int kept[] = {STDERR_FILENO, status_fd};
 
     (void)setsid();
     prctl(PR_SET_NAME, "holdfast-hook");
@@ -49,9 +54,9 @@ static void leave(int told_fd)
         (void)dup2(STDERR_FILENO, STDOUT_FILENO);
 }
 
-static void tell(int told_fd, int what)
+static void send_status(int status_fd, int what)
 {
-    (void)!write(told_fd, &what, sizeof(what));
+    (void)!write(status_fd, &what, sizeof(what));
 }
 
 /* Waits until a child changes state, or `most` has passed. */
@@ -65,19 +70,20 @@ static void wait_for_child(struct hf_span most)
     (void)sigtimedwait(&child, NULL, &limit);
 }
 
-/* Handles state changes. True: the hook's shell has exited. */
+/* Reaps children. Returns true, and sets *status, if the hook's shell (the
+ * process `line`) was among those that have exited. */
 static bool has_ended(struct tree *tree, pid_t line, int *status)
 {
     struct tree_change change;
-    bool is_so = false;
+    bool has_exited = false;
 
     while (tree_next_change(tree, &change)) {
         if (change.pid == line && change.what == TREE_ENDED) {
-            is_so = true;
+            has_exited = true;
             *status = change.status;
         }
     }
-    return is_so;
+    return has_exited;
 }
 
 static void kill_all(struct tree *tree, pid_t line)
@@ -93,49 +99,50 @@ static void kill_all(struct tree *tree, pid_t line)
     pids_clear(&refused);
 }
 
-static _Noreturn void look_after(pid_t line, int told_fd, struct tree *tree,
-                                 struct hf_sys *sys)
+static _Noreturn void supervise_shell(pid_t line, int status_fd,
+                                      struct tree *tree, struct hf_sys *sys)
 {
     struct hf_time until = hf_time_add(sys->steady(sys), HOOK_LIMIT);
     struct hf_span left = HOOK_LIMIT;
-    bool is_told = false;
+    bool is_reported = false;
     int status;
 
     tree_set_job(tree, line);
     for (;;) {
         if (has_ended(tree, line, &status)) {
-            is_told = true;
-            tell(told_fd, status);
+            is_reported = true;
+            send_status(status_fd, status);
         }
         left = hf_time_since(until, sys->steady(sys));
         if (!tree->has_children || left.ns <= 0)
             break;
         wait_for_child(left);
     }
-    if (tree->has_children && !is_told)
-        tell(told_fd, WAS_KILLED);
+    if (tree->has_children && !is_reported)
+        send_status(status_fd, WAS_KILLED);
     kill_all(tree, line);
     _exit(0);
 }
 
-static _Noreturn void run_line(const char *line, char *const *envp,
-                               struct hf_sys *sys,
-                               const struct signals *signals, int told_fd)
+static _Noreturn void run_supervisor(const char *line, char *const *envp,
+                                     struct hf_sys *sys,
+                                     const struct signals *signals,
+                                     int status_fd)
 {
     pid_t own = getpid();
     struct tree tree;
     pid_t pid;
 
-    leave(told_fd);
+    detach_from_caller(status_fd);
     tree_init(&tree);
     pid = fork();
     if (pid == 0)
-        become_line(line, envp, signals, own);
+        exec_shell(line, envp, signals, own);
     if (pid < 0) {
-        tell(told_fd, 126);
+        send_status(status_fd, 126);
         _exit(0);
     }
-    look_after(pid, told_fd, &tree, sys);
+    supervise_shell(pid, status_fd, &tree, sys);
 }
 
 /* ---- in lockrun --------------------------------------------------------- */
@@ -151,7 +158,7 @@ int hook_start(struct hook *hook, const char *line, char *const *envp,
     hook->pid = fork();
     errnum = hook->pid < 0 ? errno : 0;
     if (hook->pid == 0)
-        run_line(line, envp, sys, signals, ends[1]);
+        run_supervisor(line, envp, sys, signals, ends[1]);
     close(ends[1]);
     hook->fd = errnum ? -1 : ends[0];
     if (errnum)
@@ -159,7 +166,7 @@ int hook_start(struct hook *hook, const char *line, char *const *envp,
     return errnum;
 }
 
-enum hook_end hook_look(struct hook *hook, int *status)
+enum hook_end hook_poll(struct hook *hook, int *status)
 {
     ssize_t got;
 
@@ -171,6 +178,6 @@ enum hook_end hook_look(struct hook *hook, int *status)
     close(hook->fd);
     hook->fd = -1;
     if (got != sizeof(*status))
-        return HOOK_NO_WORD;
+        return HOOK_STATUS_UNKNOWN;
     return *status == WAS_KILLED ? HOOK_KILLED : HOOK_ENDED;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Starts the hooks of a run and reports how they end; see hooks.h. */
+#include "cmd/lockrun/hooks.h"
 
 #include <poll.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "base/duration.h"
 #include "client/hold_json.h"
 #include "cmd/lockrun/environment.h"
+#include "cmd/lockrun/run.h"
 
 static const struct {
     const char *event;
@@ -19,10 +21,11 @@ static const struct {
     [HOOK_FAILURE] = {"failure", "--on-failure"},
 };
 
-/* Does nothing if `line` is NULL. */
-static void start(struct run *run, enum hook_kind kind, const char *line,
-                  struct environment_words *words,
-                  struct environment_event *event)
+/* Starts the shell command `line` as the hook `kind`, and reports a failure to
+ * do so. Does nothing if `line` is NULL. */
+static void start_hook(struct run *run, enum hook_kind kind, const char *line,
+                       struct environment_words *words,
+                       struct environment_event *event)
 {
     struct environment environment;
     struct hf_error error;
@@ -59,7 +62,7 @@ void hooks_busy(struct run *run, const struct hf_hold_info *holder,
     if (holder)
         since = hf_hold_since(holder);
     event.since = since.text;
-    start(run, HOOK_BUSY, run->options->on_busy, &words, &event);
+    start_hook(run, HOOK_BUSY, run->options->on_busy, &words, &event);
 }
 
 static struct environment_words hold_words(const struct run *run)
@@ -84,7 +87,7 @@ void hooks_doubt(struct run *run, const char *reason)
                  "--on-doubt: not started, the previous one is still running");
         return;
     }
-    start(run, HOOK_DOUBT, run->options->on_doubt, &words, &event);
+    start_hook(run, HOOK_DOUBT, run->options->on_doubt, &words, &event);
     if (run->hooks[HOOK_DOUBT].fd >= 0)
         tree_spare(&run->job.tree, run->hooks[HOOK_DOUBT].pid);
 }
@@ -94,7 +97,7 @@ void hooks_lost(struct run *run, const char *reason, int status)
     struct environment_words words = hold_words(run);
     struct environment_event event = {.reason = reason, .status = status};
 
-    start(run, HOOK_LOST, run->options->on_lost, &words, &event);
+    start_hook(run, HOOK_LOST, run->options->on_lost, &words, &event);
     if (run->hooks[HOOK_LOST].fd >= 0)
         tree_spare(&run->job.tree, run->hooks[HOOK_LOST].pid);
 }
@@ -104,16 +107,16 @@ void hooks_failure(struct run *run, const char *reason, int status)
     struct environment_words words = {.token = 0};
     struct environment_event event = {.reason = reason, .status = status};
 
-    if (run->options->on_failure && !run_take_signals(run))
-        start(run, HOOK_FAILURE, run->options->on_failure, &words, &event);
+    if (run->options->on_failure && !run_capture_signals(run))
+        start_hook(run, HOOK_FAILURE, run->options->on_failure, &words, &event);
 }
 
-static void look(struct run *run, enum hook_kind kind)
+static void report_hook_end(struct run *run, enum hook_kind kind)
 {
     const char *option = names[kind].option;
     int status = 0;
 
-    switch (hook_look(&run->hooks[kind], &status)) {
+    switch (hook_poll(&run->hooks[kind], &status)) {
     case HOOK_ENDED:
         if (status)
             say(&run->say, "%s: exited with %d", option, status);
@@ -124,7 +127,7 @@ static void look(struct run *run, enum hook_kind kind)
         say(&run->say, "%s: killed, because it was still running after %s",
             option, hf_duration_print(HOOK_LIMIT).text);
         break;
-    case HOOK_NO_WORD:
+    case HOOK_STATUS_UNKNOWN:
         say(&run->say, "%s: exit status unknown, its supervisor was killed",
             option);
         break;
@@ -134,13 +137,13 @@ static void look(struct run *run, enum hook_kind kind)
     }
 }
 
-void hooks_look(struct run *run)
+void hooks_poll(struct run *run)
 {
     for (int kind = 0; kind < HOOK_COUNT; kind++)
-        look(run, (enum hook_kind)kind);
+        report_hook_end(run, (enum hook_kind)kind);
 }
 
-bool hooks_run(const struct run *run)
+bool hooks_are_running(const struct run *run)
 {
     for (int kind = 0; kind < HOOK_COUNT; kind++) {
         if (run->hooks[kind].fd >= 0)
@@ -155,11 +158,11 @@ int hooks_finish(struct run *run)
     int number = 0;
 
     for (;;) {
-        hooks_look(run);
-        if (hooks_run(run))
+        hooks_poll(run);
+        if (hooks_are_running(run))
             number = run->late_signal ? run->late_signal
                                       : run_take_ending_signal(run);
-        if (number || !hooks_run(run))
+        if (number || !hooks_are_running(run))
             return number;
         for (int kind = 0; kind < HOOK_COUNT; kind++)
             ready[kind] =

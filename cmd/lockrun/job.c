@@ -1,39 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Supervises the processes of the job; see job.h. */
 #include "cmd/lockrun/job.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "base/proc.h"
+#include "cmd/lockrun/job_messages.h"
 #include "cmd/lockrun/mailed.h"
 #include "job/proc.h"
 
 /* When the command has exited, its other processes get this long to exit before
  * they are reported. */
 #define LEFTOVERS_AFTER hf_span_ms(300)
-/* Programs such as git finish their work in the background, in a session of
- * their own. That is worth a mail only if it takes this long. */
+/*
+ * Programs such as git finish their work in the background, in a session of
+ * their own. Under cron, where a message causes a mail, such leftovers are
+ * reported only after this time.
+ */
 #define DETACHED_AFTER hf_span_ms(60000)
-/* The kernel does not report that a process has become a daemon, so we poll,
- * less and less often. */
+/* The kernel does not report that a process has become a daemon, so we poll.
+ * The interval doubles from the first value up to the second. */
 #define DAEMONS_PAUSE_FIRST hf_span_ms(5)
 #define DAEMONS_PAUSE_MOST hf_span_ms(1000)
 /* A process that is still there this long after SIGKILL is reported. */
 #define STUCK_AFTER hf_span_ms(5000)
-/* How soon a killed tree is searched for survivors again, before and after they
- * were reported. */
+/* The interval at which SIGKILL is repeated: RETRY_AFTER at first, and
+ * RETRY_STUCK_AFTER once the surviving processes have been reported. */
 #define RETRY_AFTER hf_span_ms(20)
 #define RETRY_STUCK_AFTER hf_span_ms(1000)
-/* A signal that was perhaps sent to every process of ours is forwarded after
- * HELD_FOR, unless the guardian also got it, at most GOT_WITHIN earlier. */
+/*
+ * A signal that may have been sent to the job as well is held back for
+ * HELD_FOR. It is then forwarded, unless the guardian or the sentinel received
+ * the same signal within the last SAME_SIGNAL_WITHIN.
+ */
 #define HELD_FOR hf_span_ms(50)
-#define GOT_WITHIN hf_span_ms(1000)
-/* How long the guardian has to report that the command was resumed. */
-#define WAKE_AFTER hf_span_ms(50)
+#define SAME_SIGNAL_WITHIN hf_span_ms(1000)
+/* After lockrun was resumed, it waits this long for the guardian to report that
+ * the command was resumed too. */
+#define RESUME_AFTER hf_span_ms(50)
 /* How long a command may take to stop itself after a stop signal. */
 #define STOPS_WITHIN hf_span_ms(5000)
-/* A command in vfork(2) cannot stop; it is checked at this interval. */
-#define STOP_LOOK_AFTER hf_span_ms(100)
+/* After a stop signal, we check at this interval whether the command hangs in
+ * vfork(2), where it cannot stop. */
+#define STOP_CHECK_INTERVAL hf_span_ms(100)
 
 void job_init(struct job *job, const struct say *say, enum leftover leftover)
 {
@@ -49,8 +59,8 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
         .daemons = {.fd = -1},
         .daemons_at = HF_TIME_NEVER,
         .daemons_pause = DAEMONS_PAUSE_FIRST,
-        .stop_look_at = HF_TIME_NEVER,
-        .wake_at = HF_TIME_NEVER,
+        .stop_check_at = HF_TIME_NEVER,
+        .resume_at = HF_TIME_NEVER,
         .sentinel_at = HF_TIME_NEVER,
         .events_fd = -1,
         .guardian = {.stopped_at = HF_TIME_NEVER},
@@ -68,7 +78,7 @@ void job_clear(struct job *job)
         close(job->events_fd);
     daemons_clear(&job->daemons);
     termination_clear(&job->termination);
-    pids_clear(&job->told);
+    pids_clear(&job->reported);
     tree_clear(&job->tree);
 }
 
@@ -79,10 +89,10 @@ static void signal_all(struct job *job, int number, enum tree_whom whom)
     struct pids refused = {.list = NULL};
 
     tree_signal(&job->tree, number, whom, &refused);
-    /* Only for a signal that was to end the job is it worth reporting that a
-     * process did not get it. */
+    /* Report processes that we may not signal only if the signal was meant to
+     * end the job. */
     if (number == SIGTERM || number == SIGKILL)
-        job_tell_refused(job, &refused);
+        job_report_refused(job, &refused);
     pids_clear(&refused);
 }
 
@@ -92,7 +102,7 @@ static void begin_termination(struct job *job, struct hf_span left,
     struct pids refused = {.list = NULL};
 
     termination_begin(&job->termination, &job->tree, left, now, &refused);
-    job_tell_refused(job, &refused);
+    job_report_refused(job, &refused);
 }
 
 static void continue_termination(struct job *job, struct hf_time now)
@@ -100,74 +110,79 @@ static void continue_termination(struct job *job, struct hf_time now)
     struct pids refused = {.list = NULL};
 
     termination_tick(&job->termination, &job->tree, now, &refused);
-    job_tell_refused(job, &refused);
+    job_report_refused(job, &refused);
 }
 
-/* lockrun got SIGCONT. */
-static void go_on(struct job *job, struct hf_time now)
+/* Handles a SIGCONT that lockrun has received. */
+static void forward_continue(struct job *job, struct hf_time now)
 {
-    if (!job->stood_still) {
+    if (!job->has_stopped_self) {
         (void)tree_signal_job(&job->tree, SIGCONT);
         return;
     }
     /*
-     * Whoever resumed lockrun has usually resumed the command as well; if
-     * not, we do so. But another ^Z may have stopped it again, so first wait
-     * for what the guardian reports.
+     * Whoever resumed lockrun has usually resumed the command as well; if not,
+     * we must resume it. But a second ^Z may already have stopped the command
+     * again, and we must not undo that. So wait a moment for the guardian's
+     * report before deciding.
      */
-    job->stood_still = false;
-    job->wake_at = hf_time_add(now, WAKE_AFTER);
+    job->has_stopped_self = false;
+    job->resume_at = hf_time_add(now, RESUME_AFTER);
 }
 
 static void continue_stopped(struct job *job)
 {
-    job->wake_at = HF_TIME_NEVER;
-    if (!job->is_stopped || job->guardian.seen != job->stood_at)
+    job->resume_at = HF_TIME_NEVER;
+    if (!job->is_stopped || job->guardian.seen != job->change_at_stop)
         return;
     tree_wake(&job->tree);
     job->is_stopped = false;
 }
 
 /*
- * A stop signal came, from ^Z or kill(1). Some programs handle it and then stop
- * themselves with SIGSTOP. SIGSTOP alone would not tell that job control was
- * meant, so remember the first signal.
+ * Remembers a job control stop signal, from ^Z or kill(1). Some programs catch
+ * such a signal and then stop themselves with SIGSTOP. We need the first signal
+ * to recognise that SIGSTOP as job control.
  */
 static void note_stop(struct job *job, int number, struct hf_time now)
 {
     if (!signal_stops(number))
         return;
     job->stop_until = hf_time_add(now, STOPS_WITHIN);
-    job->stop_look_at = hf_time_add(now, STOP_LOOK_AFTER);
-    job->wake_at = HF_TIME_NEVER;
-    job->is_stopped = job->is_stopped || job->stopped_itself;
-    job->stops_us = job->stops_us || job->stopped_itself;
-    job->stopped_itself = false;
+    job->stop_check_at = hf_time_add(now, STOP_CHECK_INTERVAL);
+    job->resume_at = HF_TIME_NEVER;
+    job->is_stopped = job->is_stopped || job->has_plain_stop;
+    job->must_stop_self = job->must_stop_self || job->has_plain_stop;
+    job->has_plain_stop = false;
 }
 
-static void note_told(struct job *job, int number)
+static void note_delivered(struct job *job, int number)
 {
-    job->passed_on = number;
+    job->last_forwarded = number;
     job->was_told_to_end =
         job->was_told_to_end || number == SIGTERM || number == SIGINT;
 }
 
-static void pass_on(struct job *job, int number)
+static void forward_signal(struct job *job, int number)
 {
-    note_told(job, number);
+    note_delivered(job, number);
     if (!tree_signal_job(&job->tree, number)) {
         struct pids refused = {.list = NULL};
 
         pids_add(&refused, job->pid);
-        job_tell_refused(job, &refused);
+        job_report_refused(job, &refused);
     }
 }
 
 /*
- * A service manager sends the signal that ends a service to each process of it.
- * The guardian then gets it as well, though it is in no process group of the
- * job, and the job must not get it a second time. The guardian may run after
- * us, so signals that managers use are held back for a moment.
+ * Returns the entry in which signal `number` is held back, or NULL if that
+ * signal is forwarded immediately.
+ *
+ * A service manager ends a service by signalling each of its processes, so the
+ * job must not get that signal a second time from us. We recognise this case
+ * because the guardian gets the signal too, although it is in none of the job's
+ * process groups. The guardian may be signalled later than lockrun, so we hold
+ * back these signals for a moment.
  */
 static struct held *held_of(struct job *job, int number)
 {
@@ -183,7 +198,8 @@ static struct held *held_of(struct job *job, int number)
     return NULL;
 }
 
-/* The one that is due first; its time is NEVER if none is held. */
+/* Returns the held signal that is due first. Its time is HF_TIME_NEVER if no
+ * signal is held. */
 static struct held *first_held(struct job *job)
 {
     struct held *first = &job->held[0];
@@ -195,74 +211,86 @@ static struct held *first_held(struct job *job)
     return first;
 }
 
-/* Whether the command has a signal that our process group has got. It may have
- * left the group, as timeout(1) and interactive shells do. */
+/*
+ * Whether the command is still in our process group, and so receives the
+ * signals that are sent to the group. timeout(1) and interactive shells leave
+ * the group.
+ */
 static bool is_in_group(const struct job *job)
 {
     return getpgid(job->pid) == getpgrp();
 }
 
-static void let_go(struct job *job, struct held *held)
+/* Forwards a held signal to the processes that have not received it from the
+ * sender directly. */
+static void release_held(struct job *job, struct held *held)
 {
     int number = held->arrived.number;
     pid_t sender = held->arrived.sender;
-    struct hf_time since = hf_time_sub(held->at, GOT_WITHIN);
-    bool reached_all = guardian_got(&job->guardian, number, sender, since);
+    struct hf_time since = hf_time_sub(held->at, SAME_SIGNAL_WITHIN);
+    bool reached_all =
+        guardian_received_signal(&job->guardian, number, sender, since);
     char name[16];
 
     held->at = HF_TIME_NEVER;
-    job->told_group =
+    job->was_sent_to_group =
         !reached_all && sentinel_got(&job->sentinel, number, sender, since);
     if (reached_all) {
         say_step(job->say,
                  "SIG%s was sent to all processes of the job: not forwarded",
                  signal_name(number, name));
     } else if (job->has_ended) {
-        signal_all(job, number, job->told_group ? TREE_OTHER_GROUPS : TREE_ALL);
-    } else if (job->told_group && is_in_group(job)) {
+        signal_all(job, number,
+                   job->was_sent_to_group ? TREE_OTHER_GROUPS : TREE_ALL);
+    } else if (job->was_sent_to_group && is_in_group(job)) {
         say_step(job->say, "SIG%s was sent to the process group: not forwarded",
                  signal_name(number, name));
-        note_told(job, number);
+        note_delivered(job, number);
     } else {
-        pass_on(job, number);
+        forward_signal(job, number);
     }
 }
 
 /* Forwards the held signals that are due by `at`, in the order in which they
  * came. */
-static void let_go_by(struct job *job, struct hf_time at)
+static void release_held_until(struct job *job, struct hf_time at)
 {
     struct held *held;
 
     while ((held = first_held(job))->at.ns != INT64_MAX &&
            hf_time_reached(held->at, at))
-        let_go(job, held);
+        release_held(job, held);
 }
 
 void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now)
 {
     struct held *held = held_of(job, arrived->number);
-    bool has_got = arrived->reached_group && is_in_group(job);
+    bool has_reached_job = arrived->reached_group && is_in_group(job);
     int number = arrived->number;
     char name[16];
 
     if (job->is_gone || job->is_killed)
         return;
     say_step(job->say, "got SIG%s%s", signal_name(number, name),
-             has_got ? ", as did the job" : "");
-    /* timeout(1) signals lockrun, and then the group to which it belongs. */
+             has_reached_job ? ", as did the job" : "");
+    /*
+     * Drop a repeat of a held signal from the same sender. timeout(1) signals
+     * lockrun first and then the process group, so lockrun gets its signal
+     * twice.
+     */
     if (held && held->at.ns != INT64_MAX && !arrived->reached_group &&
         held->arrived.sender == arrived->sender)
         return;
     /*
-     * Keep the order: forward held signals first. Not for SIGCONT, which a
-     * service manager sends right after them, nor for the first signal of a
-     * kind that can be held: each kind is compared with the guardian's on its
-     * own.
+     * Forward the held signals first, to preserve the order. There are two
+     * exceptions, in which they stay held. One is SIGCONT, which a service
+     * manager sends right after its SIGTERM. The other is a signal that is
+     * about to be held in a free entry, because each held signal needs its full
+     * delay.
      */
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
-        let_go_by(job, HF_TIME_NEVER);
+        release_held_until(job, HF_TIME_NEVER);
     if (held && !arrived->reached_group) {
         *held = (struct held){*arrived, hf_time_add(now, HELD_FOR)};
         return;
@@ -273,12 +301,12 @@ void job_signal(struct job *job, const struct arrived *arrived,
         return;
     }
     note_stop(job, number, now);
-    if (has_got)
+    if (has_reached_job)
         return;
     if (number == SIGCONT)
-        go_on(job, now);
+        forward_continue(job, now);
     else
-        pass_on(job, number);
+        forward_signal(job, number);
 }
 
 /* ---- state changes ------------------------------------------------------ */
@@ -307,32 +335,36 @@ static void command_changed(struct job *job, const struct tree_change *change,
         job->is_stopped = signal_stops(change->status) ||
                           (change->status == SIGSTOP &&
                            !hf_time_reached(job->stop_until, now));
-        job->stops_us = job->is_stopped;
-        job->stopped_itself = !job->is_stopped;
+        job->must_stop_self = job->is_stopped;
+        job->has_plain_stop = !job->is_stopped;
         break;
-    case TREE_WENT_ON:
-        job->is_stopped = job->stopped_itself = false;
+    case TREE_CONTINUED:
+        job->is_stopped = job->has_plain_stop = false;
         break;
     }
 }
 
 /*
- * The command has exited and others are running. A signal that told lockrun to
- * end was meant for all of them, but only the command has got it so far.
+ * Called when the command has exited but other processes of the job are
+ * running. If a signal told lockrun to end, it was meant for the whole job, but
+ * only the command has received it so far. So pass it on to the other processes
+ * now.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
-    bool died_of_it = job->passed_on && job->status == 128 + job->passed_on;
-    int number = died_of_it ? job->passed_on : SIGTERM;
+    bool died_of_forwarded =
+        job->last_forwarded && job->status == 128 + job->last_forwarded;
+    int number = died_of_forwarded ? job->last_forwarded : SIGTERM;
 
     if (job->tree.cgroup.fd >= 0)
         job->events_fd = cgroup_events_fd(&job->tree.cgroup);
-    if (job->is_asked || job->is_killed || job->leftover == LEFTOVER_LEAVE)
+    if (job->is_terminating || job->is_killed ||
+        job->leftover == LEFTOVER_LEAVE)
         return;
-    if (!died_of_it && !job->was_told_to_end)
+    if (!died_of_forwarded && !job->was_told_to_end)
         return;
     job->ends_leftovers = true;
-    if (job->told_group)
+    if (job->was_sent_to_group)
         signal_all(job, number, TREE_OTHER_GROUPS);
     else if (number == SIGTERM)
         begin_termination(job, job->grace, now);
@@ -340,7 +372,8 @@ static void begin_leftovers(struct job *job, struct hf_time now)
         signal_all(job, number, TREE_ALL);
 }
 
-/* Without a guardian nobody would end the job if lockrun were killed. */
+/* Handles the exit of the guardian. If the guardian was killed, we end the job,
+ * because nobody could do so if lockrun were killed as well. */
 static void guardian_ended(struct job *job, struct hf_time now)
 {
     if (guardian_saw_all_gone(&job->guardian))
@@ -356,16 +389,16 @@ static void guardian_ended(struct job *job, struct hf_time now)
     job_end(job, now);
 }
 
-static void take_changes(struct job *job, struct hf_time now)
+static void reap_changes(struct job *job, struct hf_time now)
 {
     struct guardian *guardian = &job->guardian;
     struct tree_change change;
-    bool has_lost_it = false;
+    bool has_guardian_ended = false;
 
     while (tree_next_change(&job->tree, &change)) {
         if (change.pid == guardian->pid) {
             guardian_changed(guardian, &change, now);
-            has_lost_it = change.what == TREE_ENDED;
+            has_guardian_ended = change.what == TREE_ENDED;
         } else if (change.pid == job->pid && !job->has_ended) {
             command_changed(job, &change, now);
         }
@@ -374,7 +407,7 @@ static void take_changes(struct job *job, struct hf_time now)
         if (!job->has_ended)
             command_changed(job, &change, now);
     }
-    if (has_lost_it)
+    if (has_guardian_ended)
         guardian_ended(job, now);
 }
 
@@ -382,44 +415,44 @@ static void take_changes(struct job *job, struct hf_time now)
  * turns out to be good. */
 static void follow_guardian(struct job *job, struct hf_time now)
 {
-    if (job->was_guarded || !guardian_has_asked(&job->guardian))
+    if (job->was_ended_by_guardian || !guardian_has_intervened(&job->guardian))
         return;
-    job->was_guarded = true;
+    job->was_ended_by_guardian = true;
     if (job->is_gone || job->is_killed)
         return;
     if (guardian_has_killed(&job->guardian))
         job_kill(job, HF_TIME_NEVER, now);
     else
-        job->is_asked = true;
+        job->is_terminating = true;
 }
 
 static bool is_gone(struct job *job)
 {
     if (guardian_saw_all_gone(&job->guardian))
         return tree_cgroup_is_gone(&job->tree);
-    return !guardian_is_there(&job->guardian) && tree_is_gone(&job->tree);
+    return !guardian_is_in_charge(&job->guardian) && tree_is_gone(&job->tree);
 }
 
-static void look_whether_gone(struct job *job)
+static void update_is_gone(struct job *job)
 {
     job->is_gone = is_gone(job);
     if (job->is_gone) {
         say_step(job->say, "no process of the job is left");
-    } else if (guardian_has_let_go(&job->guardian)) {
-        tree_let_go(&job->tree);
+    } else if (guardian_has_left_running(&job->guardian)) {
+        tree_leave_running(&job->tree);
         job->is_gone = true;
         say_step(job->say, "left the command's other processes running");
     }
 }
 
-void job_look(struct job *job, struct hf_time now)
+void job_handle_changes(struct job *job, struct hf_time now)
 {
     bool had_ended = job->has_ended;
 
-    cgroup_events_take(&job->events_fd);
-    take_changes(job, now);
+    cgroup_events_drain(&job->events_fd);
+    reap_changes(job, now);
     if (job->has_ended)
-        look_whether_gone(job);
+        update_is_gone(job);
     follow_guardian(job, now);
     if (job->has_ended && !job->is_gone && !had_ended)
         begin_leftovers(job, now);
@@ -427,10 +460,10 @@ void job_look(struct job *job, struct hf_time now)
 
 void job_terminate(struct job *job, struct hf_span left, struct hf_time now)
 {
-    if (job->is_asked || job->is_gone)
+    if (job->is_terminating || job->is_gone)
         return;
-    job->is_asked = true;
-    guardian_note_asked(&job->guardian);
+    job->is_terminating = true;
+    guardian_note_termination(&job->guardian);
     begin_termination(job, left, now);
     tree_wake(&job->tree);
 }
@@ -451,12 +484,12 @@ void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now)
         job->stuck_at = hf_time_add(now, STUCK_AFTER);
     job->is_killed = true;
     termination_clear(&job->termination);
-    guardian_note_asked(&job->guardian);
+    guardian_note_termination(&job->guardian);
     job->give_up_at = hf_time_min(job->give_up_at, give_up_at);
     job->retry_at = hf_time_add(
         now, job->stuck_at.ns == INT64_MAX ? RETRY_STUCK_AFTER : RETRY_AFTER);
     tree_kill(&job->tree, &refused);
-    job_tell_refused(job, &refused);
+    job_report_refused(job, &refused);
 }
 
 struct hf_time job_wake_at(const struct job *job)
@@ -465,13 +498,13 @@ struct hf_time job_wake_at(const struct job *job)
 
     if (job->is_gone || job->given_up)
         return at;
-    at = hf_time_min(guardian_wake_at(&job->guardian), job->wake_at);
+    at = hf_time_min(guardian_wake_at(&job->guardian), job->resume_at);
     at = hf_time_min(at, job->sentinel_at);
-    at = hf_time_min(at, job->stop_look_at);
+    at = hf_time_min(at, job->stop_check_at);
     at = hf_time_min(at, termination_wake_at(&job->termination));
     for (size_t i = 0; i < HELD_KINDS; i++)
         at = hf_time_min(at, job->held[i].at);
-    if (job->is_asked && !job->is_killed)
+    if (job->is_terminating && !job->is_killed)
         at = hf_time_min(at, job->kill_at);
     if (job->is_killed) {
         at = hf_time_min(at, job->retry_at);
@@ -486,7 +519,8 @@ struct hf_time job_wake_at(const struct job *job)
 /* Whether the command has exited, and nobody is ending the rest of the job. */
 static bool is_waiting_for_leftovers(const struct job *job)
 {
-    return job->has_ended && !job->is_gone && !job->is_asked && !job->is_killed;
+    return job->has_ended && !job->is_gone && !job->is_terminating &&
+           !job->is_killed;
 }
 
 int job_hangup_fd(const struct job *job)
@@ -496,8 +530,12 @@ int job_hangup_fd(const struct job *job)
                : -1;
 }
 
-/* Daemons do not keep the key. But a job that was told to end has none: a
- * worker in a session of its own looks like one, and must end first. */
+/*
+ * Stops waiting for the leftovers if all of them are daemons, because daemons
+ * do not keep the key. This does not apply after lockrun was told to end: a
+ * worker in a session of its own looks like a daemon, and must exit before the
+ * key is released.
+ */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {
     job->daemons_at = HF_TIME_NEVER;
@@ -506,7 +544,7 @@ static void check_for_daemons(struct job *job, struct hf_time now)
         return;
     if (daemons_only(&job->daemons, &job->tree)) {
         job->leftovers_at = job->report_at = HF_TIME_NEVER;
-        guardian_let_go(&job->guardian);
+        guardian_leave_running(&job->guardian);
         return;
     }
     job->daemons_at = hf_time_add(now, job->daemons_pause);
@@ -514,8 +552,12 @@ static void check_for_daemons(struct job *job, struct hf_time now)
     job->daemons_pause = hf_span_min(job->daemons_pause, DAEMONS_PAUSE_MOST);
 }
 
-/* Processes that were about to exit have had time to do so; these stay. */
-static void see_to_leftovers(struct job *job, struct hf_time now)
+/*
+ * Reports the leftovers and, with --leftover=kill, ends them. This is called
+ * LEFTOVERS_AFTER after the command's exit, when processes that were about to
+ * exit have done so.
+ */
+static void handle_leftovers(struct job *job, struct hf_time now)
 {
     job->leftovers_at = HF_TIME_NEVER;
     if (!is_waiting_for_leftovers(job))
@@ -524,7 +566,7 @@ static void see_to_leftovers(struct job *job, struct hf_time now)
         daemons_all_detached(&job->tree))
         job->report_at = hf_time_add(now, DETACHED_AFTER);
     else
-        job_tell_leftovers(job);
+        job_report_leftovers(job);
     job_event_leftovers(job);
     if (job->leftover == LEFTOVER_KILL)
         job_end(job, now);
@@ -534,7 +576,7 @@ static void report_detached(struct job *job)
 {
     job->report_at = HF_TIME_NEVER;
     if (is_waiting_for_leftovers(job))
-        job_tell_leftovers(job);
+        job_report_leftovers(job);
 }
 
 void job_tick(struct job *job, struct hf_time now)
@@ -545,35 +587,39 @@ void job_tick(struct job *job, struct hf_time now)
         sentinel_start(&job->sentinel, job->sys);
         tree_spare(&job->tree, job->sentinel.pid);
     }
-    let_go_by(job, now);
+    release_held_until(job, now);
     continue_termination(job, now);
-    if (hf_time_reached(job->wake_at, now))
+    if (hf_time_reached(job->resume_at, now))
         continue_stopped(job);
-    if (job->is_asked && !job->is_killed && hf_time_reached(job->kill_at, now))
+    if (job->is_terminating && !job->is_killed &&
+        hf_time_reached(job->kill_at, now))
         job_kill(job, HF_TIME_NEVER, now);
     if (job->is_killed && hf_time_reached(job->retry_at, now)) {
         job_kill(job, HF_TIME_NEVER, now);
-        job_look(job, now);
+        job_handle_changes(job, now);
     }
     if (job->is_gone)
         return;
     if (hf_time_reached(job->stuck_at, now)) {
-        job_tell_stuck(job);
+        job_report_stuck(job);
         job->stuck_at = HF_TIME_NEVER;
     }
     if (hf_time_reached(job->give_up_at, now))
         job->given_up = true;
     check_for_daemons(job, now);
     if (hf_time_reached(job->leftovers_at, now))
-        see_to_leftovers(job, now);
+        handle_leftovers(job, now);
     if (hf_time_reached(job->report_at, now))
         report_detached(job);
 }
 
 /* ---- job control -------------------------------------------------------- */
 
-/* The command may have been resumed since the guardian's report. If lockrun
- * stopped then, nobody would resume it. */
+/*
+ * Whether the command is still stopped, and no SIGCONT is pending for lockrun.
+ * The job may have been resumed since the guardian's report; if lockrun stopped
+ * itself after that, nobody would resume it.
+ */
 static bool is_still_stopped(struct job *job)
 {
     struct hf_proc_about about;
@@ -586,20 +632,23 @@ static bool is_still_stopped(struct job *job)
     return !sigismember(&pending, SIGCONT);
 }
 
-/* Finds a stop that nobody reports: if a child of the command was stopped
- * before execve(), the command hangs in vfork(2) and cannot stop. On a busy
- * machine the child can take long to stop. */
-static void look_for_stop(struct job *job, struct hf_time now)
+/*
+ * Detects a stop that the kernel does not report. If a child of the command was
+ * stopped before execve(), the command hangs in vfork(2) and cannot stop
+ * itself. We check repeatedly, because the child can take a long time to stop
+ * on a busy machine.
+ */
+static void detect_unreported_stop(struct job *job, struct hf_time now)
 {
-    if (!hf_time_reached(job->stop_look_at, now))
+    if (!hf_time_reached(job->stop_check_at, now))
         return;
-    job->stop_look_at = HF_TIME_NEVER;
+    job->stop_check_at = HF_TIME_NEVER;
     if (job->is_stopped || job->has_ended || !tree_can_walk(&job->tree))
         return;
     if (proc_is_to_stop(job->pid))
-        job->is_stopped = job->stops_us = true;
+        job->is_stopped = job->must_stop_self = true;
     else if (!hf_time_reached(job->stop_until, now))
-        job->stop_look_at = hf_time_add(now, STOP_LOOK_AFTER);
+        job->stop_check_at = hf_time_add(now, STOP_CHECK_INTERVAL);
 }
 
 bool job_wants_stop(struct job *job, struct hf_time now)
@@ -607,10 +656,10 @@ bool job_wants_stop(struct job *job, struct hf_time now)
     bool is_new;
     int terminal;
 
-    look_for_stop(job, now);
-    is_new = job->stops_us && job->is_stopped;
-    job->stops_us = false;
-    if (!is_new || job->is_asked || job->is_killed)
+    detect_unreported_stop(job, now);
+    is_new = job->must_stop_self && job->is_stopped;
+    job->must_stop_self = false;
+    if (!is_new || job->is_terminating || job->is_killed)
         return false;
     /* Without a terminal there is no shell to resume lockrun. */
     terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NOCTTY);
@@ -620,11 +669,11 @@ bool job_wants_stop(struct job *job, struct hf_time now)
     return is_still_stopped(job);
 }
 
-void job_stand_still(struct job *job)
+void job_stop_self(struct job *job)
 {
     say_step(job->say, "stopping, as the job did");
-    job->stood_still = true;
-    job->stood_at = job->guardian.seen;
-    job->wake_at = HF_TIME_NEVER;
-    signals_stop_us();
+    job->has_stopped_self = true;
+    job->change_at_stop = job->guardian.seen;
+    job->resume_at = HF_TIME_NEVER;
+    signals_stop_self();
 }

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The job: the command and all its descendants, until the last one has exited.
- * Forwards signals, reports the command's exit, ends the job on request, and
- * reports processes that do not end. Knows nothing of leases; supervise.c,
- * which calls it, does.
+ * The job, which is the command and all its descendants, until the last of them
+ * has exited. This module forwards signals to the job, notices the command's
+ * exit, ends the job on request, and reports processes that do not end. It
+ * knows nothing of leases; its caller, supervise.c, does.
+ *
+ * *Leftovers* are processes of the job that are still running after the command
+ * has exited. The *guardian* (job/guardian.h) is the process that ends the job
+ * if lockrun cannot.
  */
 #ifndef LOCKRUN_JOB_H
 #define LOCKRUN_JOB_H
@@ -22,11 +26,16 @@
 #include "job/termination.h"
 #include "job/tree.h"
 
-/* A signal that was perhaps sent to every process of the job. */
+/*
+ * A signal that lockrun holds back for a moment before forwarding it, because
+ * the sender may have sent it to the job as well. There is one entry for each
+ * of HELD_KINDS signal numbers.
+ */
 enum { HELD_KINDS = 7 };
 struct held {
     struct arrived arrived;
-    struct hf_time at; /* when to forward it; NEVER: there is none */
+    /* When to forward the signal; HF_TIME_NEVER if the entry is unused. */
+    struct hf_time at;
 };
 
 struct job {
@@ -37,109 +46,144 @@ struct job {
     struct hf_span grace; /* between SIGTERM and SIGKILL */
     enum leftover leftover;
 
-    pid_t pid;      /* of the command itself */
-    bool has_ended; /* the command has exited; others may be running */
-    int status;     /* then: its exit status, 128+n for signal n */
-    int died_of;    /* that signal; 0: it exited by itself */
-    bool is_gone;   /* no process is left, or they were left running */
-    bool given_up;  /* some processes cannot be killed, and the time is up */
+    pid_t pid; /* of the command itself */
+    /* The command has exited; other processes of the job may still be
+     * running. */
+    bool has_ended;
+    int status;  /* the command's exit status, 128+n after signal n */
+    int died_of; /* the signal that killed the command, or 0 */
+    /* No process of the job is left, or the remaining ones were deliberately
+     * left running. */
+    bool is_gone;
+    /* Some processes survived SIGKILL, and we have stopped waiting for them. */
+    bool given_up;
 
     struct termination termination;
-    bool is_asked;             /* the job is being ended with SIGTERM */
-    bool is_killed;            /* SIGKILL was sent to all */
-    struct hf_time kill_at;    /* after SIGTERM; NEVER: only by job_kill */
-    struct hf_time retry_at;   /* after SIGKILL: look again */
-    struct hf_time stuck_at;   /* after SIGKILL: report survivors */
-    struct hf_time give_up_at; /* after SIGKILL; NEVER: wait forever */
-    struct pids told;          /* processes already reported as not ending */
+    bool is_terminating; /* the job is being ended with SIGTERM */
+    bool is_killed;      /* SIGKILL was sent to all processes */
+    /* When SIGKILL follows SIGTERM; HF_TIME_NEVER if that is left to a call of
+     * job_kill. */
+    struct hf_time kill_at;
+    struct hf_time retry_at; /* when to repeat SIGKILL */
+    /* when to report processes that survived SIGKILL */
+    struct hf_time stuck_at;
+    /* When to stop waiting for such processes; HF_TIME_NEVER to wait
+     * forever. */
+    struct hf_time give_up_at;
+    /* The processes that were already reported as impossible to stop. */
+    struct pids reported;
 
-    bool was_guarded; /* the guardian began to end the job */
+    /* The guardian began to end the job, because lockrun did not act in
+     * time. */
+    bool was_ended_by_guardian;
 
-    bool has_leftovers; /* after the command's exit: others are running */
-    struct hf_time leftovers_at; /* then: when to record or end them */
-    struct hf_time report_at;    /* then: when to tell people about them */
-    bool ends_leftovers; /* then: they get the signal that ended the command */
+    bool has_leftovers; /* Leftovers were still running at `leftovers_at`. */
+    /* When to record the leftovers or, with --leftover=kill, to end them. */
+    struct hf_time leftovers_at;
+    /* When to print the postponed message about detached leftovers. */
+    struct hf_time report_at;
+    /* lockrun was told to end, and has passed that signal on to the
+     * leftovers. */
+    bool ends_leftovers;
     struct daemons daemons;
-    struct hf_time daemons_at;    /* then: when to check for daemons */
-    struct hf_span daemons_pause; /* between those checks; it grows */
-    int events_fd;                /* then: of the cgroup; -1: none */
+    /* When to check again whether all leftovers are daemons. */
+    struct hf_time daemons_at;
+    /* The interval between those checks, which doubles each time. */
+    struct hf_span daemons_pause;
+    /* The cgroup's event file while we wait for leftovers, or -1. */
+    int events_fd;
     struct held held[HELD_KINDS];
     struct sentinel sentinel;
-    struct hf_time sentinel_at; /* when to start it */
-    int passed_on;              /* the last signal forwarded to the command */
-    bool was_told_to_end;       /* SIGTERM or SIGINT was forwarded */
-    bool told_group; /* the last signal went to our whole process group */
+    struct hf_time sentinel_at; /* when to start the sentinel */
+    int last_forwarded;         /* the last signal forwarded to the command */
+    /* SIGTERM or SIGINT has reached the command, through lockrun or through the
+     * process group. */
+    bool was_told_to_end;
+    /* The last held signal had been sent to our whole process group. */
+    bool was_sent_to_group;
 
-    bool is_stopped;             /* the command, by job control */
-    bool stopped_itself;         /* or by SIGSTOP, its own or somebody's */
-    struct hf_time stop_until;   /* SIGSTOP counts as ^Z until then */
-    struct hf_time stop_look_at; /* when to check for an unreported stop */
-    bool stops_us;               /* lockrun must stop with it */
-    bool stood_still;            /* and did so */
-    uint64_t stood_at;      /* the guardian's change that made lockrun stop */
-    struct hf_time wake_at; /* resume what is still stopped */
+    bool is_stopped; /* The command was stopped by job control, as by ^Z. */
+    /* The command was stopped by a SIGSTOP that does not count as job
+     * control. */
+    bool has_plain_stop;
+    /* Until this time a SIGSTOP counts as the command's reaction to ^Z. */
+    struct hf_time stop_until;
+    /* When to check for a stop that the kernel does not report. */
+    struct hf_time stop_check_at;
+    /* The command has just been stopped by job control, so lockrun must stop
+     * too. */
+    bool must_stop_self;
+    /* lockrun has stopped itself, and has not yet handled the SIGCONT that
+     * resumes it. */
+    bool has_stopped_self;
+    /* The value of guardian.seen when lockrun stopped itself. */
+    uint64_t change_at_stop;
+    /* When to resume the job, if it is still stopped after lockrun was
+     * resumed. */
+    struct hf_time resume_at;
 };
 
+/* Initialises the job and makes lockrun a subreaper. `say` is borrowed. */
 void job_init(struct job *job, const struct say *say, enum leftover leftover);
+/* Frees the job. If processes are left, the guardian stays behind to end
+ * them. */
 void job_clear(struct job *job);
 
 /*
- * Creates a cgroup for the job; returns its path, or NULL if that is not
- * possible. Call this, and report the path to the store, before job_start.
+ * Creates a cgroup for the job and returns its path, or NULL if no cgroup can
+ * be created. Call this before job_start, and report the path to the store in
+ * between.
  */
 const char *job_make_cgroup(struct job *job, const char *session);
 /* Removes the cgroup; job_start then runs the job without one. */
 void job_drop_cgroup(struct job *job);
 
 /*
- * Starts the command; fills in `spawn->cgroup_fd` and `spawn->marker_fd`.
- * Returns 0, or an exit status with a message in `error`: then the command
- * never ran and no process of it is left. If *needs_no_cgroup is set, the
- * kernel does not allow a process to be created in the cgroup, and nothing was
+ * Starts the command below a guardian, and fills in `spawn->cgroup_fd` and
+ * `spawn->marker_fd`. `words_added` is the size of the LOCK_* variables, for
+ * the message if the environment is too large.
+ *
+ * Returns 0, or an exit status with a message in `error`; in that case the
+ * command never ran and no process of it is left. If *needs_no_cgroup is set,
+ * the kernel refused to create a process in the cgroup, and nothing was
  * started: call job_drop_cgroup and try again.
  */
-int job_start(struct job *job, const struct guardian_orders *orders,
+int job_start(struct job *job, const struct guardian_options *options,
               struct spawn *spawn, size_t words_added, bool *needs_no_cgroup,
               struct hf_error *error);
 
 /* Handles a signal that lockrun received (other than SIGCHLD). */
 void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now);
-/* Call this after SIGCHLD or a cgroup event: handles state changes. */
-void job_look(struct job *job, struct hf_time now);
-/* Begins to send SIGTERM to all processes, in the order of job/termination.h,
- * unless that has begun. The caller will call job_kill when `left` is over. */
+/* Handles the state changes of the job's processes. Call this after SIGCHLD or
+ * an event of the cgroup. */
+void job_handle_changes(struct job *job, struct hf_time now);
+/*
+ * Begins to send SIGTERM to all processes, in the order of job/termination.h.
+ * Does nothing if that has already begun. The caller must call job_kill when
+ * the time `left` has passed.
+ */
 void job_terminate(struct job *job, struct hf_span left, struct hf_time now);
-/* The same, and the job is killed when its grace period is over. */
+/* Like job_terminate, but job_tick kills the job by itself when the grace
+ * period is over. */
 void job_end(struct job *job, struct hf_time now);
-/* Sends SIGKILL to all processes; at `give_up_at` sets `given_up` if some are
- * still there. */
+/* Sends SIGKILL to all processes. If some are still there at `give_up_at`,
+ * job_tick sets `given_up`. */
 void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);
 
+/* Returns when job_tick is due, or HF_TIME_NEVER. */
 struct hf_time job_wake_at(const struct job *job);
-/* A descriptor whose POLLHUP makes job_tick due, or -1; also -1 for an all-zero
- * struct. */
+/* Returns a descriptor to poll, or -1. When it reports POLLHUP, call job_tick.
+ * Safe to call on an all-zero struct, for which it returns -1. */
 int job_hangup_fd(const struct job *job);
-/* Does what is due. */
+/* Does the work whose time has come, such as forwarding held signals, repeating
+ * SIGKILL and reporting leftovers. */
 void job_tick(struct job *job, struct hf_time now);
 
-/* Whether job control has just stopped the command, so that lockrun must stop,
- * too. True only once per stop. */
+/* Whether job control has just stopped the command, so that lockrun must stop
+ * too. Returns true only once for each stop. */
 bool job_wants_stop(struct job *job, struct hf_time now);
 /* Stops lockrun until it gets SIGCONT. */
-void job_stand_still(struct job *job);
-
-/* ---- job_messages.c, for job.c: decides nothing and sends no signals ---- */
-
-/* Reports each process that could not be signalled, once. Empties the list. */
-void job_tell_refused(struct job *job, struct pids *refused);
-/* Reports each process that is still there after SIGKILL, once. */
-void job_tell_stuck(struct job *job);
-/* Reports processes that are still running after the command has exited: to
- * people, and as the --json event. The latter sets `has_leftovers`. */
-void job_tell_leftovers(struct job *job);
-void job_event_leftovers(struct job *job);
-/* The --json event for the command's exit. */
-void job_event_ended(const struct job *job);
+void job_stop_self(struct job *job);
 
 #endif

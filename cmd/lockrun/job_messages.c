@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/job.h"
+/* Messages and events about the processes of a job; see job_messages.h. */
+#include "cmd/lockrun/job_messages.h"
 
 #include "base/buf.h"
 #include "base/proc.h"
 #include "cmd/lockrun/event.h"
 #include "job/proc.h"
 
-/* The most processes that one message names. */
+/* A message names at most NAMED_MAX processes, in at most NAMES_BYTES bytes. */
 enum { NAMED_MAX = 5, NAMES_BYTES = 1024 };
 
 static void name_process(struct tree *tree, pid_t pid, bool with_wait_channel,
@@ -27,7 +28,7 @@ static void name_process(struct tree *tree, pid_t pid, bool with_wait_channel,
     (void)hf_buf_printf(to, ")");
 }
 
-/* Returns the text of `to`. */
+/* Appends a list of the processes to `to`, and returns the text of `to`. */
 static const char *name_processes(struct tree *tree, const struct pids *pids,
                                   bool with_wait_channel, struct hf_buf *to)
 {
@@ -38,18 +39,18 @@ static const char *name_processes(struct tree *tree, const struct pids *pids,
     }
     if (pids->count > NAMED_MAX)
         (void)hf_buf_printf(to, " and %zu more", pids->count - NAMED_MAX);
-    /* Out of memory: the message is just shorter. */
+    /* If memory ran out, the message is still printed, without the names. */
     return to->data ? to->data : "?";
 }
 
-void job_tell_refused(struct job *job, struct pids *refused)
+void job_report_refused(struct job *job, struct pids *refused)
 {
     for (size_t i = 0; i < refused->count; i++) {
         struct hf_buf name;
 
-        if (pids_has(&job->told, refused->list[i]))
+        if (pids_has(&job->reported, refused->list[i]))
             continue;
-        pids_add(&job->told, refused->list[i]);
+        pids_add(&job->reported, refused->list[i]);
         hf_buf_init(&name, NAMES_BYTES);
         name_process(&job->tree, refused->list[i], false, &name);
         say(job->say,
@@ -60,7 +61,7 @@ void job_tell_refused(struct job *job, struct pids *refused)
     pids_clear(refused);
 }
 
-void job_tell_stuck(struct job *job)
+void job_report_stuck(struct job *job)
 {
     struct pids living = {.list = NULL};
     struct pids new = {.list = NULL};
@@ -68,8 +69,8 @@ void job_tell_stuck(struct job *job)
 
     tree_list(&job->tree, &living);
     for (size_t i = 0; i < living.count; i++) {
-        if (!pids_has(&job->told, living.list[i])) {
-            pids_add(&job->told, living.list[i]);
+        if (!pids_has(&job->reported, living.list[i])) {
+            pids_add(&job->reported, living.list[i]);
             pids_add(&new, living.list[i]);
         }
     }
@@ -133,7 +134,7 @@ void job_event_leftovers(struct job *job)
     pids_clear(&living);
 }
 
-void job_tell_leftovers(struct job *job)
+void job_report_leftovers(struct job *job)
 {
     struct pids living = {.list = NULL};
     struct hf_buf names = HF_BUF_INIT(NAMES_BYTES);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Starting the job, and the messages if that fails. */
+/*
+ * The part of job.h that starts the job: creates its cgroup, starts the
+ * command, and explains a failure to start.
+ */
 #include <errno.h>
 #include <string.h>
 #include <sys/pidfd.h>
@@ -8,10 +11,12 @@
 #include "base/proc.h"
 #include "cmd/lockrun/job.h"
 
-/* Most jobs end sooner, and need no sentinel. */
+/* The signal sentinel is started only after this delay, so that the many jobs
+ * that end sooner do not pay for it. */
 #define SENTINEL_AFTER hf_span_ms(50)
 
-/* One run in sixteen, chosen by the last digit of its random id. */
+/* Whether this run should remove abandoned cgroups. One run in sixteen does,
+ * chosen by the last hex digit of its random session id. */
 static bool is_due_to_sweep(const char *session)
 {
     size_t size = strlen(session);
@@ -57,8 +62,8 @@ static bool read_interpreter(const char *path, char to[128])
     return true;
 }
 
-static int tell_why(const struct spawn *spawn, int errnum, size_t words_added,
-                    struct hf_error *error)
+static int explain_exec_error(const struct spawn *spawn, int errnum,
+                              size_t words_added, struct hf_error *error)
 {
     const char *path = spawn->program->path;
     char interpreter[128];
@@ -87,7 +92,8 @@ static int tell_why(const struct spawn *spawn, int errnum, size_t words_added,
     return is_missing ? 127 : 126;
 }
 
-/* The guardian needs a pidfd to notice that lockrun has exited. */
+/* Whether the kernel refuses pidfd_open(2); if so, sets a message in `error`.
+ * The guardian needs a pidfd to notice that lockrun has exited. */
 static bool lacks_pidfd(struct hf_error *error)
 {
     int fd = pidfd_open(getpid(), 0);
@@ -104,29 +110,29 @@ static bool lacks_pidfd(struct hf_error *error)
     return true;
 }
 
-/* Whether the kernel or the system's settings prevented starting a process in
- * the cgroup, rather than a lack of resources. */
+/* Whether a failure to create a process may be due to the cgroup, that is, it
+ * is not due to a lack of memory, processes or descriptors. */
 static bool is_about_cgroup(int errnum)
 {
     return errnum != EAGAIN && errnum != ENOMEM && errnum != EMFILE &&
            errnum != ENFILE;
 }
 
-int job_start(struct job *job, const struct guardian_orders *orders,
+int job_start(struct job *job, const struct guardian_options *options,
               struct spawn *spawn, size_t words_added, bool *needs_no_cgroup,
               struct hf_error *error)
 {
     int exec_errnum = 0;
     int errnum;
 
-    job->sys = orders->sys;
-    job->grace = orders->grace;
+    job->sys = options->sys;
+    job->grace = options->grace;
     spawn->cgroup_fd = job->tree.cgroup.fd;
     daemons_clear(&job->daemons);
     spawn->marker_fd = job->leftover == LEFTOVER_WAIT
                            ? daemons_prepare(&job->daemons, spawn->output_fd)
                            : -1;
-    errnum = guardian_start(&job->guardian, orders, spawn, &job->tree,
+    errnum = guardian_start(&job->guardian, options, spawn, &job->tree,
                             &job->pid, &exec_errnum);
     if (spawn->marker_fd >= 0)
         close(spawn->marker_fd);
@@ -153,7 +159,7 @@ int job_start(struct job *job, const struct guardian_orders *orders,
         return 126;
     }
     if (exec_errnum)
-        return tell_why(spawn, exec_errnum, words_added, error);
+        return explain_exec_error(spawn, exec_errnum, words_added, error);
     if (job->pid)
         tree_set_job(&job->tree, job->pid);
     job->sentinel_at = hf_time_add(job->sys->steady(job->sys), SENTINEL_AFTER);

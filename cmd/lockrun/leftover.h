@@ -13,7 +13,7 @@ enum leftover {
     LEFTOVER_LEAVE /* leave them running and release the key */
 };
 
-/* "wait", ..., NULL */
+/* The values of --leftover, indexed by enum leftover and terminated by NULL. */
 extern const char *const leftover_names[];
 
 #endif

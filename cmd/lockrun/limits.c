@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the options against the limits of the class; see limits.h. */
 #include "cmd/lockrun/limits.h"
 
 #include <string.h>
@@ -6,8 +7,9 @@
 #include "base/duration.h"
 #include "client/deadline.h"
 
-/* Checks a time against the class's limits; `least_ms` may be 0. */
-static enum hf_err judge_span(const struct hf_opt_span *span,
+/* Checks that the duration of an option, if it was given, is between `least_ms`
+ * and `most_ms`. "forever" is always accepted. */
+static enum hf_err check_span(const struct hf_opt_span *span,
                               const char *option, int64_t least_ms,
                               int64_t most_ms, const struct hf_class *rules,
                               struct hf_error *error)
@@ -37,7 +39,7 @@ struct hf_span limits_ttl(const struct lockrun_options *options,
                                  : hf_span_ms(rules->ttl_default_ms);
 }
 
-static enum hf_err judge_grace(const struct lockrun_options *options,
+static enum hf_err check_grace(const struct lockrun_options *options,
                                const struct hf_class *rules,
                                struct hf_error *error)
 {
@@ -69,11 +71,12 @@ unsigned limits_slots(const struct lockrun_options *options,
     int64_t count =
         options->slots.is_given ? options->slots.number : rules->slots;
 
-    /* A newer arbiter may allow more. */
+    /* A class on a newer arbiter may have more slots than this lockrun can
+     * handle. */
     return (uint64_t)count > HF_SLOTS_MAX ? HF_SLOTS_MAX : (unsigned)count;
 }
 
-static enum hf_err judge_slots(const struct lockrun_options *options,
+static enum hf_err check_slots(const struct lockrun_options *options,
                                const struct hf_class *rules,
                                struct hf_error *error)
 {
@@ -94,13 +97,14 @@ static enum hf_err judge_slots(const struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
-/* With --cluster-cron or --require-arbiter: would other hosts really be kept
- * out? */
-static enum hf_err judge_cron(const struct lockrun_options *options,
-                              const struct hf_class *rules, bool is_one_host,
-                              struct hf_error *error)
+/* For --cluster-cron and --require-arbiter, checks that the lock would really
+ * keep other hosts from running the job. */
+static enum hf_err check_cluster_options(const struct lockrun_options *options,
+                                         const struct hf_class *rules,
+                                         bool is_one_host,
+                                         struct hf_error *error)
 {
-    struct hf_span kept = limits_hold_min(options, rules);
+    struct hf_span hold_min = limits_hold_min(options, rules);
 
     if (is_one_host && (options->is_cluster_cron || options->requires_arbiter))
         return hf_error_set(
@@ -119,15 +123,15 @@ static enum hf_err judge_cron(const struct lockrun_options *options,
         return hf_error_set(error, HF_ERR_USAGE,
                             "--cluster-cron would run the job once for each "
                             "slot; for that, use -n --skip --hold-min=30s");
-    if (options->jitter.span.ns >= kept.ns)
+    if (options->jitter.span.ns >= hold_min.ns)
         return hf_error_set(error, HF_ERR_USAGE,
                             "--jitter must be shorter than --hold-min (%s); "
                             "otherwise a late host runs the job again",
-                            hf_duration_print(kept).text);
+                            hf_duration_print(hold_min).text);
     return HF_ERR_OK;
 }
 
-enum hf_err limits_judge(const struct lockrun_options *options,
+enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error)
 {
@@ -140,20 +144,21 @@ enum hf_err limits_judge(const struct lockrun_options *options,
             rules->name);
     /* -n overrides -w. */
     if (!options->is_try)
-        err = judge_span(&options->wait, "-w", 0, rules->wait_max_ms, rules,
+        err = check_span(&options->wait, "-w", 0, rules->wait_max_ms, rules,
                          error);
     if (!err)
-        err = judge_span(&options->ttl, "--ttl", rules->ttl_min_ms,
+        err = check_span(&options->ttl, "--ttl", rules->ttl_min_ms,
                          rules->ttl_max_ms, rules, error);
     if (!err)
-        err = judge_grace(options, rules, error);
+        err = check_grace(options, rules, error);
     if (!err)
-        err = judge_slots(options, rules, error);
+        err = check_slots(options, rules, error);
     if (!err)
-        err = judge_span(&options->hold_min, "--hold-min", rules->hold_min_ms,
+        err = check_span(&options->hold_min, "--hold-min", rules->hold_min_ms,
                          hf_class_keep_max_ms(rules), rules, error);
     if (!err && rules->hold_max_ms > 0)
-        err = judge_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
+        err = check_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);
-    return err ? err : judge_cron(options, rules, is_one_host, error);
+    return err ? err
+               : check_cluster_options(options, rules, is_one_host, error);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks the options against the class's limits before anything is done, so
- * that the messages can name the options. The core, which has other clients,
- * too, checks again.
+ * Checks the options against the limits of the lock's class before the key is
+ * requested, so that the messages can name the offending option. The core
+ * checks the limits again, because it also serves other clients.
  */
 #ifndef LOCKRUN_LIMITS_H
 #define LOCKRUN_LIMITS_H
@@ -11,16 +11,21 @@
 #include "base/err.h"
 #include "cmd/lockrun/options.h"
 
-/* The TTL of the lease to request. */
+/* Returns the TTL of the lease to request: that of --ttl, or the class's
+ * default. */
 struct hf_span limits_ttl(const struct lockrun_options *options,
                           const struct hf_class *rules);
-/* `is_one_host`: the store is not an arbiter. Errors: USAGE, DENIED, CONFIG. */
-enum hf_err limits_judge(const struct lockrun_options *options,
+/* Checks the options against the class `rules`. `is_one_host` says that the
+ * store is a local file and not an arbiter. Errors: USAGE, DENIED, CONFIG. */
+enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error);
-/* How long the key stays taken at least, and the number of slots; 0: none. */
+/* Returns the minimum time for which the key stays taken, from the options and
+ * the class; 0 if there is no minimum. */
 struct hf_span limits_hold_min(const struct lockrun_options *options,
                                const struct hf_class *rules);
+/* Returns the number of slots, from --slots or else from the class; 0 if the
+ * run uses no slots. */
 unsigned limits_slots(const struct lockrun_options *options,
                       const struct hf_class *rules);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Detects whether lockrun's output goes to cron; see mailed.h. */
 #include "cmd/lockrun/mailed.h"
 
 #include <sys/stat.h>

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Cron mails whatever a job prints, so lockrun prints less there. */
+/*
+ * Detects whether lockrun's output goes to cron. Cron mails whatever a job
+ * prints, so lockrun prints fewer warnings there.
+ */
 #ifndef LOCKRUN_MAILED_H
 #define LOCKRUN_MAILED_H
 
 #include <stdbool.h>
 
-/* Do standard output and standard error lead to one pipe or nameless file, as
- * they do under cron? */
+/* Whether standard output and standard error both lead to the same pipe or
+ * deleted file, as they do under cron. */
 bool is_output_mailed(void);
 
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockrun: runs a command while holding a lock. Read run.h next.
+ * The main function of lockrun, which runs a command while holding a lock. It
+ * parses the command line and chooses what to do; run.h describes the run
+ * itself.
  */
 #include <fcntl.h>
 #include <poll.h>
@@ -9,18 +11,21 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cmd/lockrun/dry_run.h"
+#include "cmd/lockrun/explain.h"
 #include "cmd/lockrun/options.h"
 #include "cmd/lockrun/run.h"
 #include "cmd/lockrun/say.h"
 
-/* Enough for the manual's lists. */
+/* The limit for what lockrun prints instead of running a command. The largest
+ * such output is the lists that are generated for the manual. */
 enum { ANSWER_BYTES_MAX = 1 << 20 };
 
 /*
- * If the caller closed one of the descriptors 0 to 2, the next file that is
- * opened would get its number, and messages would be written into that file. So
- * they are opened as /dev/null; the job gets them closed, as they were. Returns
- * a bit mask of them.
+ * If the caller closed one of the descriptors 0 to 2, the next file that we
+ * open would get its number, and messages would be written into that file. So
+ * we open /dev/null in their place; the job still gets them closed. Returns a
+ * bit mask of the descriptors that were closed.
  */
 static unsigned int fill_standard_descriptors(void)
 {
@@ -41,9 +46,10 @@ static unsigned int fill_standard_descriptors(void)
 }
 
 /*
- * Privileges that the caller does not have must not be passed to a command,
- * store or hook of the caller's choice. AT_SECURE alone is not enough to detect
- * them: security modules also set it when no privilege was gained.
+ * Whether lockrun has privileges that its caller lacks (setuid, setgid or file
+ * capabilities). They must not reach a command, store or hook that the caller
+ * chooses. AT_SECURE alone is not a reliable sign, because security modules
+ * also set it when no privilege was gained.
  */
 static bool has_raised_rights(void)
 {
@@ -69,8 +75,12 @@ static int finish(const struct say *say_, struct hf_buf *out,
     return status;
 }
 
-/* hf_open reports a bad file if it needs it. A job that names its store runs
- * without the file, which may be for root's eyes only. */
+/*
+ * Applies the defaults from the configuration file. If the file is invalid and
+ * the store is taken from it, hf_open reports the error later. A job that names
+ * its own store runs without the file; we warn then only if the file is
+ * readable, because it may be meant for root alone.
+ */
 static void read_defaults(struct hf_sys *sys, const struct say *say_,
                           struct lockrun_options *options,
                           struct hf_config *config)

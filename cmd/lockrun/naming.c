@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Derives the default key and describes the holder; see naming.h. */
 #include "cmd/lockrun/naming.h"
 
 #include <errno.h>
@@ -15,7 +16,8 @@
 #include "client/machine.h"
 #include "cmd/lockrun/busy.h"
 
-/* More than the kernel accepts: three quarters of 8 MiB, as of Linux 4.13. */
+/* The limit for the command line that is hashed. It is more than the kernel
+ * accepts, which is 6 MiB as of Linux 4.13. */
 enum { LINE_BYTES_MAX = 8 << 20 };
 
 static void read_host(char host[HF_HOST_SIZE])
@@ -26,14 +28,18 @@ static void read_host(char host[HF_HOST_SIZE])
         snprintf(host, HF_HOST_SIZE, "%s", about.nodename);
 }
 
-/* By its spelling alone. With a blank it is rather a shell line, which may
- * begin with any path. */
+/*
+ * Whether `word` is spelled like an absolute path; the file system is not
+ * consulted. A word with a blank does not count, because it is probably a shell
+ * line that merely begins with a path.
+ */
 static bool is_absolute(const char *word)
 {
     return word[0] == '/' && !word[strcspn(word, " \t\n")];
 }
 
-/* Whether the command line means something else in another directory. */
+/* Whether the command line could mean something else in another working
+ * directory. */
 static bool depends_on_folder(char *const *command)
 {
     bool depends = !is_absolute(command[0]);
@@ -44,8 +50,9 @@ static bool depends_on_folder(char *const *command)
 }
 
 /*
- * A hash of what the path of the command does not say: the arguments, and the
- * working directory if it counts. Where each of them ends counts too.
+ * Hashes the parts of the command line that the program's path does not cover:
+ * the arguments, and the working directory if the line depends on it. Each part
+ * is hashed with its terminating NUL, so that "a b" and "ab" differ.
  */
 static enum hf_err hash_line(char *const *command,
                              const uint8_t key[HF_SIPHASH_KEY_SIZE],
@@ -91,7 +98,8 @@ enum hf_err naming_key(const struct lockrun_options *options,
     char user[16];
     char host[HF_HOST_SIZE] = "";
     char hash[17];
-    /* A key that all hosts share is hashed without a secret. */
+    /* The machine's secret stays all zero for a key that all hosts share, so
+     * that every host computes the same hash. */
     struct hf_machine machine = {.name = ""};
     struct hf_key_words words = {
         .command_path =
@@ -131,7 +139,8 @@ void naming_holder(const struct lockrun_options *options,
 {
     naming_host(holder->host);
     holder->pid = (uint32_t)getpid();
-    holder->uid = geteuid(); /* over https nobody else knows it */
+    /* Over HTTPS the arbiter cannot find out the uid itself. */
+    holder->uid = geteuid();
     holder->pid_namespace = busy_pid_namespace();
     program_describe(program, options->command, holder->program);
     if (options->note)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The default key of a command, and the description of the holder that others
- * can read.
+ * Derives the default key from a command line, and builds the description of
+ * the holder that other users can read.
  */
 #ifndef LOCKRUN_NAMING_H
 #define LOCKRUN_NAMING_H
@@ -11,19 +11,23 @@
 #include "job/program.h"
 
 /*
- * The key from --key, or from the class's template. The latter is the command
- * line as written, so that one line never runs twice at once: all arguments
- * count, and so does the working directory, unless the command and every
- * argument that is no option are absolute paths. What exists at the moment does
- * not matter. Errors: USAGE, NOMEM, UNAVAILABLE.
+ * Puts the run's key into `key`: that of --key, or else the expansion of the
+ * class's key template. The template is expanded from the command line as it
+ * was written, so that the same line never runs twice at once. All arguments
+ * are part of the key. So is the working directory, unless the command and all
+ * arguments other than options are absolute paths. The key does not depend on
+ * which files exist at the moment. Errors: USAGE, NOMEM, UNAVAILABLE.
  */
 enum hf_err naming_key(const struct lockrun_options *options,
                        const struct program *program,
                        const struct hf_class *class, char key[HF_KEY_SIZE],
                        struct hf_error *error);
+/* Fills in the host, pid, user, program and note of `holder` for this
+ * process. */
 void naming_holder(const struct lockrun_options *options,
                    const struct program *program, struct hf_holder *holder);
-/* The name of this host, as the record of a holder has it. */
+/* Puts the name of this host into `host`, in the form in which a holder's
+ * record has it. */
 void naming_host(char host[HF_HOST_SIZE]);
 
 #endif

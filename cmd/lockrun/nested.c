@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Handles a lockrun inside another lockrun's job; see nested.h. */
+#include "cmd/lockrun/nested.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -11,11 +12,13 @@
 #include "base/proc.h"
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/environment.h"
+#include "cmd/lockrun/run.h"
 
 /* Only a limit for the loop: no process has this many ancestors. */
+/* This only bounds the loop; no real process has this many ancestors. */
 enum { ANCESTORS_MAX = 4096 };
 
-/* Does LOCK_SESSION name the session of this hold? */
+/* Whether the variable LOCK_SESSION names the session of this hold. */
 static bool is_our_session(const struct hf_hold_info *info)
 {
     const char *session = getenv("LOCK_SESSION");
@@ -23,7 +26,8 @@ static bool is_our_session(const struct hf_hold_info *info)
     return session && strcmp(session, info->who.session) == 0;
 }
 
-/* Our parent is known without /proc, which may show other processes. */
+/* Whether `pid` is an ancestor of this process. If /proc belongs to another pid
+ * namespace, only our direct parent can be checked. */
 static bool is_ancestor(pid_t pid)
 {
     pid_t at = getppid();
@@ -56,9 +60,13 @@ static bool is_running(const struct hf_hold_info *info)
     return !about.is_over && !hf_proc_is_younger(&about, info->age_ms);
 }
 
-/* Another user of the arbiter's socket can claim any pid, such as that of cron.
- * It counts only if that user runs the process. */
-static bool is_pid_true(const struct hf_hold_info *info)
+/*
+ * Whether the recorded pid is credible. Another user of the arbiter's socket
+ * can claim any pid, such as that of cron, which is our ancestor. So the pid of
+ * another user's hold counts only if the process runs as that user, or if that
+ * user is root.
+ */
+static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 {
     char path[32];
     char status[1024];
@@ -76,8 +84,13 @@ static bool is_pid_true(const struct hf_hold_info *info)
     return effective && strtoul(effective, NULL, 10) == info->who.uid;
 }
 
-/* So can whoever has a copy of this host's certificate. But that neither sets
- * our environment, nor makes a lockrun of the process. */
+/*
+ * Whether the recorded pid really is a lockrun. Somebody with a copy of this
+ * host's certificate can also claim any pid. So for a holder that is identified
+ * by a certificate, we require something that a remote attacker cannot arrange:
+ * either our LOCK_SESSION names its session, or the process has the same name
+ * as ours.
+ */
 static bool is_lockrun(const struct hf_hold_info *info)
 {
     char path[32], ours[32], theirs[32];
@@ -92,25 +105,31 @@ static bool is_lockrun(const struct hf_hold_info *info)
            strcmp(ours, theirs) == 0;
 }
 
-/* Only the kernel can prove that we run inside the job of this hold: the
- * environment is easily copied. */
-static bool is_inside(const struct hf_hold_info *info)
+/* Whether the kernel confirms that we run inside the job of this hold. The
+ * environment is no proof of that, because it is easily copied. */
+static bool is_inside_job(const struct hf_hold_info *info)
 {
-    /* Nobody renews the lease of a dead lockrun, or ends its job in time. */
-    return busy_is_here(info) && is_running(info) && is_pid_true(info) &&
-           is_lockrun(info) && is_ancestor((pid_t)info->who.pid);
+    /* The holder must be running: nobody renews the lease of a dead lockrun, or
+     * ends its job in time. */
+    return busy_is_here(info) && is_running(info) &&
+           is_pid_owned_by_holder(info) && is_lockrun(info) &&
+           is_ancestor((pid_t)info->who.pid);
 }
 
-/* Does our environment come from this job? Then it may be waiting for us, over
- * ssh or from a container, where the kernel does not know us as its child. */
-static bool comes_from(const struct hf_hold_info *info)
+/*
+ * Whether our environment comes from the job of this hold. That job may then be
+ * waiting for us although we are not its descendant, for example if it started
+ * us over ssh or in a container.
+ */
+static bool is_named_by_environment(const struct hf_hold_info *info)
 {
     return is_our_session(info) && (!busy_is_here(info) || is_running(info));
 }
 
 static bool is_outer(const struct hf_hold_info *info)
 {
-    return hf_is_hold(info) && (is_inside(info) || comes_from(info));
+    return hf_is_hold(info) &&
+           (is_inside_job(info) || is_named_by_environment(info));
 }
 
 const struct hf_hold_info *nested_among(const struct hf_request *who)
@@ -131,8 +150,11 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
     *outer = busy->out.acquire.blockers.infos[0];
     if (is_outer(outer))
         return true;
-    /* The key is shared, and the store named only the first holder: check
-     * all. */
+    /*
+     * The answer names only the first blocker. If that is a shared hold or a
+     * waiter, the outer lockrun may be another holder, so ask the store for all
+     * of them.
+     */
     if (outer->kind == HF_HOLD || outer->kind == HF_MIN_HOLD)
         return false;
     return nested_look_up(run, outer);
@@ -152,8 +174,8 @@ bool nested_look_up(const struct run *run, struct hf_hold_info *outer)
 }
 
 /* Warns about options that only the outer lockrun could apply. */
-static void tell_what_is_not_kept(const struct run *run,
-                                  const struct hf_hold_info *info)
+static void warn_of_ignored_options(const struct run *run,
+                                    const struct hf_hold_info *info)
 {
     const struct lockrun_options *options = run->options;
     const struct {
@@ -199,12 +221,12 @@ static int join(struct run *run, const struct hf_hold_info *info)
     if (environment_make(&environment, environ, &words, &error))
         return run_fail(run, &error);
     say_step(&run->say, "joining the outer lockrun's hold of %s", run->key);
-    tell_what_is_not_kept(run, info);
+    warn_of_ignored_options(run, info);
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {
         if (run->closed & 1U << fd)
             close(fd);
     }
-    signals_give_back(&run->signals);
+    signals_restore(&run->signals);
     execvpe(run->options->command[0], run->options->command, environment.list);
     errnum = errno;
     environment_clear(&environment);
@@ -212,16 +234,19 @@ static int join(struct run *run, const struct hf_hold_info *info)
     return errnum == ENOENT ? 127 : 126;
 }
 
-enum hf_err nested_judge(const struct lockrun_options *options, const char *key,
+enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          const struct hf_hold_info *outer,
                          struct hf_error *error)
 {
     bool is_enough = outer->kind == HF_HOLD || options->mode == HF_SHARED;
-    /* Without a writer in the queue this would have been granted: whether it
-     * runs must not depend on who else happens to wait. */
+    /*
+     * Two shared locks may always nest. The request would have been granted if
+     * no exclusive request were queued, and whether the command runs must not
+     * depend on who else happens to wait.
+     */
     bool both_share = outer->kind == HF_SHARE && options->mode == HF_SHARED;
 
-    if (!is_inside(outer))
+    if (!is_inside_job(outer))
         return hf_error_set(
             error, HF_ERR_USAGE,
             "%s is held by the lockrun (pid %u) of the job that LOCK_SESSION "
@@ -245,7 +270,7 @@ int nested_end(struct run *run, const struct hf_hold_info *info)
 {
     struct hf_error error;
 
-    return nested_judge(run->options, run->key, info, &error)
-               ? run_fail(run, &error)
-               : join(run, info);
+    if (nested_check(run->options, run->key, info, &error))
+        return run_fail(run, &error);
+    return join(run, info);
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Without these records, a job that does not run would look fine. */
+/* Records expected runs and runs that could not start; see not_started.h. */
+#include "cmd/lockrun/not_started.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -23,8 +25,8 @@ static enum hf_err find_key(struct run *run, struct hf_error *error)
                             error);
 }
 
-static enum hf_err record(struct run *run, struct hf_request *request,
-                          struct hf_error *error)
+static enum hf_err send_record(struct run *run, struct hf_request *request,
+                               struct hf_error *error)
 {
     enum hf_err err;
 
@@ -32,7 +34,8 @@ static enum hf_err record(struct run *run, struct hf_request *request,
              run->options->class_name);
     memcpy(request->key, run->slots.count ? run->slots.key : run->key,
            sizeof(request->key));
-    /* Runs with slots are listed by slot, and never under the key itself. */
+    /* Runs with slots are listed under the keys of their slots, never under the
+     * base key. So file this record under the first slot. */
     if (limits_slots(run->options, &run->rules)) {
         size_t size = strlen(request->key);
 
@@ -52,10 +55,10 @@ void run_expect(struct run *run, bool has_succeeded)
     request.in.acquire.was_refused = !has_succeeded && run->was_refused;
     request.in.acquire.every_ms =
         hf_span_to_ms_up(run->options->expect_every.span);
-    if (record(run, &request, &error))
+    if (send_record(run, &request, &error))
         say(&run->say, "%s: %s is not recorded: %s", run_name(run),
             has_succeeded ? "this success" : "--expect-every", error.text);
-    run_turn(run);
+    run_read_clocks(run);
 }
 
 void run_record_not_started(struct run *run, int status)
@@ -64,7 +67,8 @@ void run_record_not_started(struct run *run, int status)
                                  .in.acquire.mode =
                                      (enum hf_mode)run->options->mode,
                                  .in.acquire.status = (uint32_t)status};
-    /* A shell line or a variable in place of a command may have a password. */
+    /* If the command contains a blank or '=', it is probably a shell line or a
+     * variable assignment, and may contain a password. */
     bool is_private = strpbrk(run->program.name, " \t\n=") != NULL;
     struct hf_error error;
     enum hf_err err;
@@ -82,6 +86,6 @@ void run_record_not_started(struct run *run, int status)
         err = find_key(run, &error);
     if (!err && run->options->expect_every.is_given)
         run_expect(run, false);
-    if (err || record(run, &request, &error))
+    if (err || send_record(run, &request, &error))
         say_step(&run->say, "this run is not recorded: %s", error.text);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Detects kills by the kernel's OOM killer; see oom.h. */
+#include "cmd/lockrun/oom.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -12,7 +13,8 @@
 #define VERSION_1 "/sys/fs/cgroup/memory"
 #define VERSION_2 "/sys/fs/cgroup"
 
-/* Reads oom_kill from a file of lines "name number". -1: not there. */
+/* Returns the value of oom_kill in a cgroup file whose lines are "name number",
+ * or -1 if it cannot be read. */
 static int64_t read_count(const char *path)
 {
     static const char name[] = "oom_kill ";
@@ -29,8 +31,8 @@ static int64_t read_count(const char *path)
     return -1;
 }
 
-static bool find(struct memory *memory, const char *root, const char *group,
-                 const char *file)
+static bool try_counter_file(struct oom_counter *oom_counter, const char *root,
+                             const char *group, const char *file)
 {
     char path[PATH_MAX];
     int size = snprintf(path, sizeof(path), "%s%s/%s", root,
@@ -38,22 +40,25 @@ static bool find(struct memory *memory, const char *root, const char *group,
 
     if (size < 0 || (size_t)size >= sizeof(path))
         return false;
-    memory->kills = read_count(path);
-    if (memory->kills >= 0)
-        memory->path = strdup(path);
-    return memory->path != NULL;
+    oom_counter->kills = read_count(path);
+    if (oom_counter->kills >= 0)
+        oom_counter->path = strdup(path);
+    return oom_counter->path != NULL;
 }
 
-/* In a container /proc may show the group's path on the host, while the group
- * itself is mounted as the root. */
-static void find_one(struct memory *memory, const char *root, const char *group,
-                     const char *file)
+/*
+ * Looks for the counter in our cgroup, and then at the root of the hierarchy.
+ * In a container, /proc may show the cgroup's path on the host, while the
+ * cgroup itself is mounted as the root.
+ */
+static void find_counter_file(struct oom_counter *oom_counter, const char *root,
+                              const char *group, const char *file)
 {
-    if (!find(memory, root, group, file))
-        (void)find(memory, root, "/", file);
+    if (!try_counter_file(oom_counter, root, group, file))
+        (void)try_counter_file(oom_counter, root, "/", file);
 }
 
-void memory_begin(struct memory *memory)
+void oom_counter_begin(struct oom_counter *oom_counter)
 {
     char text[8192];
     char *rest = text;
@@ -61,7 +66,8 @@ void memory_begin(struct memory *memory)
 
     if (hf_proc_read("/proc/self/cgroup", text, sizeof(text)) < 0)
         return;
-    /* "number:controllers:group"; of version 2: "0::group". */
+    /* Each line is "number:controllers:group". The line for cgroup version 2
+     * has no controllers: "0::group". */
     while (rest) {
         char *group = strsep(&rest, "\n");
         char *list;
@@ -71,21 +77,23 @@ void memory_begin(struct memory *memory)
         if (group && !*list) {
             group_2 = group;
         } else if (group && hf_word_index(list, ",", "memory") >= 0) {
-            find_one(memory, VERSION_1, group, "memory.oom_control");
+            find_counter_file(oom_counter, VERSION_1, group,
+                              "memory.oom_control");
             return;
         }
     }
     if (group_2)
-        find_one(memory, VERSION_2, group_2, "memory.events");
+        find_counter_file(oom_counter, VERSION_2, group_2, "memory.events");
 }
 
-bool memory_ran_out(const struct memory *memory)
+bool oom_counter_has_risen(const struct oom_counter *oom_counter)
 {
-    return memory->path && read_count(memory->path) > memory->kills;
+    return oom_counter->path &&
+           read_count(oom_counter->path) > oom_counter->kills;
 }
 
-void memory_clear(struct memory *memory)
+void oom_counter_clear(struct oom_counter *oom_counter)
 {
-    free(memory->path);
-    memory->path = NULL;
+    free(oom_counter->path);
+    oom_counter->path = NULL;
 }

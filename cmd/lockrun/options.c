@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Parses and checks lockrun's command line; see options.h. */
 #include "cmd/lockrun/options.h"
 
 #include <stdlib.h>
@@ -81,8 +82,11 @@ static bool is_number(const char *text)
     return *text && text[strspn(text, "0123456789")] == '\0';
 }
 
-/* As flock(1) does. But users of services have shells that only refuse a login,
- * and some service managers put them into SHELL. */
+/*
+ * Returns the shell for -c, which is SHELL as in flock(1). We use /bin/sh
+ * instead if SHELL is unset or is a program that only refuses a login; service
+ * accounts have such shells, and some service managers put them into SHELL.
+ */
 static char *shell_of_user(void)
 {
     static const char usual[] = "/bin/sh";
@@ -128,8 +132,11 @@ static enum hf_err read_cluster_cron(struct lockrun_options *options,
         return refuse(error, "--cluster-cron cannot be used with -w, --watch, "
                              "--restart or -s: every host would run the job");
     options->is_try = options->skips = true;
-    /* Half of cron's shortest period: as much room for a host that is late as
-     * for one that is early the next time. */
+    /*
+     * The default is half of cron's shortest period. That tolerates a host that
+     * starts up to 30s late, and equally one that starts the next run up to 30s
+     * early.
+     */
     if (!options->hold_min.is_given)
         options->hold_min.span = hf_span_ms(30000);
     return HF_ERR_OK;
@@ -148,7 +155,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
         return HF_ERR_OK;
     options->joins = options->nested.index == 1;
     options->leftover = (enum leftover)options->leftover_word.index;
-    /* The worker of a service that has crashed must not keep the lock. */
+    /* With --restart, leftovers are killed by default, so that the workers of a
+     * crashed service do not keep the lock. */
     if (options->restarts && !options->leftover_word.is_given)
         options->leftover = LEFTOVER_KILL;
     if (options->is_cluster_cron && read_cluster_cron(options, error))
@@ -178,13 +186,20 @@ void options_add_defaults(struct lockrun_options *options,
 {
     const char *event = getenv("LOCK_EVENT");
 
-    /* A lockrun that fails in this hook must not start it again, for ever. */
+    /*
+     * Inside the failure hook, do not apply the configured hook again. A
+     * lockrun that fails there would otherwise start the hook in an endless
+     * loop.
+     */
     if (!options->on_failure && !(event && strcmp(event, "failure") == 0))
         options->on_failure = config->on_failure;
     if (options->on_failure && !options->on_failure[0])
         options->on_failure = NULL;
-    /* A setting for all jobs must not swallow the data of `lockrun dump |
-     * gzip`, a log, or what a person at a terminal is waiting for. */
+    /*
+     * The configured output_on_failure applies to all jobs, so honour it only
+     * under cron. Elsewhere it would swallow the data of `lockrun dump | gzip`,
+     * a log, or output that a person at a terminal is waiting for.
+     */
     if (options->output == OUTPUT_DEFAULT && config->output_on_failure &&
         strcmp(config->output_on_failure, "true") == 0 && is_output_mailed())
         options->output = OUTPUT_ON_FAILURE;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockrun's command line, checked as far as possible without a store.
- * options.def defines the options; they fill this struct, and options_read
- * derives the rest.
+ * Parses lockrun's command line, and checks it as far as is possible without a
+ * store. options.def defines the options, which fill the first part of struct
+ * lockrun_options; options_read derives the rest.
  */
 #ifndef LOCKRUN_OPTIONS_H
 #define LOCKRUN_OPTIONS_H
@@ -17,9 +17,11 @@
 
 enum { OUTPUT_DEFAULT, OUTPUT_ON_FAILURE, OUTPUT_ALWAYS };
 enum { LOG_TO_NONE, LOG_TO_JOURNAL, LOG_TO_SYSLOG };
+/* The values of --log, indexed by LOG_TO_* and terminated by NULL. */
 extern const char *const log_names[];
 
-/* The members that options.def names. */
+/* The parsed command line. The help texts in options.def explain the
+ * members. */
 struct lockrun_options {
     bool is_try;
     struct hf_opt_span wait;
@@ -60,21 +62,25 @@ struct lockrun_options {
     struct hf_opt_number explained;
 
     /* ---- derived by options_read ---- */
-    bool joins;                  /* --nested=join */
-    enum leftover leftover;      /* --leftover */
-    char **command;              /* the command to run, NULL-terminated */
-    char *shell_command[4];      /* room for it with -c */
-    char whole_key[HF_KEY_SIZE]; /* of `key`; "" when it is not given */
+    bool joins;             /* --nested=join */
+    enum leftover leftover; /* --leftover */
+    char **command;         /* the command to run, NULL-terminated */
+    char *shell_command[4]; /* the storage for `command` with -c */
+    /* The value of --key, completed to a full key; "" without --key. */
+    char whole_key[HF_KEY_SIZE];
 };
 
 extern const struct hf_tool lockrun_tool;
 
-/* `options` points into argv and the environment. For --help, --explain and
- * similar it has no command. Errors: USAGE. */
+/*
+ * Parses and checks the command line. `options` then points into argv and the
+ * environment. options->command stays NULL for --help, --explain and similar
+ * options. Errors: USAGE.
+ */
 enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
                          struct hf_opts *opts, struct hf_error *error);
-/* Fill in what the command line has left open. `options` then points into
- * `config`. */
+/* Takes the settings that the command line has not given from the configuration
+ * file. `options` then points into `config`. */
 void options_add_defaults(struct lockrun_options *options,
                           const struct hf_config *config);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Holds back the job's output for --output-on-failure; see output.h. */
+#include "cmd/lockrun/output.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,17 +17,28 @@
 
 #include "job/descriptors.h"
 
-/* Two parts fit into a mail. A piece never crosses the end of a part. */
+/*
+ * The collector keeps the first and the last PART bytes of the output, which
+ * together fit into a mail. It copies up to PIECE bytes at a time. PART is a
+ * multiple of PIECE, so that no piece spans two parts.
+ */
 enum { PART = 512 * 1024, PIECE = 32 * 1024 };
 
 struct collector {
     int pipe;
-    int file;      /* -1: output is passed on as it comes */
-    uint64_t size; /* of all that was written to the file */
+    /* The temporary file, or -1 if output is printed as it arrives. */
+    int file;
+    /* The number of bytes written to the file so far, including those that were
+     * overwritten later. */
+    uint64_t size;
     bool is_empty; /* the job has printed nothing so far */
 };
 
-/* The second part of the file is a ring. */
+/*
+ * Returns the file offset for byte `at` of the output. The first PART bytes are
+ * stored in order, and all later ones go into a ring buffer of PART bytes
+ * behind them.
+ */
 static off_t offset_of(uint64_t at)
 {
     return (off_t)(at < PART ? at : PART + at % PART);
@@ -72,7 +84,8 @@ static void print_kept(const struct collector *from)
     }
 }
 
-/* Returns the number of bytes read; 0: all writers are gone. */
+/* Copies one piece from the pipe to the file. Returns the number of bytes read,
+ * or 0 if all writers have closed the pipe. */
 static int copy_piece(struct collector *to)
 {
     static const char full[] =
@@ -103,7 +116,7 @@ static int open_file(void)
     char path[PATH_MAX];
     int fd;
 
-    /* /tmp is often in memory. */
+    /* The default is /var/tmp, because /tmp is often kept in memory. */
     if (!folder || !*folder)
         folder = "/var/tmp";
     snprintf(path, sizeof(path), "%s/lockrun-output.XXXXXX", folder);
@@ -124,7 +137,8 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     struct pollfd ready[] = {{.fd = pipe_fd, .events = POLLIN},
                              {.fd = lockrun_fd, .events = POLLIN}};
     struct collector collector = {.pipe = pipe_fd, .is_empty = true};
-    char prints = true; /* if lockrun dies without a word */
+    /* If lockrun dies without sending its decision, the output is printed. */
+    char prints = true;
     char dropped[4096];
     int left = 0;
 
@@ -138,14 +152,16 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
             ready[0].fd = -1;
     }
     (void)!read(lockrun_fd, &prints, 1);
-    /* Only what is there now: with --leftover=leave there may be no end. */
+    /* Copy only what is in the pipe now. With --leftover=leave, processes may
+     * keep the pipe open forever. */
     (void)ioctl(pipe_fd, FIONREAD, &left);
     for (int got = 1; left > 0 && got > 0; left -= got)
         got = copy_piece(&collector);
     if (prints)
         print_kept(&collector);
     (void)send(lockrun_fd, &collector.is_empty, 1, MSG_NOSIGNAL);
-    /* Processes that were left running must not die of SIGPIPE. */
+    /* Keep reading and discard the data, so that processes that were left
+     * running do not die of SIGPIPE. */
     descriptors_close_all_but(&pipe_fd, 1);
     while (read(pipe_fd, dropped, sizeof(dropped)) > 0)
         continue;
@@ -189,7 +205,9 @@ void output_decide(const struct output *output, bool prints)
 
 bool output_was_empty(const struct output *output)
 {
-    char is_empty = true; /* if the collector was killed, the output is lost */
+    /* If the collector was killed, it does not answer and the output is lost,
+     * which counts as empty. */
+    char is_empty = true;
 
     (void)recv(output->fd, &is_empty, 1, MSG_DONTWAIT);
     return is_empty;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Reports a run that failed or was refused; see report.h. */
+#include "cmd/lockrun/report.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -14,11 +15,15 @@
 #include "base/duration.h"
 #include "base/escape.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/run.h"
 
 enum { TEXT_SIZE = 1024, ENTRY_SIZE = 4096 };
 
-/* Not syslog(3), which waits for ever for a daemon that hangs, and hides
- * errors. */
+/*
+ * Sends one datagram to the log socket at `path`. We do not use syslog(3),
+ * because it waits forever for a log daemon that hangs, and does not report
+ * errors.
+ */
 static void send_entry(const struct run *run, const char *path,
                        const char *entry)
 {
@@ -49,7 +54,8 @@ static void write_log(const struct run *run, bool is_refused, int status)
         snprintf(entry, sizeof(entry), "%.600s failed: %s",
                  run->key[0] ? run->key : run->options->command[0],
                  run->reason);
-    /* A newline in somebody's note must not start a field of its own. */
+    /* Escape the text, so that a newline in a holder's note cannot start
+     * another field of the journal entry. */
     hf_escape_cut(text, sizeof(text), entry, strlen(entry));
     if (run->options->log.index == LOG_TO_SYSLOG) {
         snprintf(entry, sizeof(entry), "<%d>lockrun[%d]: %s",
@@ -81,7 +87,8 @@ static void explain_status(struct run *run, int status)
                  status, hf_duration_print(ran).text);
 }
 
-/* Returns whether the job has printed anything. */
+/* Tells the collector whether to print the job's output, and waits until it is
+ * done or a signal arrives. Returns whether the job has printed anything. */
 static bool finish_output(struct run *run, bool has_failed)
 {
     bool has_printed;
@@ -98,8 +105,9 @@ static bool finish_output(struct run *run, bool has_failed)
     return has_printed;
 }
 
-/* Cron sends a mail only if there is output. */
-static void tell_silent_failure(const struct run *run)
+/* Prints a line about a job that failed without any output. Cron sends a mail
+ * only if there is output, so the failure would otherwise go unnoticed. */
+static void report_silent_failure(const struct run *run)
 {
     char program[HF_PROGRAM_SIZE];
     char host[HF_HOST_SIZE] = "";
@@ -115,7 +123,7 @@ void report_end(struct run *run, int status)
     bool is_refused =
         run->cause && strcmp(run->cause, hf_err_name(HF_ERR_BUSY)) == 0;
     bool has_failed = status != 0 && !is_refused;
-    /* Whatever has set a reason has also printed it. */
+    /* If run->reason is set, the failure has already been printed. */
     bool is_silent = has_failed && !run->reason[0];
 
     if (is_silent)
@@ -128,5 +136,5 @@ void report_end(struct run *run, int status)
     if (has_failed)
         hooks_failure(run, run->reason, status);
     if (run->output.pid && !finish_output(run, has_failed) && is_silent)
-        tell_silent_failure(run);
+        report_silent_failure(run);
 }

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* The pause between two runs of --restart; see restart.h. */
+#include "cmd/lockrun/restart.h"
 
 #include <poll.h>
 #include <string.h>
 #include <sys/wait.h>
 
 #include "base/duration.h"
+#include "cmd/lockrun/run.h"
 
 #define PAUSE_FIRST hf_span_ms(1000)
 #define PAUSE_MOST hf_span_ms(30000)
-/* A job that ran for this long was healthy. */
+/* A job that ran for this long counts as healthy, so the pause starts again at
+ * PAUSE_FIRST. */
 #define HEALTHY hf_span_ms(60000)
 
-/* Would the next run fail in the same way, until a person changes something? */
-static bool is_hopeless(const char *cause)
+/* Whether the next run would fail in the same way, until a person changes
+ * something. */
+static bool is_permanent_failure(const char *cause)
 {
     return cause && (!strcmp(cause, "exec") ||
                      !strcmp(cause, hf_err_name(HF_ERR_USAGE)) ||
@@ -21,9 +25,12 @@ static bool is_hopeless(const char *cause)
                      !strcmp(cause, hf_err_name(HF_ERR_DENIED)));
 }
 
-/* Was it a signal to lockrun that ended the run? A SIGHUP that the job took as
- * "reload" does not count, nor does a job that was killed directly. */
-static bool was_stopped(const struct run *run)
+/*
+ * Whether a signal to lockrun ended the run. That is not the case if the job
+ * survived the signal, as it does when SIGHUP means "reload", or if somebody
+ * killed the job directly.
+ */
+static bool was_ended_by_signal(const struct run *run)
 {
     return run->was_told_to_end || run->late_signal ||
            (run->ended_by && (run->cause || run->ended_by == run->last_signal));
@@ -42,10 +49,11 @@ static int sleep_for(struct run *run, struct hf_span span)
 
         (void)ppoll(&ready, 1, &left, NULL);
         number = run_take_ending_signal(run);
-        /* Hooks, and in a container all orphans, are our children. */
+        /* Reap the children that have exited: the supervisors of hooks and, if
+         * lockrun is pid 1 of a container, all orphans. */
         while (waitpid(-1, NULL, WNOHANG) > 0)
             continue;
-        run_turn(run);
+        run_read_clocks(run);
     }
     return number;
 }
@@ -55,20 +63,22 @@ bool restart_pause(struct run *run, struct hf_span *pause, int *status)
     struct hf_span span;
     uint8_t random = 0;
 
-    /* Never beside processes of the last run. */
-    if (was_stopped(run) || is_hopeless(run->cause) || run->job.given_up ||
-        run->signals.fd < 0)
+    /* Among other cases, do not restart if processes of the last run could not
+     * be killed: the next run would overlap with them. */
+    if (was_ended_by_signal(run) || is_permanent_failure(run->cause) ||
+        run->job.given_up || run->signals.fd < 0)
         return false;
     pause->ns *= 2;
     if (pause->ns == 0 || run->run_time.ns >= HEALTHY.ns)
         *pause = PAUSE_FIRST;
     *pause = hf_span_min(*pause, PAUSE_MOST);
-    /* Half of it is random, so that hosts do not come back all at once. */
+    /* Sleep for a random time between half of the pause and all of it, so that
+     * hosts do not all retry at once. */
     (void)run->sys->random(run->sys, &random, sizeof(random));
     span = hf_span_ms(hf_span_to_ms_up(*pause) * (256 + random) / 512);
     say(&run->say, "this run ended with %d; asking for the lock again in %s",
         *status, hf_duration_print(span).text);
-    run_turn(run);
+    run_read_clocks(run);
     run->ended_by = sleep_for(run, span);
     if (run->ended_by)
         *status = STATUS_SIGNAL + run->ended_by;

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The steps of a run from start to exit, and the helpers that they share; see
+ * run.h.
+ */
 #include "cmd/lockrun/run.h"
 
 #include <errno.h>
@@ -12,15 +16,20 @@
 
 #include "base/duration.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/not_started.h"
+#include "cmd/lockrun/report.h"
+#include "cmd/lockrun/restart.h"
+#include "cmd/lockrun/run_event.h"
 
-void run_turn(struct run *run)
+void run_read_clocks(struct run *run)
 {
     run->now = run->sys->steady(run->sys);
     run->wall = run->sys->wall(run->sys);
 }
 
-/* With --verbose: what the lock service has decided, and why. */
-static void tell_trace(const struct run *run)
+/* With --verbose, prints the lock service's trace of what it has decided and
+ * why. */
+static void print_trace(const struct run *run)
 {
     const char *line = run->say.verbose ? hf_open_trace(run->transport) : NULL;
 
@@ -32,19 +41,18 @@ static void tell_trace(const struct run *run)
     }
 }
 
-enum hf_news run_next_news(struct run *run)
+enum hf_news run_next_session_event(struct run *run)
 {
     enum hf_news news;
 
-    run_turn(run);
+    run_read_clocks(run);
     news = hf_session_next(run->session, run->now, run->wall);
-    tell_trace(run);
-    /* A renewal may have taken a while. */
-    run_turn(run);
+    print_trace(run);
+    /* Read the clocks again, because a renewal may have taken a while. */
+    run_read_clocks(run);
     return news;
 }
 
-/* Waits until a descriptor is readable, or until `at`. */
 void run_wait(struct run *run, struct hf_time at, int events_fd)
 {
     struct pollfd ready[] = {
@@ -58,10 +66,10 @@ void run_wait(struct run *run, struct hf_time at, int events_fd)
 
     hf_sys_poll(run->sys, ready, sizeof(ready) / sizeof(ready[0]),
                 hf_time_min(at, hf_session_wake_at(run->session)));
-    run_turn(run);
+    run_read_clocks(run);
 }
 
-static void tell_notice(struct run *run)
+static void print_store_notice(struct run *run)
 {
     const char *notice = hf_open_notice(run->transport);
 
@@ -90,18 +98,17 @@ int run_fail(struct run *run, const struct hf_error *error)
     return hf_err_status(error->code);
 }
 
-int run_take_signals(struct run *run)
+int run_capture_signals(struct run *run)
 {
     struct hf_error error;
 
-    if (run->signals.fd >= 0 || signals_take(&run->signals))
+    if (run->signals.fd >= 0 || signals_capture(&run->signals))
         return 0;
     (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
                              "cannot watch for signals");
     return run_fail(run, &error);
 }
 
-/* Whether a signal ended the wait: its number, otherwise 0. */
 int run_take_ending_signal(struct run *run)
 {
     struct arrived arrived;
@@ -110,16 +117,15 @@ int run_take_ending_signal(struct run *run)
         if (signal_ends(arrived.number))
             return arrived.number;
         if (signal_stops(arrived.number))
-            signals_stop_us();
+            signals_stop_self();
     }
     return 0;
 }
 
-/* An unread signal would end each wait at once, so that the loop would spin. */
-void run_see_session_out(struct run *run)
+void run_wait_for_session_end(struct run *run)
 {
     for (;;) {
-        enum hf_news news = run_next_news(run);
+        enum hf_news news = run_next_session_event(run);
         int number;
 
         if (news == HF_NEWS_RELEASED || news == HF_NEWS_ENDED ||
@@ -128,6 +134,8 @@ void run_see_session_out(struct run *run)
         if (news != HF_NEWS_NONE)
             continue;
         run_wait(run, HF_TIME_NEVER, -1);
+        /* Read the signals, because an unread signal would end each wait
+         * immediately and make this loop spin. */
         number = run_take_ending_signal(run);
         if (!run->late_signal)
             run->late_signal = number;
@@ -147,10 +155,10 @@ static int open_store(struct run *run)
 
     if (hf_open(run->sys, &run->store, &run->transport, &error))
         return run_fail(run, &error);
-    tell_notice(run);
+    print_store_notice(run);
     say_step(&run->say, "the store is %s%s%s", run->transport->name,
              name.from ? ", named by " : "", name.from ? name.from : "");
-    tell_trace(run); /* keeps a trace from here on */
+    print_trace(run); /* The first call turns the trace on. */
     return 0;
 }
 
@@ -169,18 +177,18 @@ static int get_random(struct run *run, void *to, size_t size)
 int run_open_session(struct run *run)
 {
     struct hf_session_options with = {
-        .ttl_ms = run->options->ttl.is_given
-                      ? hf_span_to_ms_up(run->options->ttl.span)
-                      : 0,
         .hold_min = run->options->hold_min.span,
-        .grace = run->options->grace.is_given ? run->options->grace.span
-                                              : (struct hf_span){-1},
+        .grace = {-1},
     };
     struct hf_error error;
     int failed;
 
+    if (run->options->ttl.is_given)
+        with.ttl_ms = hf_span_to_ms_up(run->options->ttl.span);
+    if (run->options->grace.is_given)
+        with.grace = run->options->grace.span;
     if (run->session) {
-        run_turn(run);
+        run_read_clocks(run);
         hf_session_free(run->session, run->now, run->wall);
         run->session = NULL;
     }
@@ -191,13 +199,14 @@ int run_open_session(struct run *run)
     if (failed)
         return failed;
     run->session = hf_session_new(run->transport, &with);
-    if (!run->session)
-        (void)hf_error_set(&error, HF_ERR_NOMEM,
-                           "out of memory for the session");
-    return run->session ? 0 : run_fail(run, &error);
+    if (run->session)
+        return 0;
+    (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory for the session");
+    return run_fail(run, &error);
 }
 
-/* Signals still have their default effect here. */
+/* Sleeps for the random time of --jitter. Signals are not captured yet, so they
+ * can end lockrun in the usual way during the sleep. */
 static int sleep_jitter(struct run *run)
 {
     struct hf_span most = run->options->jitter.span;
@@ -205,7 +214,8 @@ static int sleep_jitter(struct run *run)
     uint64_t random;
     int failed;
 
-    /* Only before the first run of --restart. */
+    /* With --restart, sleep only before the first run. Later runs inherit the
+     * open signalfd. */
     if (most.ns <= 0 || run->signals.fd >= 0)
         return 0;
     failed = get_random(run, &random, sizeof(random));
@@ -234,10 +244,11 @@ static int open_events(struct run *run)
         run->say.events = &run->events;
         return 0;
     }
-    /* Without --json-fd a closed standard error is no reason not to run. */
+    /* With plain --json, the job runs even if standard error is closed. Only an
+     * unusable --json-fd is an error. */
     if (options->is_json)
         return 0;
-    (void)events_refuse(number, &error);
+    (void)events_fd_error(number, &error);
     return run_fail(run, &error);
 }
 
@@ -257,12 +268,15 @@ static int find_program(struct run *run)
     return status;
 }
 
-/* If we wait for hooks or output, or another run follows, we must not keep the
- * store open. Otherwise the process exits next, and the kernel closes it. */
-static void leave_store(struct run *run)
+/*
+ * Finishes with the store. We close it properly if lockrun still has to wait
+ * for hooks or output, or if another run follows. Otherwise the process exits
+ * next, and we leave the closing to the kernel.
+ */
+static void close_store(struct run *run)
 {
-    tell_notice(run);
-    if (hooks_run(run) || run->options->on_failure || run->output.pid ||
+    print_store_notice(run);
+    if (hooks_are_running(run) || run->options->on_failure || run->output.pid ||
         run->options->restarts)
         run->transport->ops->close(run->transport);
     else
@@ -270,11 +284,12 @@ static void leave_store(struct run *run)
 }
 
 /*
- * A shell that runs a script stops it at ^C only if the command that it waited
- * for was killed by SIGINT; an exit status of 130 lets the script continue with
- * its next line. The first process of a container cannot kill itself.
+ * Exits with `status`, or dies of SIGINT if that signal ended the run. At ^C a
+ * shell aborts its script only if the command that it waited for was killed by
+ * SIGINT; after a normal exit with 130 the script would continue. The exit() is
+ * still reached in pid 1 of a container, which cannot kill itself.
  */
-static _Noreturn void end(const struct run *run, int status)
+static _Noreturn void exit_run(const struct run *run, int status)
 {
     const struct sigaction usual = {.sa_handler = SIG_DFL};
     sigset_t interrupt;
@@ -289,7 +304,8 @@ static _Noreturn void end(const struct run *run, int status)
     exit(status);
 }
 
-/* Returns the exit status. */
+/* Performs one run, from finding the program to waiting for the hooks. Returns
+ * the exit status. */
 static int run_once(struct run *run)
 {
     bool is_held = false;
@@ -302,7 +318,7 @@ static int run_once(struct run *run)
     if (!status)
         status = sleep_jitter(run);
     if (!status && run->options->restarts)
-        status = run_take_signals(run);
+        status = run_capture_signals(run);
     if (!status)
         status = open_store(run);
     if (!status)
@@ -314,33 +330,34 @@ static int run_once(struct run *run)
     if (is_held) {
         struct hf_time granted_at = run->now;
 
-        tell_notice(run);
+        print_store_notice(run);
         status = run_job(run);
         run->run_time = hf_time_since(run->now, granted_at);
     }
     if (run->session) {
-        run_turn(run);
+        run_read_clocks(run);
         hf_session_free(run->session, run->now, run->wall);
     }
     if ((is_held ? !status : run->was_refused) &&
         run->options->expect_every.is_given)
         run_expect(run, is_held);
     if (run->transport)
-        leave_store(run);
+        close_store(run);
     if (is_held)
         job_clear(&run->job);
     report_end(run, status);
     number = hooks_finish(run);
     if (number)
         run->late_signal = number;
-    /* ^C ends the script around us, whatever lockrun was doing. */
+    /* A ^C while we wait for hooks must also abort the script that called
+     * lockrun. */
     if (number == SIGINT) {
         run->ended_by = SIGINT;
         run->cause = "signal";
         status = STATUS_SIGNAL + SIGINT;
     }
     run_event_ended(run, status);
-    memory_clear(&run->memory);
+    oom_counter_clear(&run->oom_counter);
     return status;
 }
 
@@ -361,15 +378,17 @@ _Noreturn void run_command(struct hf_sys *sys,
             .signals = signals,
             .store = {.store = options->store,
                       .classes = getenv("HOLDFAST_CLASSES")},
-            .keeper = {.is_new = true},
+            .state_writer = {.is_new = true},
             .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}, {.fd = -1}},
         };
         int status = run_once(&run);
 
         if (!options->restarts || !restart_pause(&run, &pause, &status))
-            end(&run, status);
+            exit_run(&run, status);
         signals = run.signals;
         program_clear(&run.program);
-        hf_sys_init_real(sys); /* the next store may have another clock */
+        /* Reset the choice of clock, because the next run's store may use
+         * another one. */
+        hf_sys_init_real(sys);
     }
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Writes the --json events about a run; see run_event.h. */
+#include "cmd/lockrun/run_event.h"
 
 #include "client/hold_json.h"
+#include "cmd/lockrun/run.h"
 
 /* The name of the JSON object for each kind of holder. */
 static const char *const relations[] = {
@@ -110,7 +112,7 @@ void run_event_ended(const struct run *run, int status)
         hf_json_i64(&event.json, "job_status", run->job.status);
     else
         hf_json_null(&event.json, "job_status");
-    if (memory_ran_out(&run->memory))
+    if (oom_counter_has_risen(&run->oom_counter))
         hf_json_bool(&event.json, "out_of_memory", true);
     event_end(&event);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Prints messages for people; see say.h. */
 #include "cmd/lockrun/say.h"
 
 #include <stdarg.h>
@@ -10,7 +11,7 @@
 #include "cmd/lockrun/event.h"
 #include "cmd/lockrun/write_line.h"
 
-/* Below PIPE_BUF, so that a write to a pipe is atomic. */
+/* The limit is below PIPE_BUF, so that writing a line to a pipe is atomic. */
 enum { LINE_MAX_BYTES = 2048 };
 
 static void put_text(const char *text)
@@ -39,7 +40,7 @@ say_line(const struct say *say, const char *format, va_list args)
         hf_json_text(&event.json, "text", text);
         event_end(&event);
     }
-    if (!say->events || !say->events->are_instead)
+    if (!say->events || !say->events->replaces_messages)
         put_text(text);
 }
 

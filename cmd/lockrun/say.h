@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Messages for people: lines on standard error, one per call. lockrun has
- * timers to serve, so it never blocks on a slow reader and never dies of
- * SIGPIPE: a line that cannot be written immediately is dropped. This is not a
- * log.
+ * Prints messages for people on standard error, one line per call. lockrun must
+ * renew its lease on time, so this module never blocks on a slow reader and
+ * never dies of SIGPIPE. A line that cannot be written immediately is dropped,
+ * so these messages are not a reliable log.
  */
 #ifndef LOCKRUN_SAY_H
 #define LOCKRUN_SAY_H
@@ -14,13 +14,13 @@ struct events;
 
 struct say {
     bool verbose;
-    struct events *events; /* --json (event.h); NULL: not requested */
+    struct events *events; /* the output of --json (event.h), or NULL */
 };
 
 /* Prints "lockrun: TEXT" and a newline; control characters are escaped. */
 void say(const struct say *say, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* The same, but only with --verbose: for the steps of a run. */
+/* Like say, but prints only with --verbose. Use this for the steps of a run. */
 void say_step(const struct say *say, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

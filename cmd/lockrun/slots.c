@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Chooses the slot or the turn that a run requests next; see slots.h. */
+#include "cmd/lockrun/slots.h"
 
 #include <ctype.h>
 #include <poll.h>
@@ -11,8 +12,13 @@
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/nested.h"
+#include "cmd/lockrun/run.h"
+#include "cmd/lockrun/run_event.h"
 
-/* A poll reads the lease of each holder, so many slots are polled less often.
+/*
+ * The polling interval is POLL_MS plus POLL_MS_PER_SLOT for each slot. It grows
+ * with the number of slots, because each poll reads the lease of every holder.
  */
 enum { POLL_MS = 200, POLL_MS_PER_SLOT = 4 };
 enum { TURN_TTL_MS = 10000 };
@@ -65,7 +71,7 @@ const struct hf_hold_info *slots_holder(const struct hf_request *list,
 {
     for (size_t i = 0; i < list->out.records.info_count; i++) {
         if (hf_key_slot(list->out.records.infos[i].key) == slot &&
-            !busy_is_over(&list->out.records.infos[i]))
+            !busy_is_stale(&list->out.records.infos[i]))
             return &list->out.records.infos[i];
     }
     return NULL;
@@ -73,9 +79,9 @@ const struct hf_hold_info *slots_holder(const struct hf_request *list,
 
 /* ---- turns --------------------------------------------------------------- */
 
-static enum hf_news turn_news(struct run *run, const struct turn *turn)
+static enum hf_news next_turn_event(struct run *run, const struct turn *turn)
 {
-    run_turn(run);
+    run_read_clocks(run);
     return hf_session_next(turn->session, run->now, run->wall);
 }
 
@@ -83,9 +89,9 @@ static void end_turn(struct run *run, struct turn *turn)
 {
     if (!turn->session)
         return;
-    run_turn(run);
+    run_read_clocks(run);
     hf_session_release(turn->session, run->now, run->wall);
-    while (turn_news(run, turn) != HF_NEWS_RELEASED) {
+    while (next_turn_event(run, turn) != HF_NEWS_RELEASED) {
         struct pollfd ready = {.fd = hf_session_fd(turn->session),
                                .events = POLLIN};
 
@@ -94,7 +100,7 @@ static void end_turn(struct run *run, struct turn *turn)
     hf_session_free(turn->session, run->now, run->wall);
     turn->transport->ops->close(turn->transport);
     *turn = (struct turn){.session = NULL};
-    run_turn(run);
+    run_read_clocks(run);
 }
 
 void slots_end_turns(struct run *run)
@@ -108,7 +114,7 @@ static void renew_turns(struct run *run)
     for (size_t i = 0; i < TURN_COUNT; i++) {
         const struct turn *turn = &run->slots.turns[i];
 
-        while (turn->session && turn_news(run, turn) != HF_NEWS_NONE)
+        while (turn->session && next_turn_event(run, turn) != HF_NEWS_NONE)
             continue;
         if (!turn->session || !hf_session_is_lost(turn->session))
             continue;
@@ -134,7 +140,7 @@ int slots_fd(const struct slots *slots, enum turn_kind kind)
 
 struct hf_time slots_wake_at(const struct slots *slots)
 {
-    struct hf_time at = slots->is_choosing ? slots->look_at : HF_TIME_NEVER;
+    struct hf_time at = slots->is_choosing ? slots->poll_at : HF_TIME_NEVER;
 
     for (size_t i = 0; i < TURN_COUNT; i++) {
         if (slots->turns[i].session)
@@ -150,9 +156,12 @@ static bool may_wait(const struct run *run)
     return !hf_time_reached(run->slots.until, run->now);
 }
 
-/* The first in line holds a turn, so its death stops the line. An arbiter sees
- * that only when the lease ends, which must not take as long as for a job. 0:
- * as for the job. */
+/*
+ * Returns the TTL for the lease of a turn, or 0 to use the job's TTL. If the
+ * holder of the turn dies, the whole queue waits for it, and an arbiter notices
+ * the death only when the lease expires. So with an arbiter a turn gets a short
+ * TTL.
+ */
 static int64_t ttl_of_turn(const struct run *run)
 {
     int64_t ttl_ms =
@@ -161,7 +170,8 @@ static int64_t ttl_of_turn(const struct run *run)
     return hf_supports(run->transport, HF_FEATURE_MANY_HOSTS) ? ttl_ms : 0;
 }
 
-/* Ask for run->key. Only a turn is waited for. */
+/* Requests run->key, which is the key of `turn`, or of a slot if `turn` is
+ * NULL. Only a request for a turn waits in a queue. */
 static void send_request(struct run *run, struct turn *turn,
                          const char *why_busy)
 {
@@ -209,29 +219,33 @@ static void request_turn_of_host(struct run *run)
                  "another job on this host wants a slot");
 }
 
-static void pause_looking(struct run *run)
+static void schedule_next_poll(struct run *run)
 {
     struct slots *slots = &run->slots;
     struct hf_span pause =
         hf_span_ms(POLL_MS + POLL_MS_PER_SLOT * slots->count);
 
     memset(slots->tried, 0, sizeof(slots->tried));
-    slots->look_at = hf_time_min(slots->until, hf_time_add(run->now, pause));
+    slots->poll_at = hf_time_min(slots->until, hf_time_add(run->now, pause));
 }
 
-static void wait_for(struct run *run, const struct hf_hold_info *holder)
+static void wait_for_slot(struct run *run, const struct hf_hold_info *holder)
 {
     if (holder)
         memcpy(run->key, holder->key, sizeof(run->key));
-    if (!run->knows_holder) {
+    if (!run->has_begun_waiting) {
         say_step(&run->say, "waiting for a slot of %s", run->slots.key);
         run_event_busy(run, EVENT_WAITING, holder);
     }
-    run->knows_holder = true;
-    pause_looking(run);
+    run->has_begun_waiting = true;
+    schedule_next_poll(run);
 }
 
-/* Even for a free slot we queue, rather than overtake a waiter. */
+/*
+ * Whether we must queue for the turn before we take a free slot. We do so if
+ * another job holds the turn or waits for it, so that we do not overtake that
+ * job.
+ */
 static bool must_queue(struct run *run)
 {
     struct hf_request show = {.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
@@ -246,14 +260,17 @@ static bool must_queue(struct run *run)
     is_taken = hf_call(run->sys, run->transport, &show, NULL) ||
                show.out.records.info_count > 0;
     hf_request_clear(&show);
-    run_turn(run);
+    run_read_clocks(run);
     return is_taken;
 }
 
-/* With --one-per-host: the record of a slot that this host has, or NULL. One
- * that seems to be over counts too, because its lease may still be renewed. */
-static const struct hf_hold_info *of_this_host(const struct slots *slots,
-                                               const struct hf_request *list)
+/*
+ * With --one-per-host, returns the record of a slot that this host holds, or
+ * NULL. A record whose lease appears to have expired counts too, because its
+ * holder may still renew the lease.
+ */
+static const struct hf_hold_info *
+find_slot_of_this_host(const struct slots *slots, const struct hf_request *list)
 {
     const struct hf_hold_info *found = NULL;
 
@@ -264,7 +281,7 @@ static const struct hf_hold_info *of_this_host(const struct slots *slots,
         if (info->kind == HF_WAITER || info->is_foreign ||
             strcmp(info->who.host, slots->host) != 0)
             continue;
-        if (!busy_is_over(info))
+        if (!busy_is_stale(info))
             return info;
         if (hf_key_slot(info->key) <= slots->count)
             found = info;
@@ -272,10 +289,14 @@ static const struct hf_hold_info *of_this_host(const struct slots *slots,
     return found;
 }
 
-/* A slot that is worth a try, or 0. To take that of `own` ends its holder. */
-static unsigned free_slot(const struct slots *slots,
-                          const struct hf_request *list,
-                          const struct hf_hold_info *own)
+/*
+ * Returns the number of a slot that looks free and that we have not tried yet,
+ * or 0. If this host has the expired hold `own`, only that slot qualifies:
+ * taking it ends the old hold, so that the host never has two slots.
+ */
+static unsigned find_free_slot(const struct slots *slots,
+                               const struct hf_request *list,
+                               const struct hf_hold_info *own)
 {
     for (unsigned slot = 1; slot <= slots->count; slot++) {
         if (!slots->tried[slot] && !slots_holder(list, slot) &&
@@ -285,45 +306,56 @@ static unsigned free_slot(const struct slots *slots,
     return 0;
 }
 
-/* When the wait is over we ask for a key that blocks us, so that the store has
- * the last word and names the holder. */
-static void choose(struct run *run, const struct hf_request *list)
+/*
+ * Decides from the list of slots whether to request a slot, request a turn, or
+ * poll again later. When the time to wait is over, we request a slot even if it
+ * looks taken, so that the store makes the final decision and names the holder.
+ */
+static void choose_next_request(struct run *run, const struct hf_request *list)
 {
     struct slots *slots = &run->slots;
-    const struct hf_hold_info *own = of_this_host(slots, list);
-    unsigned slot = free_slot(slots, list, own);
+    const struct hf_hold_info *own = find_slot_of_this_host(slots, list);
+    unsigned slot = find_free_slot(slots, list, own);
 
+    /* If we cannot take a slot because of our own host, release the common turn
+     * so that other hosts can proceed. */
     if (needs_turn_of_host(slots) || (own && !slot))
-        end_turn(run, &slots->turns[TURN_OF_ALL]); /* other hosts may go */
+        end_turn(run, &slots->turns[TURN_OF_ALL]);
     if (needs_turn_of_host(slots))
         request_turn_of_host(run);
     else if (slot && !must_queue(run))
         request_slot(run, slot, NULL);
+    else if (!slot && !may_wait(run) && own)
+        request_slot(run, hf_key_slot(own->key),
+                     "this host has a slot already");
     else if (!slot && !may_wait(run))
-        request_slot(run, own ? hf_key_slot(own->key) : 1,
-                     own ? "this host has a slot already"
-                         : "all slots are taken");
+        request_slot(run, 1, "all slots are taken");
     else if (!slot && (own || slots->turns[TURN_OF_ALL].session))
-        wait_for(run, own ? own : slots_holder(list, 1));
+        wait_for_slot(run, own ? own : slots_holder(list, 1));
     else
         request_turn_of_all(run);
 }
 
-/* What a waiter in the queue of a key would sit out. */
-static bool sits_out(struct run *run, const struct hf_error *error)
+/*
+ * Whether to keep waiting after this error; if so, schedules the next poll.
+ * Like a waiter for an ordinary key, we wait through an outage, an overload or
+ * a freeze for as long as our time lasts.
+ */
+static bool waits_after_error(struct run *run, const struct hf_error *error)
 {
     if ((!hf_err_is_outage(error->code) && error->code != HF_ERR_OVERLOADED &&
          error->code != HF_ERR_FROZEN) ||
         !may_wait(run))
         return false;
-    pause_looking(run);
+    schedule_next_poll(run);
     return true;
 }
 
 bool slots_may_retry(struct run *run)
 {
     run->slots.was_refused = true;
-    return run->slots.count && sits_out(run, hf_session_error(run->session));
+    return run->slots.count &&
+           waits_after_error(run, hf_session_error(run->session));
 }
 
 int slots_tick(struct run *run)
@@ -336,19 +368,20 @@ int slots_tick(struct run *run)
 
     renew_turns(run);
     if (!run->slots.is_choosing ||
-        !hf_time_reached(run->slots.look_at, run->now))
+        !hf_time_reached(run->slots.poll_at, run->now))
         return 0;
     err = slots_list(&run->slots, run->sys, run->transport, &list, &error);
-    run_turn(run);
-    /* If each job waited for a second slot, none would ever end. */
-    outer = run->knows_holder ? NULL : nested_among(&list);
+    run_read_clocks(run);
+    /* Check whether an outer lockrun already holds a slot. If the job in each
+     * slot waited for a second slot, none of them would ever end. */
+    outer = run->has_begun_waiting ? NULL : nested_among(&list);
     if (err) {
-        status = sits_out(run, &error) ? 0 : run_fail(run, &error);
+        status = waits_after_error(run, &error) ? 0 : run_fail(run, &error);
     } else if (outer) {
         memcpy(run->key, outer->key, sizeof(run->key));
         status = nested_end(run, outer);
     } else {
-        choose(run, &list);
+        choose_next_request(run, &list);
     }
     hf_request_clear(&list);
     return status;
@@ -360,7 +393,8 @@ int slots_granted(struct run *run, bool *is_held)
     struct hf_error error;
 
     if (slots->asked_turn) {
-        /* A transport serves one session. */
+        /* A transport serves only one session. So the turn keeps the present
+         * transport and session, and the run opens new ones. */
         *slots->asked_turn = (struct turn){run->transport, run->session};
         run->transport = NULL;
         run->session = NULL;
@@ -369,15 +403,18 @@ int slots_granted(struct run *run, bool *is_held)
             return run_fail(run, &error);
         return run_open_session(run);
     }
-    /* If the turn of this host has ended since we read the slots, another job
-     * of this host may have taken one. And the slot that blocked this host may
-     * be beyond ours. */
+    /*
+     * We got a slot, but must release it again in two cases. If we have lost
+     * the turn of this host since we listed the slots, another job of this host
+     * may have taken a slot too. And if we requested the slot that blocked this
+     * host, its number may exceed our own --slots.
+     */
     renew_turns(run);
     *is_held =
         !needs_turn_of_host(slots) && hf_key_slot(run->key) <= slots->count;
     if (*is_held)
         return 0;
     hf_session_release(run->session, run->now, run->wall);
-    run_see_session_out(run);
+    run_wait_for_session_end(run);
     return run_open_session(run);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The second part of a run: the job and its lease, until both have ended. */
+/*
+ * The second part of a run: starts the job, and supervises the job and its
+ * lease until both have ended.
+ */
 #include <unistd.h>
 
 #include "base/duration.h"
@@ -8,16 +11,19 @@
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/mailed.h"
 #include "cmd/lockrun/run.h"
+#include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/unlocked.h"
 
-/* After the lease has expired, wait at least this long for killed processes to
- * go. */
+/* After SIGKILL, we wait for the job's processes to disappear until the lease
+ * expires, but at least this long. */
 #define GIVE_UP_AFTER hf_span_ms(5000)
 
-/* A longer delay than this is reported as a stall, not as jitter. */
-#define STOOD_STILL hf_span_ms(1000)
+/* If lockrun was delayed for longer than this, it prints a warning about the
+ * stall. Shorter delays are ordinary scheduling jitter. */
+#define STALL_THRESHOLD hf_span_ms(1000)
 
 /* Reasons for which a job was stopped. */
-static const char guarded_reason[] =
+static const char guardian_reason[] =
     "lockrun was stalled when the lease was about to expire";
 static const char late_reason[] =
     "the lease was about to expire before the command had started";
@@ -29,10 +35,10 @@ static const char *too_long_reason(const struct run *run)
     return run->options->max_run.is_given ? max_run_reason : hold_max_reason;
 }
 
-static enum hf_err tell_phase(struct run *run, enum hf_lease_phase phase,
-                              const char *cgroup)
+static enum hf_err record_phase(struct run *run, enum hf_lease_phase phase,
+                                const char *cgroup)
 {
-    run_turn(run);
+    run_read_clocks(run);
     return hf_session_job(run->session, phase, cgroup, run->now, run->wall);
 }
 
@@ -45,7 +51,11 @@ static struct hf_span grace_of(const struct run *run)
                                               run->options, &run->rules));
 }
 
-/* It is named after the session; a job without one gets a random name. */
+/*
+ * Creates the job's cgroup, and returns its path or NULL. The cgroup is named
+ * after the session; a job that runs without a lock has no session, and gets a
+ * random name.
+ */
 static const char *make_cgroup(struct run *run)
 {
     uint8_t random[HF_SESSION_ID_SIZE / 2];
@@ -59,8 +69,11 @@ static const char *make_cgroup(struct run *run)
     return job_make_cgroup(&run->job, name);
 }
 
-/* The session file, if the store has its own notes in it. An arbiter does not:
- * the file then has nothing but LOCK_STATE. */
+/*
+ * Returns the descriptor of the session file, in which a local store keeps
+ * track of the job. With an arbiter the result is -1, because the file then
+ * holds only the state that the job reads through LOCK_STATE.
+ */
 static int store_fd(const struct run *run)
 {
     return hf_session_is_local(run->session) ? hf_session_state_fd(run->session)
@@ -71,60 +84,70 @@ static struct guardian_limits limits_of(const struct run *run)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
-    /* Early enough that the guardian does not end a job that may go on. */
-    if (run->is_unlocked || unlocked_may_go_on(run))
+    /*
+     * Give the guardian no deadline if the job runs without a lock or may
+     * continue without one. We lift the deadline in advance, so that the
+     * guardian cannot end such a job before lockrun has decided.
+     */
+    if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
                                         HF_TIME_NEVER};
     return (struct guardian_limits){
         .term_at = hf_deadline_term_at(deadline),
         .kill_at = hf_deadline_kill_at(deadline),
-        .over_at = hf_time_add(deadline->sent_at, deadline->ttl),
+        .expires_at = hf_time_add(deadline->sent_at, deadline->ttl),
     };
 }
 
 /* Returns 0 if the job was started, otherwise an exit status; then no process
  * of the job is left. */
-static int start_in(struct run *run, struct spawn *spawn, size_t words_added)
+static int start_in_cgroup(struct run *run, struct spawn *spawn,
+                           size_t words_added)
 {
-    const struct guardian_orders orders = {
+    const struct guardian_options options = {
         .sys = run->sys,
         .state_fd = store_fd(run),
         .grace = grace_of(run),
         .limits = limits_of(run),
-        .leaves = run->options->leftover == LEFTOVER_LEAVE,
+        .leaves_running = run->options->leftover == LEFTOVER_LEAVE,
     };
     bool needs_no_cgroup = false;
     struct hf_error error = {.text = ""};
     const char *cgroup = make_cgroup(run);
     int status;
 
-    /* Without a cgroup the guardian records this itself, right before it starts
-     * the command. */
-    if (cgroup && tell_phase(run, HF_PHASE_STARTED, cgroup))
+    /* With a cgroup, record the start now. Without a cgroup the guardian
+     * records it, right before it starts the command. */
+    if (cgroup && record_phase(run, HF_PHASE_STARTED, cgroup))
         return run_fail(run, hf_session_error(run->session));
-    status = job_start(&run->job, &orders, spawn, words_added, &needs_no_cgroup,
-                       &error);
+    status = job_start(&run->job, &options, spawn, words_added,
+                       &needs_no_cgroup, &error);
     if (needs_no_cgroup) {
         job_drop_cgroup(&run->job);
         cgroup = NULL;
-        if (tell_phase(run, HF_PHASE_NOTHING_STARTED, NULL))
+        if (record_phase(run, HF_PHASE_NOTHING_STARTED, NULL))
             return run_fail(run, hf_session_error(run->session));
-        status = job_start(&run->job, &orders, spawn, words_added,
+        status = job_start(&run->job, &options, spawn, words_added,
                            &needs_no_cgroup, &error);
     }
-    if (status)
+    if (status) {
         run_set_reason(run, error.text);
-    if (status)
         say(&run->say, "%s", error.text);
-    /* The guardian has written this to the session file; update the session
-     * too. */
-    else if (!cgroup && !guardian_saw_all_gone(&run->job.guardian))
-        (void)!tell_phase(run, HF_PHASE_STARTED, NULL);
-    return status;
+        return status;
+    }
+    /* Without a cgroup, the guardian has recorded the start in the session
+     * file. Bring our session up to date too. */
+    if (!cgroup && !guardian_saw_all_gone(&run->job.guardian))
+        (void)!record_phase(run, HF_PHASE_STARTED, NULL);
+    return 0;
 }
 
-/* Under cron, a warning at each start would be a mail for each run. There it
- * is printed only when lockrun has stopped the job. */
+/*
+ * Warns that the program, such as docker or ssh, does its work where lockrun
+ * cannot stop it. Normally this is printed at the start. Under cron that would
+ * cause a mail for each run, so there it is printed only after lockrun has
+ * stopped the job.
+ */
 static void warn_of_work_elsewhere(const struct run *run)
 {
     say(&run->say,
@@ -153,8 +176,11 @@ static int start_job(struct run *run)
         .program = &run->program,
         .argv = run->options->command,
         .signals = &run->signals,
-        /* With --leftover=leave the job does not inherit the session file: its
-         * lock would make abandoned processes look like a running job. */
+        /*
+         * With --leftover=leave the job does not inherit the session file. The
+         * file lock on it would make the processes that are left running look
+         * like a running job.
+         */
         .session_fd =
             run->options->leftover == LEFTOVER_LEAVE ? -1 : store_fd(run),
         .closed = run->closed,
@@ -171,14 +197,16 @@ static int start_job(struct run *run)
     activation_find(&activation, environment.list, getpid());
     spawn.envp = environment.list;
     if (!run->is_unlocked)
-        keeper_write(&run->keeper, run->session, run->sys, &run->say);
-    if (program_sends_work_away(run->program.absolute) && !is_output_mailed())
+        state_writer_update(&run->state_writer, run->session, run->sys,
+                            &run->say);
+    if (program_runs_work_elsewhere(run->program.absolute) &&
+        !is_output_mailed())
         warn_of_work_elsewhere(run);
     if (run->options->output == OUTPUT_ON_FAILURE)
         spawn.output_fd = output_start(&run->output, &run->say);
     if (spawn.output_fd)
         tree_spare(&run->job.tree, run->output.pid);
-    status = start_in(run, &spawn, environment.added);
+    status = start_in_cgroup(run, &spawn, environment.added);
     if (spawn.output_fd)
         close(spawn.output_fd);
     environment_clear(&environment);
@@ -198,12 +226,12 @@ static int start_job(struct run *run)
     return 0;
 }
 
-static void tell_renewed(const struct run *run)
+static void report_renewal(const struct run *run)
 {
     const struct hf_class *rules = &run->rules;
     struct hf_span stood = hf_session_stood(run->session);
 
-    if (stood.ns < STOOD_STILL.ns) {
+    if (stood.ns < STALL_THRESHOLD.ns) {
         say_step(&run->say, "renewed the lease again");
         return;
     }
@@ -225,7 +253,11 @@ static void stop_for_lease(struct run *run)
                     deadline->grace);
     struct hf_span rounded = hf_span_ms(hf_span_to_ms_up(left));
 
-    /* The store has answered: two operators have revoked the hold. */
+    /*
+     * HF_ERR_LOST means that the store did answer, and said that operators have
+     * revoked the hold. Any other error means that we could not renew the
+     * lease.
+     */
     if (why->code == HF_ERR_LOST)
         say(&run->say, "%s: %s; sent SIGTERM to the job, SIGKILL follows in %s",
             run_name(run), why->text, hf_duration_print(rounded).text);
@@ -238,7 +270,7 @@ static void stop_for_lease(struct run *run)
     job_terminate(&run->job, left, run->now);
 }
 
-static void hear(struct run *run, enum hf_news news)
+static void handle_session_event(struct run *run, enum hf_news news)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
     struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
@@ -252,12 +284,13 @@ static void hear(struct run *run, enum hf_news news)
         hooks_doubt(run, why);
         break;
     case HF_NEWS_RENEWED:
-        /* Too late: the guardian is already ending the job. */
-        if (guardian_has_asked(&run->job.guardian) ||
+        /* The renewal came too late if the guardian is already ending the job,
+         * so do not report it. */
+        if (guardian_has_intervened(&run->job.guardian) ||
             run->job.guardian.was_late)
             break;
         run_event(run, EVENT_RENEWED);
-        tell_renewed(run);
+        report_renewal(run);
         break;
     case HF_NEWS_TERM:
         stop_for_lease(run);
@@ -279,35 +312,37 @@ static void hear(struct run *run, enum hf_news news)
     }
 }
 
-static void hear_all(struct run *run)
+static void handle_session_events(struct run *run)
 {
-    enum hf_news news = run_next_news(run);
+    enum hf_news news = run_next_session_event(run);
     struct guardian_limits limits;
 
     while (news != HF_NEWS_NONE) {
         if (!run->is_unlocked &&
             (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
-            if (unlocked_may_go_on(run))
+            if (unlocked_may_continue(run))
                 unlocked_begin(run);
             else
                 run->is_stopping = true;
         }
         if (!run->is_unlocked)
-            hear(run, news);
-        news = run_next_news(run);
+            handle_session_event(run, news);
+        news = run_next_session_event(run);
     }
     limits = limits_of(run);
-    /* Once the lease is lost the guardian keeps the old deadline. */
+    /* Once the job is being stopped because of its lease, the guardian's
+     * deadline is no longer moved. */
     if (!run->is_stopping)
         guardian_set_limits(&run->job.guardian, &limits);
     if (hf_session_token(run->session))
-        keeper_write(&run->keeper, run->session, run->sys, &run->say);
+        state_writer_update(&run->state_writer, run->session, run->sys,
+                            &run->say);
 }
 
-static void take_signals(struct run *run)
+static void handle_signals(struct run *run)
 {
     struct arrived arrived;
-    bool has_child_news = false;
+    bool has_sigchld = false;
 
     while (signals_next(&run->signals, &arrived)) {
         if (arrived.number == SIGTERM || arrived.number == SIGINT)
@@ -315,41 +350,41 @@ static void take_signals(struct run *run)
         if (signal_ends(arrived.number))
             run->last_signal = arrived.number;
         if (arrived.number == SIGCHLD)
-            has_child_news = true;
+            has_sigchld = true;
         else
             job_signal(&run->job, &arrived, run->now);
     }
-    run_turn(run);
-    if (has_child_news || run->job.events_fd >= 0)
-        job_look(&run->job, run->now);
-    if (has_child_news)
-        hooks_look(run);
+    run_read_clocks(run);
+    if (has_sigchld || run->job.events_fd >= 0)
+        job_handle_changes(&run->job, run->now);
+    if (has_sigchld)
+        hooks_poll(run);
     if (job_wants_stop(&run->job, run->now)) {
-        job_stand_still(&run->job);
-        run_turn(run);
-        job_look(&run->job, run->now);
+        job_stop_self(&run->job);
+        run_read_clocks(run);
+        job_handle_changes(&run->job, run->now);
     }
 }
 
-static void tell_of_guardian(struct run *run)
+static void report_guardian_action(struct run *run)
 {
-    if (run->told_of_guardian || !run->job.was_guarded)
+    if (run->has_reported_guardian || !run->job.was_ended_by_guardian)
         return;
-    run->told_of_guardian = true;
+    run->has_reported_guardian = true;
     say(&run->say,
         "%s: lockrun was stalled (stopped or stuck) when the lease was about "
         "to expire: its guardian sent %s to the job",
         run_name(run),
         guardian_has_killed(&run->job.guardian) ? "SIGKILL" : "SIGTERM");
-    run_event_reason(run, EVENT_LOST, guarded_reason);
+    run_event_reason(run, EVENT_LOST, guardian_reason);
 }
 
-static void tell_of_leftovers(struct run *run)
+static void record_leftovers(struct run *run)
 {
-    if (run->told_of_leftovers || !run->job.has_leftovers)
+    if (run->has_recorded_leftovers || !run->job.has_leftovers)
         return;
-    run->told_of_leftovers = true;
-    run_turn(run);
+    run->has_recorded_leftovers = true;
+    run_read_clocks(run);
     if (hf_session_left(run->session, run->job.status, run->now, run->wall))
         say_step(&run->say, "%s", hf_session_error(run->session)->text);
 }
@@ -372,33 +407,33 @@ static void check_max_run(struct run *run)
 static void supervise_job(struct run *run)
 {
     /* The job may have changed state while it was started. */
-    job_look(&run->job, run->now);
+    job_handle_changes(&run->job, run->now);
     while (!run->job.is_gone && !run->job.given_up) {
-        hear_all(run);
+        handle_session_events(run);
         check_max_run(run);
         job_tick(&run->job, run->now);
-        tell_of_leftovers(run);
+        record_leftovers(run);
         if (run->job.is_gone || run->job.given_up)
             break;
         run_wait(run, hf_time_min(job_wake_at(&run->job), run->max_run_at),
                  run->job.events_fd);
-        take_signals(run);
-        tell_of_guardian(run);
+        handle_signals(run);
+        report_guardian_action(run);
     }
     /*
-     * lockrun woke up after the deadline and the job is gone: perhaps the next
-     * holder killed it. The exit status depends on whether the key was taken,
-     * so ask the store.
+     * If the job is gone and the deadline has passed, lockrun was stalled, and
+     * the next holder may have killed the job. The exit status depends on
+     * whether the key was taken, so ask the store.
      */
-    run_turn(run);
+    run_read_clocks(run);
     if (run->job.is_gone &&
         hf_time_reached(hf_deadline_kill_at(hf_session_deadline(run->session)),
                         run->now))
-        hear_all(run);
-    /* The job may have gone before the first look at it; then nothing was
-     * reported. */
+        handle_session_events(run);
+    /* The guardian may have ended the job before our first check. The loop has
+     * then not run, and has not reported that. */
     if (!hf_session_is_lost(run->session))
-        tell_of_guardian(run);
+        report_guardian_action(run);
 }
 
 static void set_max_run(struct run *run)
@@ -414,29 +449,33 @@ static void set_max_run(struct run *run)
 
 /* ---- the end ------------------------------------------------------------ */
 
-static void release_orphan(struct run *run)
+static void release_key(struct run *run)
 {
-    keeper_close(&run->keeper, run->session, run->sys);
-    if (tell_phase(run, HF_PHASE_GONE, NULL))
+    state_writer_close(&run->state_writer, run->session, run->sys);
+    if (record_phase(run, HF_PHASE_GONE, NULL))
         say_step(&run->say, "%s", hf_session_error(run->session)->text);
-    /* There is nothing to release, or nobody to wait for. */
+    /*
+     * A job without a lock skips the release in two cases: it never got the
+     * key, or the arbiter is still unreachable, so that waiting for an answer
+     * is pointless.
+     */
     if (run->is_unlocked && (!hf_session_is_lost(run->session) ||
                              hf_session_in_doubt(run->session)))
         return;
     hf_session_release(run->session, run->now, run->wall);
-    run_see_session_out(run);
-    if (hf_session_error(run->session)->code)
+    run_wait_for_session_end(run);
+    if (hf_session_error(run->session)->code) {
         say(&run->say, "could not release %s: %s", run_name(run),
             hf_session_error(run->session)->text);
-    else
-        say_step(&run->say, "released the key");
-    if (!hf_session_error(run->session)->code)
-        run_event(run, EVENT_RELEASED);
+        return;
+    }
+    say_step(&run->say, "released the key");
+    run_event(run, EVENT_RELEASED);
 }
 
 static bool is_lost(const struct run *run)
 {
-    return run->job.was_guarded || run->job.guardian.was_late ||
+    return run->job.was_ended_by_guardian || run->job.guardian.was_late ||
            (hf_session_is_lost(run->session) && !run->is_unlocked);
 }
 
@@ -447,14 +486,15 @@ static int status_of(const struct run *run)
     return run->is_over_max_run ? STATUS_MAX_RUN : run->job.status;
 }
 
-/* Why the job was stopped. */
+/* Returns why lockrun or its guardian stopped the job. */
 static const char *reason_of(const struct run *run)
 {
     if (hf_session_is_lost(run->session) && !run->is_unlocked)
         return hf_session_error(run->session)->text;
     if (run->job.guardian.was_late)
         return late_reason;
-    return run->job.was_guarded ? guarded_reason : too_long_reason(run);
+    return run->job.was_ended_by_guardian ? guardian_reason
+                                          : too_long_reason(run);
 }
 
 static enum hf_ending ending_of(const struct run *run)
@@ -487,9 +527,9 @@ int run_job(struct run *run)
 
     job_init(&run->job, &run->say, run->options->leftover);
     if (run->say.events)
-        memory_begin(&run->memory);
+        oom_counter_begin(&run->oom_counter);
     /* --max-run counts from the grant. */
-    run_turn(run);
+    run_read_clocks(run);
     set_max_run(run);
     number = run->ended_by = run_take_ending_signal(run);
     status = number ? STATUS_SIGNAL + number : start_job(run);
@@ -497,10 +537,10 @@ int run_job(struct run *run)
         if (!run->cause)
             run->cause = number ? "signal" : "exec";
         set_result(run, granted_at, HF_ENDING_NOT_STARTED, status);
-        release_orphan(run);
+        release_key(run);
         return status;
     }
-    run_turn(run);
+    run_read_clocks(run);
     supervise_job(run);
     status = status_of(run);
     if (is_lost(run))
@@ -513,12 +553,12 @@ int run_job(struct run *run)
     if (run->cause) {
         run_set_reason(run, reason_of(run));
         hooks_lost(run, reason_of(run), status);
-        if (program_sends_work_away(run->program.absolute) &&
+        if (program_runs_work_elsewhere(run->program.absolute) &&
             is_output_mailed())
             warn_of_work_elsewhere(run);
     }
     if (run->job.is_gone) {
-        release_orphan(run);
+        release_key(run);
         if (is_lost(run))
             say(&run->say, "the job has ended");
     } else {

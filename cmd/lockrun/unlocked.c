@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Runs a job without a lock while no arbiter can decide; see unlocked.h. */
+#include "cmd/lockrun/unlocked.h"
 
 #include "client/fail_open.h"
 #include "client/remote_rules.h"
+#include "cmd/lockrun/run.h"
+#include "cmd/lockrun/run_event.h"
 
-void unlocked_learn(struct run *run)
+void unlocked_save_rules(struct run *run)
 {
     const char *store_name = run->transport->name;
     struct hf_error error;
@@ -21,7 +24,6 @@ void unlocked_learn(struct run *run)
 
 bool unlocked_may_start(struct run *run)
 {
-
     const char *class_name = run->options->class_name;
     const char *store_name = run->transport->name;
 
@@ -29,16 +31,17 @@ bool unlocked_may_start(struct run *run)
         return false;
     if (hf_fail_open_is_withdrawn(run->session))
         hf_rules_forget(run->sys, store_name, class_name);
-    /* A second copy of a service would never end. */
-    if (!hf_fail_open_may_start(run->session, run->knows_holder) ||
+    /* A job with --restart never starts without a lock. It is a service that
+     * does not exit, so a second copy would keep running after the outage. */
+    if (!hf_fail_open_may_start(run->session, run->has_begun_waiting) ||
         run->options->restarts)
         return false;
-    return run->rules.name[0]
-               ? run->rules.fails_open
-               : hf_rules_recall(run->sys, store_name, class_name, &run->rules);
+    if (run->rules.name[0])
+        return run->rules.fails_open;
+    return hf_rules_recall(run->sys, store_name, class_name, &run->rules);
 }
 
-bool unlocked_may_go_on(const struct run *run)
+bool unlocked_may_continue(const struct run *run)
 {
     return run->rules.fails_open &&
            hf_supports(run->transport, HF_FEATURE_FAIL_OPEN) &&

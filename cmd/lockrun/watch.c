@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run.h"
+/* Reports the holder of the key while lockrun waits; see watch.h. */
+#include "cmd/lockrun/watch.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -7,17 +8,17 @@
 #include "client/call.h"
 #include "cmd/lockrun/busy.h"
 
-#define LOOK_AFTER hf_span_ms(1000)
-#define TELL_AFTER hf_span_ms(60000)
+#define POLL_INTERVAL hf_span_ms(1000)
+#define REPORT_INTERVAL hf_span_ms(60000)
 
 enum hf_err watch_start(struct watch *watch, struct hf_sys *sys,
                         const struct hf_open_options *store,
                         struct hf_error *error)
 {
-    struct hf_open_options looking = *store;
+    struct hf_open_options options = *store;
 
-    looking.read_only = true;
-    return hf_open(sys, &looking, &watch->transport, error);
+    options.read_only = true;
+    return hf_open(sys, &options, &watch->transport, error);
 }
 
 struct hf_time watch_wake_at(const struct watch *watch)
@@ -34,8 +35,8 @@ static const struct hf_hold_info *holder_of(const struct hf_request *request)
     return NULL;
 }
 
-static void tell(const struct hf_hold_info *holder, const char *key,
-                 struct hf_sys *sys, const struct say *say_)
+static void report_holder(const struct hf_hold_info *holder, const char *key,
+                          struct hf_sys *sys, const struct say *say_)
 {
     struct hf_buf text = HF_BUF_INIT(BUSY_BYTES_MAX);
 
@@ -53,17 +54,17 @@ void watch_tick(struct watch *watch, const char *key, struct hf_sys *sys,
 
     if (!watch->transport || !hf_time_reached(watch->next_at, now))
         return;
-    watch->next_at = hf_time_add(now, LOOK_AFTER);
+    watch->next_at = hf_time_add(now, POLL_INTERVAL);
     snprintf(request.key, sizeof(request.key), "%s", key);
-    /* After an error, try again the next time. */
+    /* An error is ignored, because the next poll tries again. */
     if (!hf_call(sys, watch->transport, &request, NULL)) {
         holder = holder_of(&request);
-        if (holder && (hf_time_reached(watch->tell_at, now) ||
+        if (holder && (hf_time_reached(watch->report_at, now) ||
                        memcmp(holder->who.grant, watch->grant,
                               sizeof(watch->grant)) != 0)) {
-            tell(holder, key, sys, say_);
+            report_holder(holder, key, sys, say_);
             memcpy(watch->grant, holder->who.grant, sizeof(watch->grant));
-            watch->tell_at = hf_time_add(now, TELL_AFTER);
+            watch->report_at = hf_time_add(now, REPORT_INTERVAL);
         }
     }
     hf_request_clear(&request);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Writes a line without blocking; see write_line.h. */
 #include "cmd/lockrun/write_line.h"
 
 #include <fcntl.h>
@@ -11,10 +12,11 @@
 #include <unistd.h>
 
 /*
- * O_NONBLOCK would affect the open file description, which we share with the
- * job and the caller, so it is never set on this descriptor. Instead a pipe or
- * terminal is reopened through /proc. If that is not possible (it belongs to
- * another user, or there is no /proc), poll(2) tells whether there is room.
+ * Writes to a pipe or terminal without blocking. We must not set O_NONBLOCK on
+ * `to`, because the flag belongs to the open file description, which the job
+ * and lockrun's caller share. So we reopen the file through /proc. If that
+ * fails (the file belongs to another user, or there is no /proc), we write only
+ * if poll(2) reports that there is room.
  */
 static ssize_t put_to_stream(int to, const char *line, size_t size)
 {
@@ -47,8 +49,6 @@ static ssize_t put(int to, const char *line, size_t size)
     return write(to, line, size);
 }
 
-/* If the reader is gone, the line is lost, but we survive: SIGPIPE is blocked,
- * and the one that this write caused is discarded. */
 bool put_line(int fd, const char *line, size_t size)
 {
     struct timespec at_once = {.tv_sec = 0};
@@ -57,6 +57,11 @@ bool put_line(int fd, const char *line, size_t size)
     sigset_t pending;
     ssize_t done;
 
+    /*
+     * Block SIGPIPE during the write, and afterwards discard the SIGPIPE that
+     * the write may have caused. A SIGPIPE that was already pending is left
+     * alone.
+     */
     sigemptyset(&pipe_alone);
     sigaddset(&pipe_alone, SIGPIPE);
     sigpending(&pending);

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Handles a lockrun that runs inside the job of another lockrun, the *outer*
+ * one, and asks for the same key. Waiting would never end, so the inner lockrun
+ * either refuses to run or joins the outer hold. A holder counts as the outer
+ * lockrun if its process is an ancestor of ours, or if our LOCK_SESSION names
+ * its session.
+ */
+#ifndef LOCKRUN_NESTED_H
+#define LOCKRUN_NESTED_H
+
+#include <stdbool.h>
+
+#include "api/request.h"
+#include "cmd/lockrun/options.h"
+
+struct run;
+
+/* Returns the hold of an outer lockrun among the records of the answer `who`,
+ * or NULL. */
+const struct hf_hold_info *nested_among(const struct hf_request *who);
+/*
+ * Checks whether the command may run under the hold `outer`, either because of
+ * --nested=join or because both locks are shared. If not, returns USAGE with a
+ * message.
+ */
+enum hf_err nested_check(const struct lockrun_options *options, const char *key,
+                         const struct hf_hold_info *outer,
+                         struct hf_error *error);
+/*
+ * Call this when the session has found the key busy. Returns true, and sets
+ * *outer, if an outer lockrun holds the key. May open a second connection to
+ * the store.
+ */
+bool nested_find(const struct run *run, struct hf_hold_info *outer);
+/* Like nested_find, but always asks the store. Use this after an answer that
+ * names no holder. */
+bool nested_look_up(const struct run *run, struct hf_hold_info *outer);
+/*
+ * Ends a run whose key is held by the outer lockrun `info`. If nested_check
+ * refuses, prints the reason and returns the exit status. Otherwise replaces
+ * this process with the command, which runs under the outer hold; the function
+ * then returns only if that failed, with 126 or 127 after printing the error. A
+ * shared hold can be joined only with --shared.
+ */
+int nested_end(struct run *run, const struct hf_hold_info *info);
+
+#endif

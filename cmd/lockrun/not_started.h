@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Sends the records that let `lockctl jobs` notice a job that does not run: how
+ * often the job is expected, and that its command could not be executed.
+ * Without these records, such a job would not appear to have a problem.
+ */
+#ifndef LOCKRUN_NOT_STARTED_H
+#define LOCKRUN_NOT_STARTED_H
+
+#include <stdbool.h>
+
+struct run;
+
+/*
+ * Opens the store and records that the command cannot be executed, with the
+ * exit status `status`. A failure to record this is shown only with --verbose,
+ * and does not change the exit status.
+ */
+void run_record_not_started(struct run *run, int status);
+/*
+ * Records the interval of --expect-every, together with a success or with
+ * run->was_refused. Call this only while the session has no request in flight.
+ * An error is printed, but has no other effect.
+ */
+void run_expect(struct run *run, bool has_succeeded);
+
+#endif

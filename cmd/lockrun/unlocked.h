@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Handles classes with `quorum_loss: open`, whose jobs run without a lock while
+ * no arbiter can decide about it. An explicit refusal is always obeyed, for
+ * example if the key is taken, the cluster is sealed or permission is denied.
+ */
+#ifndef LOCKRUN_UNLOCKED_H
+#define LOCKRUN_UNLOCKED_H
+
+#include <stdbool.h>
+
+struct run;
+
+/*
+ * Call this when run->rules have arrived from the arbiter. If the class has
+ * `quorum_loss: open`, saves the rules on this host for use during an outage;
+ * otherwise deletes any saved rules of the class.
+ */
+void unlocked_save_rules(struct run *run);
+/*
+ * Call this when the session has failed before the key was granted. Returns
+ * whether the job may start without a lock. If so, run->rules are set, if
+ * necessary from the saved rules.
+ */
+bool unlocked_may_start(struct run *run);
+/* Whether a job that holds the lock may keep running after its deadline, given
+ * the present state of the session. */
+bool unlocked_may_continue(const struct run *run);
+/* Marks the run as having no lock from now on, prints a warning, and records
+ * the fact on this host. */
+void unlocked_begin(struct run *run);
+
+#endif
