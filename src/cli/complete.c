@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Completes a command line from an option table; see complete.h. */
 #include "cli/complete.h"
 
 #include <stdio.h>
@@ -7,18 +8,23 @@
 
 enum { LIST_LIMIT = 1 << 20, WORD_SIZE = 128 };
 
-/* What the words before the text have said. */
+/* What we know about the command line from the words before the incomplete
+ * one. */
 struct line {
     const struct hf_tool *tool;
-    const struct hf_command *command; /* NULL: not complete yet */
-    char name[WORD_SIZE]; /* its words so far, each with a space behind it */
-    const struct hf_opt *open; /* the option whose value comes next */
+    /* NULL until all words of the command's name were seen. */
+    const struct hf_command *command;
+    /* The words of the command's name so far, each followed by a space. */
+    char name[WORD_SIZE];
+    /* The option whose value is the next word, or NULL. */
+    const struct hf_opt *pending_option;
     bool has_options_ended;
 };
 
-/* Offer `before` and `word` as one. `help` may be NULL. */
-static void add(struct hf_completion *to, const char *before,
-                struct hf_opt_name word, const char *help)
+/* Adds `before` followed by `word` as one candidate, if it starts with the text
+ * that is being completed. `help` may be NULL. */
+static void add_candidate(struct hf_completion *to, const char *before,
+                          struct hf_opt_name word, const char *help)
 {
     char whole[WORD_SIZE];
 
@@ -32,7 +38,8 @@ static void add(struct hf_completion *to, const char *before,
     (void)hf_buf_add_str(&to->list, "\n");
 }
 
-/* Find an option that takes a value: by its letter, or else by `name`. */
+/* Finds an option that takes a value, by its `letter` or by its long `name`.
+ * Returns NULL if there is none. */
 static const struct hf_opt *find_row(const struct line *line, char letter,
                                      struct hf_opt_name name)
 {
@@ -54,8 +61,10 @@ static const struct hf_opt *find_row(const struct line *line, char letter,
     return NULL;
 }
 
-/* The option in "--name" or "-abc" whose value is the next word, or NULL. */
-static const struct hf_opt *find_open(const struct line *line, const char *word)
+/* Given a word such as "--name" or "-abc", returns the option that takes the
+ * next word as its value, or NULL. */
+static const struct hf_opt *find_pending_option(const struct line *line,
+                                                const char *word)
 {
     if (word[1] == '-')
         return find_row(line, 0,
@@ -70,7 +79,7 @@ static const struct hf_opt *find_open(const struct line *line, const char *word)
     return NULL;
 }
 
-static void take_command_word(struct line *line, const char *word)
+static void parse_command_word(struct line *line, const char *word)
 {
     size_t size = strlen(line->name);
 
@@ -83,23 +92,24 @@ static void take_command_word(struct line *line, const char *word)
     snprintf(line->name + size, sizeof(line->name) - size, "%s ", word);
 }
 
-/* Returns `job` of struct hf_completion. */
-static size_t take_words(struct line *line, char *const *words, size_t count)
+/* Parses the words before the incomplete one. Returns the value for `job` in
+ * struct hf_completion. */
+static size_t parse_words(struct line *line, char *const *words, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const char *word = words[i];
         bool is_option = !line->has_options_ended && word[0] == '-' && word[1];
 
-        if (line->open)
-            line->open = NULL;
+        if (line->pending_option)
+            line->pending_option = NULL;
         else if (is_option && strcmp(word, "--") == 0)
             line->has_options_ended = true;
         else if (is_option)
-            line->open = find_open(line, word);
+            line->pending_option = find_pending_option(line, word);
         else if (line->tool->ends_at_operand)
             return i + 1;
         else if (line->tool->commands && !line->command)
-            take_command_word(line, word);
+            parse_command_word(line, word);
     }
     return 0;
 }
@@ -111,7 +121,8 @@ static void offer_value(const struct hf_opt *row, size_t before,
 
     snprintf(start, sizeof(start), "%.*s", (int)before, to->text);
     for (const char *const *word = row->words; word && *word; word++)
-        add(to, start, (struct hf_opt_name){*word, strlen(*word)}, NULL);
+        add_candidate(to, start, (struct hf_opt_name){*word, strlen(*word)},
+                      NULL);
     to->due = row->offer;
     to->before = before;
     to->rest = to->text + before;
@@ -126,15 +137,16 @@ static void offer_options(const struct hf_opt *rows, struct hf_completion *to)
         if (!hf_opt_is_shown(rows))
             continue;
         for (const char *c = rows->letters; c && *c; c++)
-            add(to, "-", (struct hf_opt_name){c, 1}, rows->help);
+            add_candidate(to, "-", (struct hf_opt_name){c, 1}, rows->help);
         while (hf_opt_next_name(&rest, &name))
-            add(to, "--", name, rows->help);
+            add_candidate(to, "--", name, rows->help);
     }
 }
 
-/* Is `command` the first of its group in the tool's list, or in no group? */
-static bool is_first(const struct hf_tool *tool,
-                     const struct hf_command *command)
+/* Whether `command` is the first in the tool's list that starts with its first
+ * word. This lets a group such as "class" be offered only once. */
+static bool is_first_of_group(const struct hf_tool *tool,
+                              const struct hf_command *command)
 {
     size_t size = strcspn(command->name, " ") + 1;
     const struct hf_command *first = tool->commands;
@@ -154,8 +166,9 @@ static void offer_commands(const struct line *line, struct hf_completion *to)
             strncmp(c->name, line->name, size) ? NULL : c->name + size;
         struct hf_opt_name word;
 
-        if (hf_opt_next_name(&rest, &word) && (size || is_first(line->tool, c)))
-            add(to, "", word, *rest ? NULL : c->summary);
+        if (hf_opt_next_name(&rest, &word) &&
+            (size || is_first_of_group(line->tool, c)))
+            add_candidate(to, "", word, *rest ? NULL : c->summary);
     }
 }
 
@@ -172,11 +185,11 @@ void hf_complete(const struct hf_tool *tool, char *const *words, size_t count,
     const char *text = to->text;
     size_t equals = strcspn(text, "=");
 
-    to->job = take_words(&line, words, count);
+    to->job = parse_words(&line, words, count);
     if (to->job)
         return;
-    if (line.open) {
-        offer_value(line.open, 0, to);
+    if (line.pending_option) {
+        offer_value(line.pending_option, 0, to);
     } else if (line.has_options_ended || text[0] != '-') {
         if (tool->commands && !line.command)
             offer_commands(&line, to);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Completion from a tool's option table, for the scripts in completions/ and
- * for `lockctl shell`. Of keys, classes, files and programs it only says that
- * they are due. Pure.
+ * Completes a command line from a tool's option table, for the shell scripts in
+ * completions/ and for `lockctl shell`. This module does no I/O, so it cannot
+ * list keys, classes, files or programs; it only tells the caller which of them
+ * to offer.
  */
 #ifndef HF_CLI_COMPLETE_H
 #define HF_CLI_COMPLETE_H
@@ -11,28 +12,38 @@
 #include "cli/opts.h"
 
 struct hf_completion {
-    const char *text;   /* the word to complete; borrowed */
-    bool with_help;     /* add a tab and a description to words that have one */
-    struct hf_buf list; /* whole words, one per line */
-    /* What else to complete: keys, classes or files that start with `rest`. The
-     * first `before` bytes of the text go in front of each. */
+    const char *text; /* the incomplete word under the cursor; borrowed */
+    /* Whether to append a tab and a description to each candidate that has
+     * one. */
+    bool with_help;
+    struct hf_buf list; /* the candidates, as whole words, one per line */
+    /*
+     * The further candidates that the caller must look up: keys, classes or
+     * files that start with `rest`. The caller puts the first `before` bytes of
+     * `text`, such as "--key=", in front of each.
+     */
     enum hf_opt_offer due;
     const char *rest;
     size_t before;
-    /* Not 0: the text is an argument of the program in this word, from 1. */
+    /*
+     * If this is not 0, `text` is an argument of another program that the tool
+     * runs. The value is the position of that program's name among the words,
+     * counted from 1.
+     */
     size_t job;
 };
 
-/* The caller clears to->list. */
+/* Prepares to complete `text`. The caller clears to->list afterwards. */
 void hf_completion_init(struct hf_completion *to, const char *text);
-/* Complete the text, which follows the tool's name and `words`. */
+/* Finds the candidates for to->text. `words` are the `count` words between the
+ * tool's name and that text. */
 void hf_complete(const struct hf_tool *tool, char *const *words, size_t count,
                  struct hf_completion *to);
 
 /*
- * The answer to `TOOL --complete WORD... TEXT`; `count` includes TEXT. Its
- * first line is one of these, where SKIP is the length of "--name=" in TEXT, or
- * 0:
+ * Appends the answer to `TOOL --complete WORD... TEXT`, which the shell scripts
+ * call; `count` includes TEXT. The first line of the answer has one of the
+ * following forms. SKIP is the length of a leading "--name=" in TEXT, or 0.
  *
  *     words SKIP           the other lines are whole words, with descriptions
  *     file SKIP            complete the name of a file
@@ -40,7 +51,7 @@ void hf_complete(const struct hf_tool *tool, char *const *words, size_t count,
  *     run SKIP COMMAND     give COMMAND the rest of TEXT; it prints the values
  *     job N                complete as for the program in WORD number N
  *
- * Errors: NOMEM, USAGE (limit of `out`).
+ * Errors: NOMEM; USAGE if the answer exceeds the limit of `out`.
  */
 enum hf_err hf_complete_print(const struct hf_tool *tool, char *const *words,
                               size_t count, struct hf_buf *out);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Formats times for people; see date.h. */
 #include "cli/date.h"
 
 #include <stdio.h>

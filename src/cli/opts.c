@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parser. Values are parsed in opts_value.c, help is in opts_help.c, and
- * dumps are in opts_dump.c. They are separate so that a program links only what
- * it calls. */
+/*
+ * The command line parser; see opts.h. Values are parsed in opts_value.c, the
+ * help is in opts_help.c, and --dump is in opts_dump.c. These are separate
+ * files so that a program links only the parts that it calls.
+ */
 #include "cli/opts.h"
 
 #include <stdio.h>
@@ -22,16 +24,19 @@ struct parser {
     int at;    /* index of the current word */
     /* The rows of the command and of the tool; either may be NULL. */
     const struct hf_opt *tables[TABLES];
-    bool given[TABLES][HF_OPT_ROWS_MAX]; /* for each row */
+    /* Whether the option of each row has been given. */
+    bool given[TABLES][HF_OPT_ROWS_MAX];
     /* The first word of a two-word command whose second word is missing. */
     const char *group;
-    int kept; /* number of operands, which are moved to argv[first] and on */
+    /* The number of operands so far. They are collected in argv, starting at
+     * argv[first]. */
+    int operands_seen;
 };
 
 /* ---- finding a row ----------------------------------------------------- */
 
-static void found(struct hf_opt_match *match, const struct hf_opt *row,
-                  int table, struct hf_opt_name name)
+static void set_match(struct hf_opt_match *match, const struct hf_opt *row,
+                      int table, struct hf_opt_name name)
 {
     match->row = row;
     match->table = table;
@@ -47,7 +52,7 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
 
         for (; row && row->kind != HF_OPT_KIND_END; row++) {
             if (hf_opt_is_option(row) && hf_opt_has_name(row->names, word)) {
-                found(match, row, table, word);
+                set_match(match, row, table, word);
                 return true;
             }
         }
@@ -56,12 +61,13 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
 }
 
 /*
- * Find rows with a name that begins with `word`: returns their number and the
- * first two. Searches either the shown rows or the others, so that hidden and
- * refused options make nothing ambiguous.
+ * Finds the options whose long name begins with `word`. Returns how many there
+ * are, and puts the first two into `matches`. `is_shown` selects either the
+ * documented options or the hidden and refused ones, so that the latter never
+ * make an abbreviation ambiguous.
  */
-static int find_beginnings(const struct parser *parser, struct hf_opt_name word,
-                           bool is_shown, struct hf_opt_match matches[2])
+static int find_by_prefix(const struct parser *parser, struct hf_opt_name word,
+                          bool is_shown, struct hf_opt_match matches[2])
 {
     int count = 0;
 
@@ -79,7 +85,7 @@ static int find_beginnings(const struct parser *parser, struct hf_opt_name word,
                     memcmp(name.text, word.text, word.size) != 0)
                     continue;
                 if (count < 2)
-                    found(&matches[count], row, table, name);
+                    set_match(&matches[count], row, table, name);
                 count++;
                 break;
             }
@@ -122,9 +128,9 @@ static enum hf_err find_long(struct parser *parser, struct hf_opt_name word,
 
     if (find_exactly(parser, word, match))
         return HF_ERR_OK;
-    count = find_beginnings(parser, word, true, matches);
+    count = find_by_prefix(parser, word, true, matches);
     if (count == 0)
-        count = find_beginnings(parser, word, false, matches);
+        count = find_by_prefix(parser, word, false, matches);
     if (count == 0)
         return no_such_long(parser, word);
     if (count > 1)
@@ -158,7 +164,8 @@ static enum hf_err find_letter(struct parser *parser, const char *word,
                         "-%c (in \"%.64s\"): no such option", letter, word);
 }
 
-/* Execute an option. `value` is NULL if it takes none. */
+/* Applies an option: stores its value, or sets the action. `value` is NULL if
+ * the option takes none. */
 static enum hf_err apply(struct parser *parser,
                          const struct hf_opt_match *match, const char *value)
 {
@@ -178,8 +185,7 @@ static enum hf_err apply(struct parser *parser,
     return HF_ERR_OK;
 }
 
-/* ---- options that exclude each other
- * ------------------------------------------ */
+/* ---- options that exclude each other ------------------------------------ */
 
 static void show_row(const struct hf_opt *row, char *to, size_t size)
 {
@@ -214,20 +220,23 @@ static enum hf_err note_given(struct parser *parser,
     return HF_ERR_OK;
 }
 
-/* ---- the words of the line
- * ------------------------------------------------------ */
+/* ---- options and their values ------------------------------------------- */
 
-/* Handle an option and its value: `joined` to the option, or the next word. */
-static enum hf_err take_value(struct parser *parser,
-                              const struct hf_opt_match *match,
-                              const char *joined)
+/*
+ * Handles an option and its value. `joined` is the value if it was in the same
+ * word as the option; if it is NULL, an option that needs a value takes the
+ * next word.
+ */
+static enum hf_err parse_value(struct parser *parser,
+                               const struct hf_opt_match *match,
+                               const char *joined)
 {
     const char *value = joined;
     enum hf_err err;
 
     if (!value && hf_opt_takes_value(match->row)) {
         if (parser->at + 1 >= parser->argc)
-            return hf_opt_wrong(match, parser->error, "%s is missing",
+            return hf_opt_error(match, parser->error, "%s is missing",
                                 match->row->argument ? match->row->argument
                                                      : "a value");
         value = parser->argv[++parser->at];
@@ -238,7 +247,7 @@ static enum hf_err take_value(struct parser *parser,
     return note_given(parser, match);
 }
 
-static enum hf_err take_long(struct parser *parser, const char *word)
+static enum hf_err parse_long_option(struct parser *parser, const char *word)
 {
     struct hf_opt_name name = {word + 2, strcspn(word + 2, "=")};
     const char *joined = word[2 + name.size] ? name.text + name.size + 1 : NULL;
@@ -249,11 +258,11 @@ static enum hf_err take_long(struct parser *parser, const char *word)
         return err;
     if (joined && !hf_opt_takes_value(match.row) &&
         match.row->kind != HF_OPT_KIND_REFUSED)
-        return hf_opt_wrong(&match, parser->error, "takes no value");
-    return take_value(parser, &match, joined);
+        return hf_opt_error(&match, parser->error, "takes no value");
+    return parse_value(parser, &match, joined);
 }
 
-static enum hf_err take_letters(struct parser *parser, const char *word)
+static enum hf_err parse_short_options(struct parser *parser, const char *word)
 {
     for (const char *letter = word + 1; *letter; letter++) {
         struct hf_opt_match match = {.row = NULL};
@@ -262,21 +271,24 @@ static enum hf_err take_letters(struct parser *parser, const char *word)
         if (err)
             return err;
         if (hf_opt_takes_value(match.row))
-            return take_value(parser, &match, letter[1] ? letter + 1 : NULL);
-        err = take_value(parser, &match, NULL);
+            return parse_value(parser, &match, letter[1] ? letter + 1 : NULL);
+        err = parse_value(parser, &match, NULL);
         if (err || parser->opts->action != HF_OPTS_RUN)
             return err;
     }
     return HF_ERR_OK;
 }
 
-/* ---- commands
- * ------------------------------------------------------------------- */
+/* ---- commands ----------------------------------------------------------- */
 
-/* The word of a command's name that comes next: the first, or the second if the
- * group was given. False if the command is not in that group. */
-static bool due_word(const struct parser *parser,
-                     const struct hf_command *command, struct hf_opt_name *word)
+/*
+ * Sets *word to the word of the command's name that the user must type next:
+ * the first word, or the second if a group was already typed. Returns false if
+ * the command is not in that group.
+ */
+static bool next_command_word(const struct parser *parser,
+                              const struct hf_command *command,
+                              struct hf_opt_name *word)
 {
     const char *rest = command->name;
 
@@ -296,10 +308,11 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
 
     hf_spelling_begin(&spelling, typed);
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
-        if (!due_word(parser, c, &word))
+        if (!next_command_word(parser, c, &word))
             continue;
         hf_spelling_offer_bytes(&spelling, word.text, word.size);
-        /* Does another tool call the command so? */
+        /* If the user typed another tool's name for this command, suggest this
+         * command. */
         if (!hf_opt_has_name(c->others,
                              (struct hf_opt_name){typed, strlen(typed)}))
             continue;
@@ -318,15 +331,15 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
                         group, between, typed, parser->tool->name);
 }
 
-/* Handle the first or the second word of a command. */
-static enum hf_err take_command(struct parser *parser, const char *typed)
+/* Handles the first or the second word of a command's name. */
+static enum hf_err parse_command_word(struct parser *parser, const char *typed)
 {
     size_t size = strlen(typed);
 
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
         struct hf_opt_name word = {"", 0};
 
-        if (!due_word(parser, c, &word) || word.size != size ||
+        if (!next_command_word(parser, c, &word) || word.size != size ||
             memcmp(word.text, typed, size) != 0)
             continue;
         if (word.text[size] == ' ') {
@@ -341,12 +354,12 @@ static enum hf_err take_command(struct parser *parser, const char *typed)
     return no_such_command(parser, typed);
 }
 
-static enum hf_err take_operand(struct parser *parser, char *word)
+static enum hf_err parse_operand(struct parser *parser, char *word)
 {
     if (parser->tool->commands && !parser->opts->command)
-        return take_command(parser, word);
-    /* This never overtakes the word being read. */
-    parser->argv[parser->first + parser->kept++] = word;
+        return parse_command_word(parser, word);
+    /* This overwrites only words of argv that have already been parsed. */
+    parser->argv[parser->first + parser->operands_seen++] = word;
     return HF_ERR_OK;
 }
 
@@ -356,11 +369,12 @@ static enum hf_err check_operands(struct parser *parser)
     const char *operands = command->operands ? command->operands : "";
     const char *between = command->operands ? " " : "";
 
-    if (parser->kept < command->operands_least)
+    if (parser->operands_seen < command->operands_least)
         return hf_error_set(
             parser->error, HF_ERR_USAGE, "missing argument; usage: %s %s%s%s",
             parser->tool->name, command->name, between, operands);
-    if (command->operands_most >= 0 && parser->kept > command->operands_most)
+    if (command->operands_most >= 0 &&
+        parser->operands_seen > command->operands_most)
         return hf_error_set(
             parser->error, HF_ERR_USAGE,
             "unexpected argument \"%.64s\"; usage: %s %s%s%s",
@@ -381,7 +395,7 @@ static enum hf_err no_command(struct parser *parser)
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
         struct hf_opt_name word = {"", 0};
 
-        if (due_word(parser, c, &word) && used < sizeof(list))
+        if (next_command_word(parser, c, &word) && used < sizeof(list))
             used += (size_t)snprintf(list + used, sizeof(list) - used, "%s%.*s",
                                      used > 0 ? ", " : "", (int)word.size,
                                      word.text);
@@ -391,33 +405,32 @@ static enum hf_err no_command(struct parser *parser)
                         list);
 }
 
-/* ---- the line
- * --------------------------------------------------------------------- */
+/* ---- the whole command line --------------------------------------------- */
 
-/* Handle all words, or stop at --help, --version or --dump. */
-static enum hf_err take_words(struct parser *parser)
+/* Parses all words, but stops early at --help, --version or --dump. */
+static enum hf_err parse_words(struct parser *parser)
 {
-    bool is_behind = false; /* after "--" */
+    bool has_options_ended = false; /* after "--" */
     enum hf_err err = HF_ERR_OK;
 
     for (parser->at = parser->first; parser->at < parser->argc; parser->at++) {
         char *word = parser->argv[parser->at];
 
-        if (!is_behind && strcmp(word, "--") == 0) {
-            is_behind = true;
+        if (!has_options_ended && strcmp(word, "--") == 0) {
+            has_options_ended = true;
             if (!parser->tool->ends_at_operand)
                 continue;
             parser->at++;
             break;
         }
-        if (!is_behind && word[0] == '-' && word[1] == '-')
-            err = take_long(parser, word);
-        else if (!is_behind && word[0] == '-' && word[1])
-            err = take_letters(parser, word);
+        if (!has_options_ended && word[0] == '-' && word[1] == '-')
+            err = parse_long_option(parser, word);
+        else if (!has_options_ended && word[0] == '-' && word[1])
+            err = parse_short_options(parser, word);
         else if (parser->tool->ends_at_operand)
             break;
         else
-            err = take_operand(parser, word);
+            err = parse_operand(parser, word);
         if (err || parser->opts->action != HF_OPTS_RUN)
             return err;
     }
@@ -436,9 +449,9 @@ static enum hf_err finish(struct parser *parser)
         return HF_ERR_OK;
     }
     opts->operands = parser->argv + parser->first;
-    if (parser->first + parser->kept < parser->argc)
-        opts->operands[parser->kept] = NULL;
-    opts->operand_count = parser->kept;
+    if (parser->first + parser->operands_seen < parser->argc)
+        opts->operands[parser->operands_seen] = NULL;
+    opts->operand_count = parser->operands_seen;
     if (!parser->tool->commands)
         return HF_ERR_OK;
     return opts->command ? check_operands(parser) : no_command(parser);
@@ -455,7 +468,8 @@ enum hf_err hf_opts_parse(const struct hf_tool *tool, int argc, char **argv,
         .to = to,
         .argc = argc,
         .argv = argv,
-        /* execve(2) allows an empty argv, without a name. */
+        /* execve(2) allows an empty argv, which lacks even the program's
+         * name. */
         .first = argc > 0 ? 1 : 0,
         .tables = {[OF_TOOL] = tool->options},
     };
@@ -468,7 +482,7 @@ enum hf_err hf_opts_parse(const struct hf_tool *tool, int argc, char **argv,
         opts->operand_count = argc - 2;
         return HF_ERR_OK;
     }
-    err = take_words(&parser);
+    err = parse_words(&parser);
     if (!err)
         err = finish(&parser);
     if (err && opts->command && error)

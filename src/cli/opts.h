@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Command lines. Each tool has one table of rows (cmd/TOOL/options.def), from
- * which come its parser, its --help, the option list of its manual and its
- * completions. Used only by main programs. Does not read configuration files.
+ * Parses command lines. Each tool describes its options in one table
+ * (cmd/TOOL/options.def), with one *row* per option. The parser, the text of
+ * --help, the option list of the manual and the shell completions all work from
+ * that table. This module does not read configuration files.
  *
- * A tool contains:
+ * A tool defines its table like this:
  *
  *     struct lockrun_options {
  *         bool is_verbose;
@@ -25,14 +26,15 @@
  *         .argument = "TIME", .help = "Wait at most TIME for the key.")
  *     HF_OPT_COMMON
  *
- * Syntax of the command line. Long options can be abbreviated to any
- * unambiguous prefix and take values as --name=VALUE or --name VALUE. Letters
- * can be combined
- * (-sn) and take values as -wVALUE or -w VALUE. "--" ends the options; "-" is
- * an operand. If a tool runs another program it sets `ends_at_operand`: then
- * nothing after the first operand is an option. Other tools accept options
- * anywhere. If an option is repeated the last one wins, unless rows exclude
- * each other. Parsing allocates no memory and prints nothing.
+ * The syntax is that of getopt_long(3). A long option can be abbreviated to any
+ * unambiguous prefix, and takes its value as --name=VALUE or --name VALUE.
+ * Short options can be combined (-sn), and take their value as -wVALUE or
+ * -w VALUE. "--" ends the options, and "-" is an operand.
+ *
+ * A tool that runs another program sets `ends_at_operand`, so that nothing
+ * after the first operand is an option. Other tools accept options anywhere. If
+ * an option is repeated, the last one wins. Parsing allocates no memory and
+ * prints nothing.
  */
 #ifndef HF_CLI_OPTS_H
 #define HF_CLI_OPTS_H
@@ -47,6 +49,8 @@
 
 /* ---- rows -------------------------------------------------------------- */
 
+/* The kind of a row. For the kinds that store a value, the comment gives the
+ * type of the struct member that receives it. */
 enum hf_opt_kind {
     HF_OPT_KIND_END,
     HF_OPT_KIND_HEADING, /* `names` is the heading of the rows below */
@@ -57,7 +61,8 @@ enum hf_opt_kind {
     HF_OPT_KIND_NUMBER,  /* struct hf_opt_number: least to most */
     HF_OPT_KIND_WORD,    /* struct hf_opt_word: one of `words` */
     HF_OPT_KIND_PAIR,    /* struct hf_opt_pairs: NAME=VALUE, can be repeated */
-    HF_OPT_KIND_REFUSED, /* no member: an error with the sentence `help` */
+    /* Stores nothing: using the option is an error, with the message `help`. */
+    HF_OPT_KIND_REFUSED,
     HF_OPT_KIND_HELP,
     HF_OPT_KIND_VERSION,
     HF_OPT_KIND_DUMP
@@ -65,7 +70,7 @@ enum hf_opt_kind {
 
 struct hf_opt_span {
     bool is_given;
-    struct hf_span span; /* FOREVER for the word "forever" */
+    struct hf_span span; /* HF_SPAN_FOREVER for the word "forever" */
 };
 
 struct hf_opt_number {
@@ -88,8 +93,8 @@ struct hf_opt_pairs {
     const char *pairs[HF_OPT_PAIRS_MAX]; /* "NAME=VALUE"; NAME is not empty */
 };
 
-/* What a shell offers as completions of a value or an operand. For the last two
- * it asks the tool's `completer`. */
+/* What a shell offers as completions of a value or an operand. For keys and
+ * classes the shell runs the tool's `completer`. */
 enum hf_opt_offer {
     HF_OFFER_NOTHING,
     HF_OFFER_FILE,
@@ -103,23 +108,29 @@ struct hf_opt {
     const char *names;    /* long names without dashes, separated by a space */
     const char *letters;  /* short names, such as "n" or "xe"; or NULL */
     const char *argument; /* the name of the value in help, such as "TIME" */
-    const char *help;     /* sentences, plain ASCII */
-    size_t offset;
+    const char *help; /* the description, in whole sentences of plain ASCII */
+    size_t offset;    /* of the member that receives the value */
     enum hf_opt_kind member_kind; /* the kind that suits the member's type */
 
-    int64_t least;            /* SPAN, NUMBER; TEXT: number of bytes */
-    int64_t most;             /* the same; SPAN, TEXT: 0 means no limit */
-    bool takes_forever;       /* SPAN: also accepts the word "forever" */
-    const char *const *words; /* WORD: ends with NULL */
-    int value;                /* CHOICE */
-    const char *excludes;     /* rows with the same text exclude each other */
-    const char *hint;         /* added to errors about its value */
-    enum hf_opt_offer offer;  /* TEXT: completions of the value */
-    bool is_hidden;           /* not in help, manual and completions */
+    /* The minimum: a value for SPAN and NUMBER, a length in bytes for TEXT. */
+    int64_t least;
+    /* The maximum, in the same unit. For SPAN and TEXT, 0 means no limit. */
+    int64_t most;
+    bool takes_forever; /* SPAN: also accepts the word "forever" */
+    /* WORD: the accepted values, terminated by NULL. */
+    const char *const *words;
+    int value; /* CHOICE: the value to store */
+    /* Options with the same text here cannot be used together. May be NULL. */
+    const char *excludes;
+    /* Advice that is appended to errors about the value, or NULL. */
+    const char *hint;
+    enum hf_opt_offer offer; /* TEXT: completions of the value */
+    /* Leaves the option out of the help, the manual and the completions. */
+    bool is_hidden;
 };
 
-/* The kind that suits a member's type; hf_opts_check compares it
- * with `kind`. */
+/* The kind of row that suits the type of a struct member. The tests compare it
+ * with the row's `kind` (tests/lib/opts_check.h). */
 #define HF_OPT_MEMBER_KIND(type, member)                                       \
     _Generic((((type *)0)->member), bool                                       \
              : HF_OPT_KIND_FLAG, int                                           \
@@ -136,13 +147,14 @@ struct hf_opt {
      .member_kind = HF_OPT_MEMBER_KIND(type, member),                          \
      __VA_ARGS__},
 #define HF_OPT_HEADING(text) {.kind = HF_OPT_KIND_HEADING, .names = text},
-/* An option of another tool: refused, with a sentence that says what to do. */
+/* A row for an option that users may know from another tool. Using the option
+ * is an error, and `sentence` says what to do instead. */
 #define HF_OPT_REFUSED(letters_, names_, sentence)                             \
     {.kind = HF_OPT_KIND_REFUSED,                                              \
      .letters = letters_,                                                      \
      .names = names_,                                                          \
      .help = sentence},
-/* --help, --version and --dump, with their own heading. */
+/* The rows for --help, --version and --dump, under their own heading. */
 #define HF_OPT_COMMON                                                          \
     HF_OPT_HEADING("About")                                                    \
     HF_OPT_ABOUT(HELP, "h", "help", "Show this help and exit.")                \
@@ -165,24 +177,29 @@ struct hf_opt {
 
 /* ---- tools and commands ------------------------------------------------ */
 
-/* A command of a tool: "ls", or two words, "class ls". */
+/* A subcommand of a tool. Its name is one word, such as "ls", or a group and a
+ * second word, such as "class ls". */
 struct hf_command {
-    const char *name;     /* NULL ends the list */
-    int id;               /* from the tool's own enum */
-    const char *others;   /* what other tools call it, "list dir"; or NULL. They
-                             are not accepted, but lead to its name */
+    const char *name; /* NULL ends the list */
+    int id;           /* from the tool's own enum */
+    /* The names that other tools have for this command, such as "list dir", or
+     * NULL. They are not accepted, but the error suggests the right name. */
+    const char *others;
     const char *operands; /* as in a usage line: "KEY", "[KEY]...", or NULL */
-    const char *heading;  /* in help, for it and those below; or NULL */
-    const char *summary;  /* one sentence */
-    const char *details;  /* more sentences for its --help, or NULL */
-    const struct hf_opt *options; /* its own rows, or NULL */
+    /* A heading that --help prints before this command, or NULL. */
+    const char *heading;
+    const char *summary; /* one sentence */
+    const char *details; /* more sentences for its --help, or NULL */
+    /* The options that only this command has, or NULL. */
+    const struct hf_opt *options;
     int operands_least;
-    int operands_most; /* below 0: no limit */
+    int operands_most; /* negative if there is no limit */
     enum hf_opt_offer offer;
-    bool is_hidden; /* not in help, manual and completions */
+    /* Leaves the command out of the help, the manual and the completions. */
+    bool is_hidden;
 };
 
-/* An exit status, for help and manual. */
+/* An exit status and its meaning, for the help and the manual. */
 struct hf_exit {
     int status;
     const char *text; /* NULL ends the list */
@@ -195,16 +212,22 @@ struct hf_tool {
     /* What follows the name on the usage lines; ends with NULL. */
     const char *const *usages;
     const struct hf_opt *options;
-    const struct hf_command *commands; /* NULL: the tool has none */
+    /* NULL if the tool has no subcommands */
+    const struct hf_command *commands;
     bool ends_at_operand;
-    enum hf_opt_offer offer; /* completions of operands, without commands */
-    /* A shell command that prints keys or classes, one on each line. "keys" or
-     * "classes" and the prefix typed so far are appended. NULL: the tool offers
-     * neither. */
+    /* How to complete operands, if the tool has no subcommands. */
+    enum hf_opt_offer offer;
+    /*
+     * A shell command that prints keys or classes, one per line. It is run with
+     * two more arguments: "keys" or "classes", and the prefix that was typed so
+     * far. NULL if the tool completes neither.
+     */
     const char *completer;
-    /* Sections of help and manual; each may be NULL. */
+    /* The remaining members are sections of the help and the manual. Each may
+     * be NULL. */
     const char *exit_intro; /* a sentence before the list of statuses */
-    /* Ends with OK. Each is listed with its exit status and its sentence. */
+    /* The errors that the tool can exit with, terminated by HF_ERR_OK. Each is
+     * listed with its exit status and its description. */
     const enum hf_err *errors;
     const struct hf_exit *exits; /* the tool's other statuses */
     const char *closing;         /* the last paragraph */
@@ -222,33 +245,41 @@ enum hf_opts_action {
 
 struct hf_opts {
     enum hf_opts_action action;
-    const struct hf_command *command; /* NULL: the tool has none, or HELP */
-    char **operands;                  /* points into argv; ends with NULL */
+    /* NULL if the tool has no subcommands, or if none was given before
+     * --help. */
+    const struct hf_command *command;
+    char **operands; /* points into argv; ends with NULL */
     int operand_count;
 };
 
 /*
- * Parse a command line into `to`, the struct that the rows describe, in which
- * the caller has set the defaults. *opts has the rest of the result. argv is
- * reordered only if the tool accepts options anywhere. Parsing stops at the
- * first --help,
- * --version or --dump. Error: USAGE with a sentence; the caller prints "NAME: "
- * before it. `to` may then have been changed in part.
+ * Parses a command line. The values of options go into `to`, which is the
+ * struct that the rows describe, and in which the caller has set the defaults.
+ * The action, the command and the operands go into *opts. argv is reordered
+ * only if the tool accepts options anywhere. Parsing stops at the first --help,
+ * --version or --dump.
+ *
+ * Errors: USAGE, with a message that the caller prints after the tool's name.
+ * `to` may then have been changed in part.
  */
 enum hf_err hf_opts_parse(const struct hf_tool *tool, int argc, char **argv,
                           void *to, struct hf_opts *opts,
                           struct hf_error *error);
 
 /*
- * Append the text for any action but RUN, which the caller prints to
- * standard output. Errors: NOMEM, USAGE (limit of `out`).
+ * Appends the output for any action other than HF_OPTS_RUN, such as the help or
+ * the version. The caller prints it to standard output. Errors: NOMEM; USAGE if
+ * the text exceeds the limit of `out`.
  */
 enum hf_err hf_opts_answer(const struct hf_tool *tool,
                            const struct hf_opts *opts, struct hf_buf *out);
 
-/* Parts of it. `command` NULL: the help of the tool itself. */
+/* Appends the help of `command`, or of the whole tool if `command` is NULL.
+ * Errors: as for hf_opts_answer. */
 enum hf_err hf_opts_help(const struct hf_tool *tool,
                          const struct hf_command *command, struct hf_buf *out);
+/* Appends the lists of commands, options and exit statuses for the manual, in
+ * mdoc. Errors: as for hf_opts_answer. */
 enum hf_err hf_opts_dump(const struct hf_tool *tool, struct hf_buf *out);
 
 #endif

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* --dump, and the lists for the manual in mdoc: options, commands, statuses. */
+/*
+ * Implements --dump, which prints the manual's lists of commands, options and
+ * exit statuses in mdoc.
+ */
 #include "cli/opts_row.h"
 
 #include <ctype.h>
 
 /*
- * Print text for mdoc, which wants each sentence on a new line. Escapes
- * backslashes, dashes that begin an option, and anything that would be a macro
- * at the start of a line.
+ * Appends text in mdoc, which wants each sentence on a new line. Escapes
+ * backslashes, dashes that begin an option, and anything that would be taken
+ * for a macro at the start of a line.
  */
 static void put_text(struct hf_buf *out, const char *text)
 {
@@ -30,7 +33,8 @@ static void put_text(struct hf_buf *out, const char *text)
     hf_buf_add_str(out, "\n");
 }
 
-/* ".It Fl w Ar TIME , Fl -wait Ns = Ns Ar TIME". */
+/* Appends an option as a list item, such as ".It Fl w Ar TIME , Fl -wait Ns =
+ * Ns Ar TIME", followed by its description. */
 static void put_item(struct hf_buf *out, const struct hf_opt *row)
 {
     const char *rest = row->names;

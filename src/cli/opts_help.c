@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* --help and --version, 80 columns wide. */
+/*
+ * Implements --help and --version. The help is wrapped for a terminal with 80
+ * columns.
+ */
 #include "cli/opts_row.h"
 
 #include "cli/complete.h"
@@ -12,7 +15,7 @@ enum {
 
 /* ---- wrapped text ------------------------------------------------------ */
 
-/* The column of the next byte. */
+/* Returns the column at which the next byte of output will appear. */
 static size_t column_of(const struct hf_buf *out)
 {
     const char *end = out->size ? memrchr(out->data, '\n', out->size) : NULL;
@@ -26,7 +29,8 @@ static void put_spaces(struct hf_buf *out, size_t column)
         hf_buf_printf(out, "%*s", (int)(column - column_of(out)), "");
 }
 
-/* Print words, separated by spaces; new lines begin at `column`. */
+/* Appends the words of `text`, wrapping lines as needed. Each new line is
+ * indented to `column`. */
 static void put_words(struct hf_buf *out, size_t column, const char *text)
 {
     struct hf_opt_name word;
@@ -40,8 +44,8 @@ static void put_words(struct hf_buf *out, size_t column, const char *text)
     }
 }
 
-/* Print a paragraph at `column`. It begins on the current line if that leaves
- * at least two spaces. */
+/* Appends a paragraph that is indented to `column`. The paragraph begins on the
+ * current line if at least two spaces fit before it. */
 static void put_wrapped(struct hf_buf *out, size_t column, const char *text)
 {
     if (column_of(out) > 0 && column_of(out) + 2 > column)
@@ -52,7 +56,8 @@ static void put_wrapped(struct hf_buf *out, size_t column, const char *text)
 
 /* ---- options ----------------------------------------------------------- */
 
-/* "  -w, --wait, --timeout TIME". */
+/* Appends an option, such as "-w, --wait, --timeout TIME", and its
+ * description. */
 static void put_option(struct hf_buf *out, const struct hf_opt *row)
 {
     const char *letters = row->letters ? row->letters : "";
@@ -132,7 +137,7 @@ static void put_statuses(struct hf_buf *out, const struct hf_tool *tool)
 
 /* ---- the whole --------------------------------------------------------- */
 
-/* "Usage: lockctl show KEY". */
+/* Appends a usage line, such as "Usage: lockctl show KEY". */
 static void put_usage(struct hf_buf *out, const char *before,
                       const char *const *words)
 {

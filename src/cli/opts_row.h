@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Helpers for the rows of an option table. Only for this folder.
+ * Helpers for reading the rows of an option table, shared by the files that
+ * implement opts.h and complete.h. Not for use outside this folder.
  */
 #ifndef HF_CLI_OPTS_ROW_H
 #define HF_CLI_OPTS_ROW_H
@@ -15,7 +16,8 @@ struct hf_opt_name {
     size_t size;
 };
 
-/* Take the next name from *rest, which may be NULL; false if there is none. */
+/* Sets *name to the first of the space-separated names in *rest, and advances
+ * *rest past it. Returns false if *rest is empty or NULL. */
 static inline bool hf_opt_next_name(const char **rest, struct hf_opt_name *name)
 {
     if (!*rest || !**rest)
@@ -27,7 +29,7 @@ static inline bool hf_opt_next_name(const char **rest, struct hf_opt_name *name)
     return true;
 }
 
-/* The first sentence of a help text, without its full stop. */
+/* Returns the first sentence of a help text, without its full stop. */
 static inline struct hf_opt_name hf_opt_brief(const char *help)
 {
     const char *end = strstr(help, ". ");
@@ -38,13 +40,14 @@ static inline struct hf_opt_name hf_opt_brief(const char *help)
     return (struct hf_opt_name){help, size};
 }
 
-/* Is it an option rather than a heading? */
+/* Whether the row is an option rather than a heading. */
 static inline bool hf_opt_is_option(const struct hf_opt *row)
 {
     return row->kind != HF_OPT_KIND_HEADING;
 }
 
-/* Is it shown in help, manual and completions? */
+/* Whether the row is an option that the help, the manual and the completions
+ * show. */
 static inline bool hf_opt_is_shown(const struct hf_opt *row)
 {
     return hf_opt_is_option(row) && row->kind != HF_OPT_KIND_REFUSED &&
@@ -57,7 +60,8 @@ static inline bool hf_opt_takes_value(const struct hf_opt *row)
            row->kind == HF_OPT_KIND_DUMP;
 }
 
-/* The first command from `command` on that is shown, or the end of the list. */
+/* Skips hidden commands: returns the first visible command from `command` on,
+ * or the terminator of the list. */
 static inline const struct hf_command *
 hf_command_shown(const struct hf_command *command)
 {
@@ -66,7 +70,8 @@ hf_command_shown(const struct hf_command *command)
     return command;
 }
 
-/* The word that the tool's completer gets; NULL: it is not called. */
+/* Returns the argument with which the tool's `completer` lists this kind of
+ * candidate, or NULL if the completer is not needed for it. */
 static inline const char *hf_offer_asked(enum hf_opt_offer offer)
 {
     if (offer == HF_OFFER_KEY)
@@ -74,7 +79,7 @@ static inline const char *hf_offer_asked(enum hf_opt_offer offer)
     return offer == HF_OFFER_CLASS ? "classes" : NULL;
 }
 
-/* Is `word` one of the names in `names`, which may be NULL? */
+/* Whether `word` is one of the space-separated `names`, which may be NULL. */
 static inline bool hf_opt_has_name(const char *names, struct hf_opt_name word)
 {
     struct hf_opt_name name;
@@ -86,15 +91,20 @@ static inline bool hf_opt_has_name(const char *names, struct hf_opt_name word)
     return false;
 }
 
-/* Set `to` to the reasons for an exit status, errors first, with `between`
- * between them. False: the tool does not use that status. */
+/* The size limit for the buffer of hf_opts_reasons. */
 enum { HF_OPTS_REASONS_MAX = 1 << 16 };
+/*
+ * Replaces the contents of `to` with all meanings of an exit status, separated
+ * by `between`; the meanings from the tool's `errors` come first. Returns false
+ * if the tool does not use that status.
+ */
 bool hf_opts_reasons(const struct hf_tool *tool, int status,
                      const char *between, struct hf_buf *to);
 
 /* ---- parsing ----------------------------------------------------------- */
 
-/* A row that was found, and the option as it should be shown to the user. */
+/* An option that the parser has recognised: its row, the table that contains
+ * the row, and its spelling for error messages. */
 struct hf_opt_match {
     const struct hf_opt *row;
     int table;
@@ -102,18 +112,20 @@ struct hf_opt_match {
 };
 
 /*
- * Store `value` in the row's member of `to`; NULL if the option takes no value.
- * Errors: USAGE, with "--wait: SENTENCE (HINT)"; INTERNAL if the row has no
- * member.
+ * Parses `value` and stores it in the row's member of the struct `to`. `value`
+ * is NULL if the option takes none. Errors: USAGE, as from hf_opt_error;
+ * INTERNAL if the row has no member.
  */
 enum hf_err hf_opt_set(const struct hf_opt_match *match, const char *value,
                        void *to, struct hf_error *error);
-/* Find `value` in `words`. Error: USAGE with a list of the words. */
+/* Sets *index to the position of `value` in the NULL-terminated `words`.
+ * Errors: USAGE, with a message that lists the words. */
 enum hf_err hf_opt_find_word(const struct hf_opt_match *match,
                              const char *const *words, const char *value,
                              int *index, struct hf_error *error);
-/* Set the error "--wait: SENTENCE (HINT)". */
-enum hf_err hf_opt_wrong(const struct hf_opt_match *match,
+/* Sets and returns a USAGE error about an option, in the form "--wait: MESSAGE
+ * (HINT)". */
+enum hf_err hf_opt_error(const struct hf_opt_match *match,
                          struct hf_error *error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -8,7 +8,7 @@
 #include "base/spelling.h"
 #include "cli/opts_row.h"
 
-enum hf_err hf_opt_wrong(const struct hf_opt_match *match,
+enum hf_err hf_opt_error(const struct hf_opt_match *match,
                          struct hf_error *error, const char *format, ...)
 {
     const char *hint = match->row->hint;
@@ -30,14 +30,14 @@ static enum hf_err set_text(const struct hf_opt_match *match, const char *value,
     size_t size = strlen(value);
 
     if (size == 0 && row->least > 0)
-        return hf_opt_wrong(match, error, "%s must not be empty",
+        return hf_opt_error(match, error, "%s must not be empty",
                             row->argument);
     if (size < (uint64_t)row->least)
-        return hf_opt_wrong(match, error,
+        return hf_opt_error(match, error,
                             "\"%.64s\" is too short: the minimum is %lld bytes",
                             value, (long long)row->least);
     if (row->most > 0 && size > (uint64_t)row->most)
-        return hf_opt_wrong(match, error,
+        return hf_opt_error(match, error,
                             "\"%.32s...\" is too long: the maximum is %lld "
                             "bytes",
                             value, (long long)row->most);
@@ -58,28 +58,29 @@ static enum hf_err set_span(const struct hf_opt_match *match, const char *value,
         return HF_ERR_OK;
     }
     if (hf_duration_parse(value, &span, &why))
-        return hf_opt_wrong(match, error, "%s%s", why.text, or_forever);
+        return hf_opt_error(match, error, "%s%s", why.text, or_forever);
     if (span.ns < row->least && row->least == 1)
-        return hf_opt_wrong(match, error, "\"%.64s\" must be more than 0",
+        return hf_opt_error(match, error, "\"%.64s\" must be more than 0",
                             value);
     if (row->most > 0 && span.ns > row->most && row->least <= 1)
-        return hf_opt_wrong(
+        return hf_opt_error(
             match, error, "\"%.64s\" is out of range: use at most %s%s", value,
             hf_duration_print((struct hf_span){row->most}).text, or_forever);
     if (row->most > 0 && (span.ns < row->least || span.ns > row->most))
-        return hf_opt_wrong(
+        return hf_opt_error(
             match, error, "\"%.64s\" is out of range: use %s to %s%s", value,
             hf_duration_print((struct hf_span){row->least}).text,
             hf_duration_print((struct hf_span){row->most}).text, or_forever);
     if (span.ns < row->least)
-        return hf_opt_wrong(
+        return hf_opt_error(
             match, error, "\"%.64s\" is too short: the minimum is %s", value,
             hf_duration_print((struct hf_span){row->least}).text);
     *member = (struct hf_opt_span){true, span};
     return HF_ERR_OK;
 }
 
-/* Parse a decimal number, which may begin with '-'. */
+/* Parses a decimal number, which may begin with '-'. Returns false if `text` is
+ * anything else, or out of range. */
 static bool read_number(const char *text, int64_t *number)
 {
     const char *digits = text + (*text == '-');
@@ -98,7 +99,7 @@ static enum hf_err set_number(const struct hf_opt_match *match,
 
     if (!read_number(value, &number) || number < row->least ||
         number > row->most)
-        return hf_opt_wrong(match, error,
+        return hf_opt_error(match, error,
                             "\"%.64s\" is not a whole number from %lld to %lld",
                             value, (long long)row->least, (long long)row->most);
     *member = (struct hf_opt_number){true, number};
@@ -115,8 +116,12 @@ enum hf_err hf_opt_find_word(const struct hf_opt_match *match,
 
     hf_spelling_begin(&spelling, value);
     for (int i = 0; words[i]; i++) {
-        const char *before = i == 0 ? "" : words[i + 1] ? ", " : " or ";
+        const char *before = ", ";
 
+        if (i == 0)
+            before = "";
+        else if (!words[i + 1])
+            before = " or ";
         if (strcmp(words[i], value) == 0) {
             *index = i;
             return HF_ERR_OK;
@@ -127,10 +132,10 @@ enum hf_err hf_opt_find_word(const struct hf_opt_match *match,
                                      before, words[i]);
     }
     if (spelling.best)
-        return hf_opt_wrong(match, error,
+        return hf_opt_error(match, error,
                             "\"%.64s\" is not %s: did you mean %s?", value,
                             list, spelling.best);
-    return hf_opt_wrong(match, error, "\"%.64s\" is not %s", value, list);
+    return hf_opt_error(match, error, "\"%.64s\" is not %s", value, list);
 }
 
 static enum hf_err set_word(const struct hf_opt_match *match, const char *value,
@@ -149,10 +154,10 @@ static enum hf_err set_pair(const struct hf_opt_match *match, const char *value,
                             struct hf_opt_pairs *member, struct hf_error *error)
 {
     if (value[0] == '=' || !strchr(value, '='))
-        return hf_opt_wrong(match, error, "\"%.64s\" is not of the form %s",
+        return hf_opt_error(match, error, "\"%.64s\" is not of the form %s",
                             value, match->row->argument);
     if (member->count == HF_OPT_PAIRS_MAX)
-        return hf_opt_wrong(match, error, "given more than %d times",
+        return hf_opt_error(match, error, "given more than %d times",
                             HF_OPT_PAIRS_MAX);
     member->pairs[member->count++] = value;
     return HF_ERR_OK;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Prints tables for people; see table.h. */
 #include "cli/table.h"
 
 #include <stdint.h>
@@ -12,9 +13,10 @@
 #include "base/escape.h"
 #include "base/utf8.h"
 
-/* Blanks between columns. */
+/* The number of blanks between two columns. */
 enum { GAP = 2 };
-enum { CELL_BYTES_MAX = 8192 }; /* when it is escaped */
+/* The size limit for a cell, after escaping. */
+enum { CELL_BYTES_MAX = 8192 };
 
 void table_init(struct table *table, const struct table_column *columns)
 {
@@ -90,9 +92,10 @@ size_t text_width(const char *text)
 
 struct layout {
     size_t widths[TABLE_COLUMNS_MAX];
-    bool is_empty[TABLE_COLUMNS_MAX]; /* in all rows: not shown */
+    /* All cells of the column are empty, so it is not shown. */
+    bool is_empty[TABLE_COLUMNS_MAX];
     bool is_shown[TABLE_COLUMNS_MAX];
-    size_t last; /* column shown */
+    size_t last; /* the index of the last column that is shown */
 };
 
 const char *table_cell(const struct table *table, size_t row, size_t column)
@@ -100,7 +103,8 @@ const char *table_cell(const struct table *table, size_t row, size_t column)
     return table->text.data + table->cells[row * table->column_count + column];
 }
 
-static size_t total_of(const struct table *table, const struct layout *layout)
+static size_t total_width(const struct table *table,
+                          const struct layout *layout)
 {
     size_t total = 0;
 
@@ -111,28 +115,31 @@ static size_t total_of(const struct table *table, const struct layout *layout)
     return total;
 }
 
-/* Make room for the columns that are always shown. */
-static void fold(const struct table *table, size_t width, struct layout *layout)
+/* Narrows the first column, if it may fold and the mandatory columns do not fit
+ * otherwise. */
+static void fold_first_column(const struct table *table, size_t width,
+                              struct layout *layout)
 {
     size_t most = width / 4;
 
     for (size_t i = 0; i < table->column_count; i++)
         layout->is_shown[i] = !table->columns[i].drop && !layout->is_empty[i];
-    if (table->columns[0].folds && total_of(table, layout) > width &&
+    if (table->columns[0].folds && total_width(table, layout) > width &&
         layout->widths[0] > most && most >= text_width(table->columns[0].title))
         layout->widths[0] = most;
 }
 
-/* Show the columns that fit, the most important first. */
-static void choose(const struct table *table, size_t width,
-                   struct layout *layout)
+/* Chooses the columns to show: adds them in the order of their importance, as
+ * far as they fit. */
+static void choose_columns(const struct table *table, size_t width,
+                           struct layout *layout)
 {
     for (int drop = 0; drop <= TABLE_COLUMNS_MAX; drop++) {
         for (size_t i = 0; i < table->column_count; i++) {
             if (table->columns[i].drop != drop || layout->is_empty[i])
                 continue;
             layout->is_shown[i] = true;
-            if (width && drop > 0 && total_of(table, layout) > width)
+            if (width && drop > 0 && total_width(table, layout) > width)
                 layout->is_shown[i] = false;
         }
     }
@@ -155,8 +162,8 @@ static void lay_out(const struct table *table, size_t rows, size_t width,
         if (text_width(table->columns[i].title) > widest)
             layout->widths[i] = text_width(table->columns[i].title);
     }
-    fold(table, width, layout);
-    choose(table, width, layout);
+    fold_first_column(table, width, layout);
+    choose_columns(table, width, layout);
     for (size_t i = 0; i < table->column_count; i++) {
         if (layout->is_shown[i])
             layout->last = i;

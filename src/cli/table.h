@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A table for people (programs use --json). Columns are as wide as their widest
- * cell; on a narrow terminal the least important ones are left out. Cells are
- * escaped.
+ * Prints tables for people; programs use --json instead. Each column is as wide
+ * as its widest cell. A column whose cells are all empty is left out, and so
+ * are the least important columns on a narrow terminal. Control characters in
+ * cells are escaped.
  */
 #ifndef HF_CLI_TABLE_H
 #define HF_CLI_TABLE_H
@@ -16,12 +17,17 @@ enum { TABLE_COLUMNS_MAX = 16, TABLE_ROWS_MAX = 1 << 22 };
 
 struct table_column {
     const char *title; /* NULL ends a list of columns */
-    bool is_right;
-    /* 0: always shown. Otherwise it is left out if the table, with all columns
-     * that have lower numbers, would be too wide. At most TABLE_COLUMNS_MAX. */
+    bool is_right;     /* align the cells to the right */
+    /*
+     * The rank for dropping the column on a narrow terminal, at most
+     * TABLE_COLUMNS_MAX. A column with 0 is always shown. The others are added
+     * in ascending order of this number, each only if it still fits.
+     */
     int drop;
-    /* For the first column: a cell that is wider than a quarter of a table that
-     * does not fit gets a line of its own. */
+    /*
+     * Only for the first column. If the table does not fit, this column shrinks
+     * to a quarter of the width, and each longer cell gets a line of its own.
+     */
     bool folds;
 };
 
@@ -30,45 +36,55 @@ struct table {
     size_t column_count;
     size_t cell_count;
     size_t capacity;
-    size_t *cells; /* where each begins in `text`, row after row */
+    size_t *cells; /* the offset of each cell in `text`, row after row */
     struct hf_buf text;
-    bool failed; /* no memory, or too many rows */
+    bool failed; /* memory ran out, or a limit was exceeded */
 };
 
+/* Begins an empty table. `columns` is borrowed. */
 void table_init(struct table *table, const struct table_column *columns);
+/* Frees the table. */
 void table_clear(struct table *table);
-/* Add the next cell of the current row. The text is escaped and copied. */
+/* Adds the next cell; a new row begins after the last column. The text is
+ * escaped and copied. A failure is recorded in table->failed. */
 void table_add(struct table *table, const char *text);
-/* The same for numbers and other short texts: up to 255 bytes. */
+/* Like table_add, but formats the text, which is truncated to 255 bytes. */
 void table_addf(struct table *table, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Valid until the next cell is added. */
+/* Returns the escaped text of a cell, which is valid until the next cell is
+ * added. */
 const char *table_cell(const struct table *table, size_t row, size_t column);
 /*
- * Append the table. `width` 0: no limit. If it still does not fit, it stays too
- * wide: cells are never cut, because people copy keys and tokens from them.
- * Errors: NOMEM, USAGE.
+ * Appends the table to `to`, fitted to `width` columns, or without a limit if
+ * `width` is 0. If dropping columns is not enough, the table stays too wide:
+ * cells are never truncated, because people copy keys and tokens from them.
+ * `is_bold` makes the titles bold. Errors: NOMEM; USAGE if `to` is full.
  */
 enum hf_err table_print(struct table *table, size_t width, bool is_bold,
                         struct hf_buf *to);
 
-/* Append the table for standard output, and clear it. `to` records a failure.
- */
+/* Appends the table to `to`, styled for standard output, and frees the table. A
+ * failure is recorded in to->failed. */
 void table_finish(struct table *table, size_t width, struct hf_buf *to);
 
-/* A few words that a function returns, such as a cell. Not escaped. */
+/* A short text that a function can return by value. It is not escaped. */
 struct phrase {
     char text[1024];
 };
+/* Formats a phrase; a longer text is truncated. */
 struct phrase phrase_of(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
 
-/* Width of a text, counting each character as one column. */
+/* Returns the width of a UTF-8 text, counting each character as one column. */
 size_t text_width(const char *text);
-/* COLUMNS, or the width of the terminal on standard output; 0 if unknown. */
+/* Returns the value of COLUMNS, or else the width of the terminal on standard
+ * output, or 0 if neither is known. */
 size_t terminal_width(void);
-/* May escape sequences be written? Not with NO_COLOR or TERM=dumb, or if
- * standard output is not a terminal. */
+/*
+ * Whether we may write escape sequences for styles. That requires standard
+ * output to be a terminal, TERM to be set and not "dumb", and NO_COLOR to be
+ * unset.
+ */
 bool terminal_is_styled(void);
 
 #endif

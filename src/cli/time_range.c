@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Parses and formats points in time; see time_range.h. */
 #include "cli/time_range.h"
 
 #include <ctype.h>
@@ -10,12 +11,18 @@
 
 enum { DAY_S = 86400 };
 
+/* A day and a time of day as the user wrote them, before they are resolved to a
+ * point in time. */
 struct written {
-    struct tm date;  /* tm_mday 0: none */
-    int days_ago;    /* -1: not said */
-    int64_t day_ms;  /* since midnight */
-    int64_t unit_ms; /* of the last digit; 0: there is no time of day */
-    bool is_next;    /* without a day: the next such time, not the last */
+    struct tm date; /* tm_mday is 0 if no date was written */
+    int days_ago;   /* 0 for "today", 1 for "yesterday", otherwise -1 */
+    int64_t day_ms; /* the time of day, since midnight */
+    /* The unit of the last digit of the time of day, or 0 if only a day was
+     * written. */
+    int64_t unit_ms;
+    /* A time without a day means its next occurrence, not its most recent
+     * one. */
+    bool is_next;
     bool has_offset;
     int offset_s;
 };
@@ -28,8 +35,9 @@ static bool skip(const char **at, const char *word)
     return true;
 }
 
-/* The number in `least` to `most` digits, or -1. */
-static int digits(const char **at, int least, int most)
+/* Reads a number of `least` to `most` digits and advances *at. Returns -1 if
+ * there are too few digits. */
+static int read_digits(const char **at, int least, int most)
 {
     int number = 0;
     int count = 0;
@@ -43,9 +51,9 @@ static bool read_date(const char **at, struct tm *date)
 {
     struct tm normal;
 
-    date->tm_year = digits(at, 4, 4) - 1900;
-    date->tm_mon = skip(at, "-") ? digits(at, 2, 2) - 1 : -1;
-    date->tm_mday = skip(at, "-") ? digits(at, 2, 2) : -1;
+    date->tm_year = read_digits(at, 4, 4) - 1900;
+    date->tm_mon = skip(at, "-") ? read_digits(at, 2, 2) - 1 : -1;
+    date->tm_mday = skip(at, "-") ? read_digits(at, 2, 2) : -1;
     normal = *date;
     return timegm(&normal) >= 0 && normal.tm_mon == date->tm_mon &&
            normal.tm_mday == date->tm_mday;
@@ -62,25 +70,25 @@ static bool read_offset(const char **at, struct written *to)
         return true;
     if (!skip(at, "+") && !skip(at, "-"))
         return false;
-    hours = digits(at, 2, 2);
-    minutes = skip(at, ":") || **at ? digits(at, 2, 2) : 0;
+    hours = read_digits(at, 2, 2);
+    minutes = skip(at, ":") || **at ? read_digits(at, 2, 2) : 0;
     to->offset_s = sign * (hours * 3600 + minutes * 60);
     return hours >= 0 && hours < 24 && minutes >= 0 && minutes < 60;
 }
 
 static bool read_time(const char **at, struct written *to)
 {
-    int hour = digits(at, 1, 2);
-    int minute = skip(at, ":") ? digits(at, 2, 2) : -1;
+    int hour = read_digits(at, 1, 2);
+    int minute = skip(at, ":") ? read_digits(at, 2, 2) : -1;
     bool has_second = skip(at, ":");
-    int second = has_second ? digits(at, 2, 2) : 0;
+    int second = has_second ? read_digits(at, 2, 2) : 0;
 
     to->day_ms = (hour * 3600 + minute * 60 + second) * INT64_C(1000);
     to->unit_ms = has_second ? 1000 : 60000;
     if (has_second && (skip(at, ".") || skip(at, ","))) {
         while (to->unit_ms > 1 && isdigit((unsigned char)**at)) {
             to->unit_ms /= 10;
-            to->day_ms += to->unit_ms * digits(at, 1, 1);
+            to->day_ms += to->unit_ms * read_digits(at, 1, 1);
         }
         *at += strspn(*at, "0123456789");
     }
@@ -112,10 +120,15 @@ static int64_t offset_at(const struct written *written, time_t time)
     return localtime_r(&time, &local) ? local.tm_gmtoff : 0;
 }
 
-/* When did the clocks show `shown`? mktime(3) would guess if that was never or
- * twice. Returns how often; found[0] is the first time that they reached it. */
-static int find_shown(const struct written *written, time_t shown,
-                      int64_t found[2])
+/*
+ * Finds the instants at which the clock showed the time `shown`, which is a
+ * local time in seconds, encoded as if it were UTC. Returns their number, which
+ * is 0 or 2 around a change of daylight saving time; mktime(3) would silently
+ * guess in those cases. Even for a skipped time, found[0] is set, using the
+ * offset from before the change.
+ */
+static int find_instants(const struct written *written, time_t shown,
+                         int64_t found[2])
 {
     int count = 0;
 
@@ -142,9 +155,10 @@ static enum hf_err resolve(struct written *written, time_t now,
         shown = timegm(&written->date) + written->day_ms / 1000;
     else if (written->is_next && written->days_ago < 0)
         shown += shown <= shown_now ? DAY_S : 0;
-    else if (written->days_ago < 0 ? shown > shown_now : written->days_ago)
+    else if (written->days_ago > 0 ||
+             (written->days_ago < 0 && shown > shown_now))
         shown -= DAY_S;
-    count = find_shown(written, shown, found);
+    count = find_instants(written, shown, found);
     if (written->unit_ms && count == 0)
         return hf_error_set(
             error, HF_ERR_USAGE,
@@ -158,13 +172,14 @@ static enum hf_err resolve(struct written *written, time_t now,
     range->first_ms = found[0] * 1000 + written->day_ms % 1000;
     range->last_ms = range->first_ms + written->unit_ms - 1;
     if (!written->unit_ms) {
-        (void)find_shown(written, shown + DAY_S, found);
+        (void)find_instants(written, shown + DAY_S, found);
         range->last_ms = found[0] * 1000 - 1;
     }
     return HF_ERR_OK;
 }
 
-/* "now", "90m ago" and "90m". A bare 18 is more likely meant as 18:00. */
+/* Parses "now", "90m ago" or "90m" as a time span before now. A bare number
+ * such as 18 is refused, because the user probably meant 18:00. */
 static bool read_age(const char *text, struct hf_span *age)
 {
     size_t size = strcspn(text, " ");
@@ -218,7 +233,8 @@ enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
     struct hf_span span;
 
     tzset();
-    /* A bare 18 would be seconds, and is more likely meant as 18:00. */
+    /* A duration needs a unit. A bare 18 would mean seconds, but the user
+     * probably meant 18:00. */
     if (text[strspn(text, "0123456789.")] &&
         !hf_duration_parse(text, &span, NULL))
         range.first_ms = now_ms + span.ns / 1000000;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Points in time as people write and read them, in the local time zone. */
+/*
+ * Parses and formats points in time as people write them, in the local time
+ * zone.
+ */
 #ifndef HF_CLI_TIME_RANGE_H
 #define HF_CLI_TIME_RANGE_H
 
@@ -7,26 +10,33 @@
 
 #include "base/err.h"
 
-/* Milliseconds since 1970, both included. "02:13" is a whole minute. */
+/* A range of milliseconds since 1970, including both ends. A written time
+ * denotes a range as long as its last unit: "02:13" is a whole minute. */
 struct hf_time_range {
     int64_t first_ms;
     int64_t last_ms;
 };
 
 /*
- * Read "now", "90m", "90m ago", "@SECONDS", or a day, a time of day, or both. A
- * day is "today", "yesterday" or YYYY-MM-DD. A time is HH:MM[:SS[.FRACTION]],
- * perhaps followed by "Z", "UTC" or an offset; without a day it is the last
- * such time. The range ends at now_ms at the latest. Error: USAGE, also for the
- * future, and for a local time that was skipped or came twice because the
- * clocks were changed. Its text begins with `option`.
+ * Parses a time in the past: "now", "90m", "90m ago", "@SECONDS", or a day, a
+ * time of day, or both. A day is "today", "yesterday" or YYYY-MM-DD. A time of
+ * day is HH:MM[:SS[.FRACTION]], optionally followed by "Z", "UTC" or an offset;
+ * without a day it means its most recent occurrence. The range is cut off at
+ * `now_ms`.
+ *
+ * Errors: USAGE, with a message that begins with `option`. A time in the future
+ * is an error too, and so is a local time that was skipped or occurred twice
+ * because of daylight saving time.
  */
 enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
                                 const char *text, struct hf_time_range *range,
                                 struct hf_error *error);
 
-/* Read a duration from now, or a time as above; without a day it is the next
- * such time. Error: USAGE. */
+/*
+ * Parses a time in the future into *ms. It is either a duration from `now_ms`,
+ * or a time of day with an optional day, as for hf_time_range_parse. Without a
+ * day it means the next occurrence of that time. Errors: USAGE.
+ */
 enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
                                  struct hf_error *error);
 
@@ -34,7 +44,8 @@ struct hf_local_time_text {
     char text[48];
 };
 
-/* "2026-06-01 02:13:00 +0200", which hf_time_range_parse reads. */
+/* Formats milliseconds since 1970 as local time, such as "2026-06-01 02:13:00
+ * +0200". hf_time_range_parse accepts that format. */
 struct hf_local_time_text hf_local_time_print(int64_t ms);
 
 #endif

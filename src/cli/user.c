@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Looks up user names in /etc/passwd; see user.h. */
 #include "cli/user.h"
 
 #include <inttypes.h>

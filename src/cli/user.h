@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names of users, for people; programs get the number. */
+/*
+ * Looks up user names for output to people. Output for programs has the uid
+ * instead.
+ */
 #ifndef HF_CLI_USER_H
 #define HF_CLI_USER_H
 
@@ -10,9 +13,9 @@ struct hf_user_name {
 };
 
 /*
- * "alice", or "1000" if /etc/passwd does not list the user. Does not ask other
- * sources: a static program cannot, and a lookup in a directory service could
- * hang.
+ * Returns the user's name, such as "alice", or the uid as text if /etc/passwd
+ * does not list the user. Other sources (NSS) are not consulted: a static
+ * program cannot use them, and a directory service could hang.
  */
 struct hf_user_name hf_user_name(uint32_t uid);
 
