@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Opens the store and sends requests to it, for all commands of lockctl; see
+ * lockctl.h.
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -8,11 +12,12 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/process.h"
 
-/* Completion must not make the user wait any longer for the store. */
+/* In quiet mode, as during shell completion, we wait at most this long for a
+ * locked SQLite file, so that the user's typing is not held up. */
 #define QUIET_LOCK_LIMIT hf_span_ms(500)
 
-/* Print what the store found and repaired. */
-static void tell_notices(struct lockctl *ctl)
+/* Prints the store's notices about damage that it has found and repaired. */
+static void print_store_notices(struct lockctl *ctl)
 {
     const char *notice;
 
@@ -29,7 +34,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
         .store = ctl->options.store,
         .classes = ctl->options.classes,
         .read_only = read_only,
-        /* A dry run must fail where the real one would. */
+        /* A dry run must fail wherever the real command would. */
         .is_strict = ctl->options.is_dry_run,
         .lock_limit = ctl->is_quiet ? QUIET_LOCK_LIMIT : hf_span_ms(0),
     };
@@ -38,7 +43,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
     err = hf_open(&ctl->sys, &options, &ctl->transport, error);
     if (err)
         return err;
-    tell_notices(ctl);
+    print_store_notices(ctl);
     if (ctl->options.cluster &&
         !hf_supports(ctl->transport, HF_FEATURE_CLUSTERS))
         return hf_error_set(error, HF_ERR_USAGE,
@@ -66,8 +71,9 @@ struct hf_request *lockctl_request(struct lockctl *ctl,
     return &ctl->request;
 }
 
-/* An arbiter knows only leases. Of jobs on this host, we can see more. */
-static void look_at_processes(struct hf_request *request)
+/* An arbiter knows only whether a lease has expired. For a holder on this host
+ * we can also look at its processes, and mark it as known to be alive. */
+static void check_local_processes(struct hf_request *request)
 {
     for (size_t i = 0; i < request->out.records.info_count; i++) {
         struct hf_hold_info *info = &request->out.records.infos[i];
@@ -98,8 +104,8 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
     if (!err && hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&
         (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW ||
          request->kind == HF_REQUEST_RELEASE))
-        look_at_processes(request);
-    tell_notices(ctl);
+        check_local_processes(request);
+    print_store_notices(ctl);
     return err;
 }
 

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl complete keys|classes [PREFIX]: completion of keys and classes. It
- * runs while the user types, so it must be fast and silent.
+ * `lockctl complete keys|classes [PREFIX]` lists keys or classes for shell
+ * completion. It runs while the user types, so it must be fast and must print
+ * no errors.
  */
+#include "cmd/lockctl/complete.h"
+
 #include <string.h>
 
 #include "base/words.h"
@@ -16,7 +19,8 @@ static void offer_name(const char *name, const char *prefix, struct hf_buf *to)
         (void)hf_buf_printf(to, "%s\n", name);
 }
 
-/* The key as people type it: without local/default/ before a plain name. */
+/* Returns the key as people type it. A plain name loses its "local/default/",
+ * unless the typed `prefix` already contains a slash. */
 static const char *short_of(const char *key, const char *prefix)
 {
     static const char home[] = HF_KEY_DEFAULT_HOME "/";
@@ -42,7 +46,8 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
     for (size_t i = 0; i < list.count; i++) {
         const char *key = list.lines[i].info->key;
 
-        /* There is one line for each shared hold. */
+        /* A key with several shared holds has several lines; offer it only
+         * once. */
         if (i > 0 && strcmp(key, list.lines[i - 1].info->key) == 0)
             continue;
         offer_name(short_of(key, prefix), prefix, to);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl config: the settings that the tools use, and where each comes from.
+/*
+ * `lockctl config` shows the settings that the tools use, and where each of
+ * them comes from.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -18,11 +20,11 @@ static const struct table_column columns[] = {{.title = "SETTING"},
 
 struct settings {
     struct table table;
-    struct hf_json *json; /* NULL: the table is used */
+    struct hf_json *json; /* NULL if the output is a table */
 };
 
-static void add(struct settings *to, const char *name, const char *value,
-                const char *from)
+static void add_setting(struct settings *to, const char *name,
+                        const char *value, const char *from)
 {
     if (to->json) {
         hf_json_object(to->json, name);
@@ -36,26 +38,32 @@ static void add(struct settings *to, const char *name, const char *value,
     }
 }
 
-static void add_of_file(struct settings *to, const char *name,
-                        const char *value, const char *usual)
+static void add_file_setting(struct settings *to, const char *name,
+                             const char *value, const char *usual)
 {
-    add(to, name, value ? value : usual, value ? hf_config_file() : "default");
+    add_setting(to, name, value ? value : usual,
+                value ? hf_config_file() : "default");
 }
 
-/* Never prints a private key, even one that was pasted in badly. */
+/*
+ * Adds a setting whose value is a path or inline PEM text. Anything that is not
+ * clearly a path is hidden, so that even a badly pasted private key is never
+ * printed.
+ */
 static void add_pem(struct settings *to, const char *name, const char *value)
 {
     if (value && value[0] != '/' && access(value, F_OK))
         value = "(text, not shown)";
-    add_of_file(to, name, value, "");
+    add_file_setting(to, name, value, "");
 }
 
-/* Leaves out the user name and the password. */
+/* Adds a setting whose value is a URL, without any user name and password in
+ * it. */
 static void add_url(struct settings *to, const char *name, const char *value)
 {
     const char *at = value ? strrchr(value, '@') : NULL;
 
-    add_of_file(to, name, at ? at + 1 : value, "");
+    add_file_setting(to, name, at ? at + 1 : value, "");
 }
 
 static const char *origin(const char *variable)
@@ -70,25 +78,27 @@ static void add_all(struct lockctl *ctl, struct settings *to,
 {
     char folder[PATH_MAX];
 
-    add(to, "file", hf_config_file(), origin("HOLDFAST_CONFIG"));
-    add(to, "store", store.text, store.from);
+    add_setting(to, "file", hf_config_file(), origin("HOLDFAST_CONFIG"));
+    add_setting(to, "store", store.text, store.from);
     if (!hf_store_is_remote(&ctl->sys, store.text)) {
-        add(to, "classes", class_folder(ctl), origin("HOLDFAST_CLASSES"));
+        add_setting(to, "classes", class_folder(ctl),
+                    origin("HOLDFAST_CLASSES"));
     } else {
-        add(to, "classes", "(those of the arbiter)", store.from);
+        add_setting(to, "classes", "(those of the arbiter)", store.from);
         hf_rules_folder(folder);
-        add(to, "rules", folder, origin("HOLDFAST_RULES"));
+        add_setting(to, "rules", folder, origin("HOLDFAST_RULES"));
     }
-    add_of_file(to, "credentials", config->credentials, "");
+    add_file_setting(to, "credentials", config->credentials, "");
     add_pem(to, "ca", config->ca);
     add_pem(to, "certificate", config->certificate);
     add_pem(to, "key", config->key);
-    add_of_file(to, "token_file", config->token_file, "");
-    add_of_file(to, "arbiter_id", config->arbiter_id, "");
+    add_file_setting(to, "token_file", config->token_file, "");
+    add_file_setting(to, "arbiter_id", config->arbiter_id, "");
     add_url(to, "proxy", config->proxy);
-    add_of_file(to, "on_failure", config->on_failure, "");
-    add_of_file(to, "output_on_failure", config->output_on_failure, "false");
-    add_of_file(to, "log", config->log, "none");
+    add_file_setting(to, "on_failure", config->on_failure, "");
+    add_file_setting(to, "output_on_failure", config->output_on_failure,
+                     "false");
+    add_file_setting(to, "log", config->log, "none");
 }
 
 int lockctl_config(struct lockctl *ctl)
@@ -99,7 +109,8 @@ int lockctl_config(struct lockctl *ctl)
     struct hf_error error;
     struct hf_json json;
 
-    /* Like lockrun, do without the file if the store does not need it. */
+    /* Like lockrun, ignore an invalid configuration file if the store can be
+     * opened without it. */
     if (hf_config_read(&ctl->sys, hf_config_file(), &config, &error)) {
         if (!store.text || strncmp(store.text, "https:", 6) == 0)
             return lockctl_fail(&error);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl doctor: asks each arbiter by itself, and judges what it says. */
+/*
+ * `lockctl doctor` fetches the metrics and the readiness of each arbiter
+ * separately, checks them, and prints one line for each check.
+ */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,15 +14,16 @@
 #include "client/failover.h"
 #include "client/open.h"
 #include "client/remote.h"
+#include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 
 enum {
     EXPIRES_SOON_S = 30 * 86400,
     CLOCK_OFF_S = 2,
-    SNAPSHOT_OLD_S = 2 * 3600, /* four runs of the timer */
-    SPACE_PERCENT = 70,        /* from 80 % on, new locks are refused */
-    TRAIL_LATE_S = 120,        /* as for the alert */
+    SNAPSHOT_OLD_S = 2 * 3600, /* four periods of the snapshot timer */
+    SPACE_PERCENT = 70, /* warn before 80 %, where new locks are refused */
+    TRAIL_LATE_S = 120, /* the same threshold as in the alert rule */
     ANSWER_MAX = 1 << 20,
     VERSION_SIZE = 32
 };
@@ -32,16 +36,19 @@ struct doctor {
     struct lockctl *ctl;
     struct hf_json json;
     enum level worst;
-    size_t etcd_arbiters; /* that have answered */
-    bool has_seen_host;   /* its certificate */
+    /* The number of arbiters that have answered and use etcd. */
+    size_t etcd_arbiters;
+    /* This host's certificate has been checked already. */
+    bool has_seen_host;
     struct hf_http_client *http;
     struct hf_http_call calls[PAGES * HF_ADDRESSES_MAX];
 };
 
-/* One line. `remedy` counts unless the level is OK. */
+/* Reports the result of one check. `remedy` is shown only if the level is not
+ * OK. */
 __attribute__((format(printf, 6, 7))) static void
-say(struct doctor *doctor, enum level level, const char *check,
-    const char *where, const char *remedy, const char *format, ...)
+report_check(struct doctor *doctor, enum level level, const char *check,
+             const char *where, const char *remedy, const char *format, ...)
 {
     struct hf_buf *out = &doctor->ctl->out;
     char found[512];
@@ -69,10 +76,14 @@ say(struct doctor *doctor, enum level level, const char *check,
                    level ? remedy : "");
 }
 
-/* ---- asking -------------------------------------------------------------- */
+/* ---- fetching and reading metrics ---------------------------------------- */
 
-/* Ask all addresses for both pages at once, without any failover. */
-static void ask_all(struct doctor *doctor)
+/*
+ * Requests /metrics and /readyz from all arbiter addresses in parallel. There
+ * is no failover, because each answer must come from the address that was
+ * asked.
+ */
+static void fetch_pages(struct doctor *doctor)
 {
     static const struct hf_http_request requests[PAGES] = {
         [METRICS] = {.method = "GET", .target = "/metrics"},
@@ -104,8 +115,9 @@ static void ask_all(struct doctor *doctor)
     }
 }
 
-/* The rest of the first line that has the metric holdfast_NAME, or NULL. */
-static const char *find(const char *metrics, const char *name)
+/* Finds the first line of the metric holdfast_NAME in `metrics`. Returns the
+ * text after the metric's name, or NULL if there is no such line. */
+static const char *find_metric(const char *metrics, const char *name)
 {
     size_t size = strlen(name);
 
@@ -118,12 +130,16 @@ static const char *find(const char *metrics, const char *name)
     return NULL;
 }
 
-/* Its highest value, at most 2^50, or -1 if the arbiter does not have it. */
-static int64_t value(const char *metrics, const char *name)
+/*
+ * Returns the highest value among the lines of the metric holdfast_NAME, or -1
+ * if there is none. Values above 2^50 are ignored, so that arithmetic on the
+ * result cannot overflow.
+ */
+static int64_t metric_value(const char *metrics, const char *name)
 {
     int64_t most = -1;
 
-    while ((metrics = find(metrics, name))) {
+    while ((metrics = find_metric(metrics, name))) {
         long long number = strtoll(metrics + strcspn(metrics, " "), NULL, 10);
 
         if (number > most && number <= INT64_C(1) << 50)
@@ -132,42 +148,53 @@ static int64_t value(const char *metrics, const char *name)
     return most;
 }
 
-/* The label "version" of a metric, or "". */
-static const char *version(const char *metrics, const char *name,
-                           char to[VERSION_SIZE])
+/* Copies the label "version" of a metric to `to`, or "" if it has none. Returns
+ * `to`. */
+static const char *metric_version(const char *metrics, const char *name,
+                                  char to[VERSION_SIZE])
 {
     static const char label[] = "{version=\"";
-    const char *at = find(metrics, name);
+    const char *at = find_metric(metrics, name);
 
     at = at && !strncmp(at, label, strlen(label)) ? at + strlen(label) : "";
     (void)snprintf(to, VERSION_SIZE, "%.*s", (int)strcspn(at, "\""), at);
     return to;
 }
 
-/* ---- judging ------------------------------------------------------------- */
+/* ---- checks -------------------------------------------------------------- */
 
 static void check_expiry(struct doctor *doctor, const char *where,
                          int64_t expires, int64_t now, const char *remedy)
 {
-    if (expires >= 0)
-        say(doctor,
-            expires <= now                   ? FAILURE
-            : expires < now + EXPIRES_SOON_S ? WARNING
-                                             : OK,
-            "certificate", where, remedy, "expires in %lld days",
-            (long long)((expires - now) / 86400));
+    enum level level = OK;
+
+    if (expires < 0)
+        return;
+    if (expires <= now)
+        level = FAILURE;
+    else if (expires < now + EXPIRES_SOON_S)
+        level = WARNING;
+    report_check(doctor, level, "certificate", where, remedy,
+                 "expires in %lld days", (long long)((expires - now) / 86400));
 }
 
-/* The arbiter has read its clock between `asked` and `answered`. */
+/*
+ * Compares the arbiter's clock, `time`, with ours. The arbiter read its clock
+ * at some moment between our times `asked` and `answered`, so only a value
+ * outside of that interval counts as an offset.
+ */
 static void check_clock(struct doctor *doctor, const char *where, int64_t time,
                         int64_t asked, int64_t answered)
 {
-    int64_t off = time < asked      ? time - asked
-                  : time > answered ? time - answered
-                                    : 0;
+    int64_t off = 0;
 
+    if (time < asked)
+        off = time - asked;
+    else if (time > answered)
+        off = time - answered;
     if (time >= 0)
-        say(doctor, llabs(off) > CLOCK_OFF_S ? WARNING : OK, "clock", where,
+        report_check(
+            doctor, llabs(off) > CLOCK_OFF_S ? WARNING : OK, "clock", where,
             "locks are safe, but records get wrong times: set up NTP on both",
             "%lld s %s this host", llabs(off), off < 0 ? "behind" : "ahead of");
 }
@@ -175,25 +202,27 @@ static void check_clock(struct doctor *doctor, const char *where, int64_t time,
 static void check_etcd(struct doctor *doctor, const char *where,
                        const char *metrics, int64_t now)
 {
-    int64_t used = value(metrics, "store_used_bytes");
-    int64_t quota = value(metrics, "store_quota_bytes");
-    int64_t saved = value(metrics, "snapshot_timestamp_seconds");
+    int64_t used = metric_value(metrics, "store_used_bytes");
+    int64_t quota = metric_value(metrics, "store_quota_bytes");
+    int64_t saved = metric_value(metrics, "snapshot_timestamp_seconds");
     char text[VERSION_SIZE];
 
     if (quota < 0)
         return;
     doctor->etcd_arbiters++;
     if (quota > 0)
-        say(doctor, used * 100 >= quota * SPACE_PERCENT ? WARNING : OK, "space",
-            where, "see \"etcd is full\" in operations.md",
-            "etcd %s uses %lld of %lld MiB",
-            version(metrics, "etcd_info", text), (long long)used >> 20,
-            (long long)quota >> 20);
+        report_check(doctor, used * 100 >= quota * SPACE_PERCENT ? WARNING : OK,
+                     "space", where, "see \"etcd is full\" in operations.md",
+                     "etcd %s uses %lld of %lld MiB",
+                     metric_version(metrics, "etcd_info", text),
+                     (long long)used >> 20, (long long)quota >> 20);
     if (saved <= 0 || now < 0)
-        say(doctor, WARNING, "snapshot", where,
-            "run systemctl start holdfast-snapshot there", "none is known");
+        report_check(doctor, WARNING, "snapshot", where,
+                     "run systemctl start holdfast-snapshot there",
+                     "none is known");
     else
-        say(doctor, now - saved > SNAPSHOT_OLD_S ? WARNING : OK, "snapshot",
+        report_check(
+            doctor, now - saved > SNAPSHOT_OLD_S ? WARNING : OK, "snapshot",
             where, "see journalctl -u holdfast-snapshot there",
             "the last one is %s old", age_print((now - saved) * 1000).text);
 }
@@ -201,38 +230,41 @@ static void check_etcd(struct doctor *doctor, const char *where,
 static void check_trail(struct doctor *doctor, const char *where,
                         const char *metrics)
 {
-    int64_t lag = value(metrics, "trail_lag_seconds");
+    int64_t lag = metric_value(metrics, "trail_lag_seconds");
     bool is_stuck = false;
 
-    for (const char *at = metrics; (at = find(at, "trail_ok"));)
+    for (const char *at = metrics; (at = find_metric(at, "trail_ok"));)
         is_stuck |= !strncmp(at + strcspn(at, " "), " 0", 2);
     if (lag >= 0)
-        say(doctor, is_stuck || lag > TRAIL_LATE_S ? WARNING : OK, "trail",
+        report_check(
+            doctor, is_stuck || lag > TRAIL_LATE_S ? WARNING : OK, "trail",
             where, "locks are safe; see the log and the disk of that arbiter",
             "%s%lld MiB, %s behind", is_stuck ? "cannot be written; " : "",
-            (long long)value(metrics, "trail_bytes") >> 20,
+            (long long)metric_value(metrics, "trail_bytes") >> 20,
             age_print(lag * 1000).text);
 }
 
-/* Those of logins and of pods. The metric has one label, the issuer. */
+/* Checks that the arbiter can reach the issuers of login tokens and of
+ * Kubernetes pod tokens. The metric has one line for each issuer. */
 static void check_issuers(struct doctor *doctor, const char *where,
                           const char *metrics)
 {
     static const char label[] = "{issuer=\"";
 
-    while ((metrics = find(metrics, "issuer_unreachable"))) {
+    while ((metrics = find_metric(metrics, "issuer_unreachable"))) {
         const char *name;
-        bool is_away;
+        bool is_unreachable;
 
         if (strncmp(metrics, label, strlen(label)) != 0)
             continue;
         name = metrics + strlen(label);
-        is_away = strncmp(name + strcspn(name, " "), " 0", 2) != 0;
-        say(doctor, is_away ? WARNING : OK, "issuer", where,
+        is_unreachable = strncmp(name + strcspn(name, " "), " 0", 2) != 0;
+        report_check(
+            doctor, is_unreachable ? WARNING : OK, "issuer", where,
             "its tokens are refused, or will be within an hour; see the log of "
             "that arbiter",
             "%.*s%s", (int)strcspn(name, "\""), name,
-            is_away ? " is unreachable" : "");
+            is_unreachable ? " is unreachable" : "");
     }
 }
 
@@ -244,12 +276,13 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
     const char *where = doctor->http->addresses[i];
     const char *metrics = call->answer.size ? call->answer.data : "";
     const char *why = ready->answer.size ? ready->answer.data : "";
-    int64_t now = value(metrics, "time_seconds");
+    int64_t now = metric_value(metrics, "time_seconds");
     char text[VERSION_SIZE];
     struct hf_error refusal;
 
     if (!ready->status || !call->status) {
-        say(doctor, FAILURE, "arbiter", where,
+        report_check(
+            doctor, FAILURE, "arbiter", where,
             "check the network, the certificates, and systemctl status "
             "holdfast-arbiter there",
             "%s", (ready->status ? call : ready)->error.text);
@@ -259,61 +292,67 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
         (void)hf_wire_read_problem(ready->status, why, strlen(why), &refusal);
         why = refusal.text;
     }
-    say(doctor, ready->status == 200 ? OK : FAILURE, "arbiter", where,
-        "see journalctl -u holdfast-arbiter there", "%.*s",
-        (int)strcspn(why, "\n"), why);
+    report_check(doctor, ready->status == 200 ? OK : FAILURE, "arbiter", where,
+                 "see journalctl -u holdfast-arbiter there", "%.*s",
+                 (int)strcspn(why, "\n"), why);
     if (call->status != 200) {
-        say(doctor, FAILURE, "metrics", where, "nothing else could be checked",
-            "/metrics has the status %d", call->status);
+        report_check(doctor, FAILURE, "metrics", where,
+                     "nothing else could be checked",
+                     "/metrics has the status %d", call->status);
         return;
     }
-    (void)version(metrics, "build_info", text);
-    say(doctor, strcmp(text, PACKAGE_VERSION) ? WARNING : OK, "version", where,
+    (void)metric_version(metrics, "build_info", text);
+    report_check(
+        doctor, strcmp(text, PACKAGE_VERSION) ? WARNING : OK, "version", where,
         "this host has " PACKAGE_VERSION "; upgrade arbiters first, then hosts",
         "%s", text);
     check_clock(doctor, where, now, asked, answered);
-    if (value(metrics, "certificate_short_lived") != 1)
+    if (metric_value(metrics, "certificate_short_lived") != 1)
         check_expiry(doctor, where,
-                     value(metrics, "certificate_expires_seconds"), answered,
-                     "restart that arbiter, or give it a new one");
+                     metric_value(metrics, "certificate_expires_seconds"),
+                     answered, "restart that arbiter, or give it a new one");
     if (!doctor->has_seen_host)
         check_expiry(
             doctor, "this host",
-            value(metrics, "caller_certificate_expires_seconds"), answered,
+            metric_value(metrics, "caller_certificate_expires_seconds"),
+            answered,
             "run lockctl host renew, and see why holdfast-renew.timer has not");
     doctor->has_seen_host = true;
-    if (value(metrics, "client_certificates_expiring") > 0)
-        say(doctor, WARNING, "hosts", where,
+    if (metric_value(metrics, "client_certificates_expiring") > 0)
+        report_check(
+            doctor, WARNING, "hosts", where,
             "lockctl host ls and the arbiter's log name them",
             "certificates that expire within 30 days: %lld",
-            (long long)value(metrics, "client_certificates_expiring"));
+            (long long)metric_value(metrics, "client_certificates_expiring"));
     check_issuers(doctor, where, metrics);
     check_trail(doctor, where, metrics);
     check_etcd(doctor, where, metrics, now);
 }
 
-/* The metrics of arbiter number `i` if it grants locks and names its store. */
+/* Returns the metrics of arbiter number `i`, or NULL unless that arbiter is
+ * ready and reports the identity of its store. */
 static const char *metrics_if_ready(const struct doctor *doctor, size_t i)
 {
     const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
 
     if (doctor->calls[PAGES * i + READINESS].status != 200 ||
         call->status != 200 || !call->answer.size ||
-        !find(call->answer.data, "store_info"))
+        !find_metric(call->answer.data, "store_info"))
         return NULL;
     return call->answer.data;
 }
 
-/* Does `other` have each store that `metrics` names? */
+/* Whether every store id in `metrics` also appears in `other`, the metrics of
+ * another arbiter. */
 static bool has_stores_of(const char *other, const char *metrics)
 {
-    while ((metrics = find(metrics, "store_info"))) {
-        /* The id is the first label. */
+    while ((metrics = find_metric(metrics, "store_info"))) {
+        /* Compare only the first label, which is the store's id. */
         size_t size = strcspn(metrics, ",}\n");
-        const char *at = find(other, "store_info");
+        const char *at = find_metric(other, "store_info");
 
         while (at && strncmp(at, metrics, size) != 0)
-            at = find(at, "store_info");
+            at = find_metric(at, "store_info");
         if (!at)
             return false;
     }
@@ -321,9 +360,10 @@ static bool has_stores_of(const char *other, const char *metrics)
 }
 
 /*
- * Compare the store of each arbiter with that of the first. An arbiter that is
- * not ready grants nothing, and has been reported. Before and after a move, one
- * arbiter may have more clusters than another.
+ * Checks that all arbiters serve the same store, by comparing each with the
+ * first. Arbiters that are not ready are skipped: they grant nothing, and have
+ * already been reported. Around a `cluster move`, one arbiter may have more
+ * clusters than another, so a subset counts as the same.
  */
 static void check_stores(struct doctor *doctor)
 {
@@ -344,7 +384,8 @@ static void check_stores(struct doctor *doctor)
         }
         is_same =
             has_stores_of(first, metrics) || has_stores_of(metrics, first);
-        say(doctor, is_same ? OK : FAILURE, "store", where,
+        report_check(
+            doctor, is_same ? OK : FAILURE, "store", where,
             "two jobs can hold one key: stop the arbiter with the wrong store, "
             "and correct its settings",
             "%s %s", is_same ? "the same store as" : "another store than",
@@ -362,15 +403,16 @@ static void check_members(struct doctor *doctor, const char *cluster)
 
     (void)snprintf(show.cluster, sizeof(show.cluster), "%s", cluster);
     if (lockctl_call(doctor->ctl, &show, &error))
-        say(doctor, FAILURE, "members", where,
-            "see systemctl status holdfast-etcd on each server", "%s",
-            error.text);
+        report_check(doctor, FAILURE, "members", where,
+                     "see systemctl status holdfast-etcd on each server", "%s",
+                     error.text);
     else
-        say(doctor, checks->members_agree < checks->members ? FAILURE : OK,
-            "members", where,
-            "see systemctl status holdfast-etcd on each server",
-            "%u of %u answered with the same data", checks->members_agree,
-            checks->members);
+        report_check(doctor,
+                     checks->members_agree < checks->members ? FAILURE : OK,
+                     "members", where,
+                     "see systemctl status holdfast-etcd on each server",
+                     "%u of %u answered with the same data",
+                     checks->members_agree, checks->members);
     hf_request_clear(&show);
 }
 
@@ -383,8 +425,8 @@ static void check_clusters(struct doctor *doctor)
 
     if (lockctl_open(doctor->ctl, true, &error) ||
         lockctl_map(doctor->ctl, "", &map, &error)) {
-        say(doctor, FAILURE, "members", "etcd", "see lockctl cluster status",
-            "%s", error.text);
+        report_check(doctor, FAILURE, "members", "etcd",
+                     "see lockctl cluster status", "%s", error.text);
         return;
     }
     if (!*names)
@@ -399,7 +441,7 @@ static void check_all(struct doctor *doctor)
     size_t count = doctor->http->endpoints.count;
     int64_t asked = sys->wall(sys).ns / 1000000000;
 
-    ask_all(doctor);
+    fetch_pages(doctor);
     for (size_t i = 0; i < count; i++)
         check_arbiter(doctor, i, asked, sys->wall(sys).ns / 1000000000);
     check_stores(doctor);
@@ -421,16 +463,16 @@ int lockctl_doctor(struct lockctl *ctl)
         hf_json_array(&doctor.json, "checks");
     }
     if (!store && hf_config_read(&ctl->sys, hf_config_file(), &config, &error))
-        say(&doctor, FAILURE, "settings", "this host", "see arbiter(8)", "%s",
-            error.text);
+        report_check(&doctor, FAILURE, "settings", "this host",
+                     "see arbiter(8)", "%s", error.text);
     else if (!hf_store_is_remote(&ctl->sys, store))
-        say(&doctor, WARNING, "settings", "this host",
-            "to share them, enroll it: see arbiter(8)",
-            "it uses no arbiter, so its locks are its own");
+        report_check(&doctor, WARNING, "settings", "this host",
+                     "to share them, enroll it: see arbiter(8)",
+                     "it uses no arbiter, so its locks are its own");
     else if (hf_remote_connect(&ctl->sys, store ? store : config.store,
                                &doctor.http, &error))
-        say(&doctor, FAILURE, "settings", "this host", "see lockctl config",
-            "%s", error.text);
+        report_check(&doctor, FAILURE, "settings", "this host",
+                     "see lockctl config", "%s", error.text);
     if (doctor.http) {
         check_all(&doctor);
         doctor.http->ops->close(doctor.http);

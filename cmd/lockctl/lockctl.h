@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What lockctl's commands share: the parsed options, the system interface, the
- * open store, and the text that goes to standard output if all goes well. Each
- * command has a file of its own and returns the exit status.
+ * The context that all commands of lockctl share: the parsed options, the
+ * system interface, the open store and the output buffer. A command is a
+ * function that takes this context and returns the exit status. It appends its
+ * output to `out`, which is written to standard output when the command
+ * returns.
+ *
+ * main.c implements running a command and printing; call.c implements the
+ * access to the store.
  */
 #ifndef LOCKCTL_LOCKCTL_H
 #define LOCKCTL_LOCKCTL_H
@@ -17,6 +22,8 @@
 #include "cli/opts.h"
 #include "client/transport.h"
 
+/* The values of the options of all commands. The help texts in options.c
+ * explain them. */
 struct lockctl_options {
     const char *store;
     const char *cluster;
@@ -26,7 +33,8 @@ struct lockctl_options {
     const char *key;
     const char *digits;
     struct hf_opt_number pid;
-    /* acquire passes these to lockrun, which checks them. */
+    /* `lockctl acquire` passes the following options to lockrun unparsed, and
+     * lockrun checks them. */
     const char *wait;
     const char *class_name;
     const char *ttl;
@@ -34,7 +42,7 @@ struct lockctl_options {
     const char *slots;
     bool is_one_per_host;
     bool is_shared;
-    const char *name; /* of a host, or a pattern */
+    const char *name; /* a host name, or a pattern of host names */
     const char *group;
     const char *until;
     const char *snapshot;
@@ -70,8 +78,10 @@ struct lockctl {
     struct hf_transport *transport;
     struct hf_request request; /* see lockctl_request */
     struct hf_buf out;
-    int64_t since_ms; /* how long ago --since was at the start; or a day */
-    bool is_quiet;    /* do not print the store's notices */
+    /* How long before the command's start the time of --since lies; one day by
+     * default. */
+    int64_t since_ms;
+    bool is_quiet; /* Do not print notes about the store on standard error. */
 };
 
 enum lockctl_id {
@@ -85,94 +95,70 @@ enum lockctl_id {
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
 
-/* Table of options, commands and exit statuses (options.c). */
+/* The tables of options, commands and exit statuses, defined in options.c. */
 extern const struct hf_tool lockctl_tool;
 
-/* ---- call.c ----------------------------------------------------------------
- */
-
-/* Open the store. With read_only nothing is created or changed. If the store
- * had to be repaired, a note goes to standard error. */
-enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
-                         struct hf_error *error);
-/* Close the store, if it is open. */
-void lockctl_close(struct lockctl *ctl);
-/* The request that the command is about; once only. lockctl_run clears it,
- * however the command ends. */
-struct hf_request *lockctl_request(struct lockctl *ctl,
-                                   enum hf_request_kind kind);
-/* hf_call (client/call.h). Notes about repairs go to standard error. */
-enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
-                         struct hf_error *error);
-/* Address the request to the cluster of --cluster. lockctl_call does that
- * itself. */
-void lockctl_address(const struct lockctl *ctl, struct hf_request *request);
-/* Begin the output as a JSON object, with the member "store". */
-void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json);
-/* Read the shard map of a cluster; "" is the first one (move.c). */
-enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
-                        struct hf_map_info *info, struct hf_error *error);
-
-/* ---- complete.c -----------------------------------------------------------
- */
-
-/* Append the keys in use, or the classes, that start with `prefix`, one per
- * line, for completion. Keys in local/default/ are listed by name alone. Opens
- * and closes the store; errors are silent. */
-void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
-                   const char *prefix, struct hf_buf *to);
-
-/* ---- main.c ---------------------------------------------------------------
- */
-
-/* Run one command line. argv[0] is skipped. `preset` has default options that
- * the command line may override, or is NULL. Returns the exit status. */
-int lockctl_run(int argc, char **argv, const struct lockctl_options *preset);
-
-/* Print "lockctl: MESSAGE" to standard error. Returns the exit status. */
-int lockctl_fail(const struct hf_error *error);
-/* The same for a new error. */
-int lockctl_failf(enum hf_err code, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-/* Print another such line, which is not an error. */
-void lockctl_note(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
-/* Print `out` (the plan) and the question to standard error, and read a line
- * into `to`, without its newline; "" at the end of input. Returns `to`. */
-const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
-                        int size);
-/* Write `out` to standard output, and empty it. If that fails, print an error
- * and return false. */
-bool lockctl_flush(struct lockctl *ctl);
-
-/* ---- locks/freeze.c; the store must be open ------------------------------ */
-
-/* If the key is frozen, append until when, by whom and why, as the start of a
- * sentence, and return true. The text is not escaped. Errors are silent. */
-bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to);
-/* Errors: USAGE if a cluster lacks a freeze of another; those of lockctl_call.
- */
-enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error);
+/* ---- access to the store (call.c) ---------------------------------------- */
 
 /*
- * operand.c: operands that name keys. A name without a slash is in
- * local/default/. A path that starts with a slash, as in a crontab, means the
- * key that the command at this path gets from `lockrun` without --key. With an
- * arbiter that is the key of this user on this host; it is asked, which may
- * fail as lockctl_call does.
+ * Opens the store as ctl->transport. With `read_only`, a local store is neither
+ * created nor changed. If the store had to be repaired, a note is printed on
+ * standard error. Errors: those of hf_open; USAGE if --cluster was given and
+ * the store is not an arbiter.
  */
-
-/* KEY: one key. Errors: USAGE. */
-enum hf_err operand_key(struct lockctl *ctl, const char *operand,
-                        char key[HF_KEY_SIZE], struct hf_error *error);
-/* PREFIX: the start of keys. What no key can start with is an error, because an
- * empty list would look as if nothing were held. Errors: USAGE. */
-enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
-                           char prefix[HF_KEY_SIZE], struct hf_error *error);
-/* KEY|PREFIX: a prefix if it is empty or ends with a slash, otherwise a key.
- * Errors: USAGE. */
-enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
-                         char key[HF_KEY_SIZE], bool *is_whole,
+enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
                          struct hf_error *error);
+/* Closes the store, if it is open. */
+void lockctl_close(struct lockctl *ctl);
+/*
+ * Returns ctl->request, set to `kind`, for use as the command's main request.
+ * Call this at most once per command. lockctl_run frees the answer, however the
+ * command ends.
+ */
+struct hf_request *lockctl_request(struct lockctl *ctl,
+                                   enum hf_request_kind kind);
+/*
+ * Sends a request to the open store and waits for the answer, like hf_call
+ * (client/call.h), whose errors it returns. It also applies --cluster, and
+ * prints notes about repairs on standard error.
+ */
+enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
+                         struct hf_error *error);
+/* Directs the request to the cluster that --cluster names, if any. This is
+ * needed only for requests that do not go through lockctl_call. */
+void lockctl_address(const struct lockctl *ctl, struct hf_request *request);
+/* Begins the output as a JSON object, with the member "store". The store must
+ * be open. */
+void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json);
+
+/* ---- running a command, and printing (main.c) ---------------------------- */
+
+/*
+ * Runs one command line and returns its exit status. argv[0] is skipped.
+ * `preset` has default options that the command line may override, or is NULL.
+ */
+int lockctl_run(int argc, char **argv, const struct lockctl_options *preset);
+
+/* Prints "lockctl: MESSAGE" on standard error, and returns the exit status for
+ * the error. */
+int lockctl_fail(const struct hf_error *error);
+/* Like lockctl_fail, but formats a new error with the given code. */
+int lockctl_failf(enum hf_err code, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Prints "lockctl: MESSAGE" on standard error, for something that is not an
+ * error. The text is not escaped. */
+void lockctl_note(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+/*
+ * Asks the user a question. Moves the pending output, typically the plan of a
+ * dangerous command, to standard error, and prints `question` after it. Then
+ * reads a line into `to`, without its newline; the line is "" at the end of
+ * input. Returns `to`.
+ */
+const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
+                        int size);
+/* Writes `out` to standard output and empties it. If that fails, prints an
+ * error and returns false. */
+bool lockctl_flush(struct lockctl *ctl);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl login and logout. */
+/*
+ * `lockctl login` and `lockctl logout`, for an arbiter that identifies people
+ * through OpenID Connect.
+ */
 #include <string.h>
 
 #include "base/json.h"
@@ -18,10 +21,12 @@ static enum hf_err open_https(struct lockctl *ctl, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static void invite(const char *url, const char *code)
+static void print_login_prompt(const char *url, const char *code)
 {
     struct hf_error safe;
 
+    /* The code and the URL come from the provider. hf_error_set is used here
+     * only to replace control characters in them. */
     (void)hf_error_set(&safe, HF_ERR_OK,
                        "in a browser, confirm the code %s at %s", code, url);
     lockctl_note("%s", safe.text);
@@ -42,13 +47,15 @@ int lockctl_login(struct lockctl *ctl)
     struct hf_login_who who;
     struct hf_error error;
 
-    if (open_https(ctl, &error) ||
-        hf_login(&ctl->sys, ctl->transport->name, invite, &who, &error))
+    if (open_https(ctl, &error) || hf_login(&ctl->sys, ctl->transport->name,
+                                            print_login_prompt, &who, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json) {
         print_json(ctl, &who);
         return 0;
     }
+    /* hf_error_set is used here only to replace control characters in the
+     * names. */
     (void)hf_error_set(
         &error, HF_ERR_OK, "logged in as %s, who is %s", who.identity,
         who.person[0] ? who.person

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl: parses the command line, runs one command and writes its output. A
- * command that fails prints nothing to standard output, except acquire, and
- * ls in the middle of a very long list.
+ * The main function of lockctl: parses the command line, runs one command and
+ * writes its output. A command that fails normally prints nothing to standard
+ * output. Among the exceptions are acquire, and ls in the middle of a very long
+ * list.
  */
 #include <signal.h>
 #include <stdarg.h>
@@ -15,7 +16,8 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
 
-/* Enough for a million usual records, in JSON. */
+/* The size limit for a command's output. It is enough for a million typical
+ * records in JSON. */
 enum { OUT_LIMIT = 1 << 30 };
 
 static int (*const functions[])(struct lockctl *ctl) = {
@@ -133,7 +135,8 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
 
 int main(int argc, char **argv)
 {
-    /* If it is ignored, nobody learns the exit status of a child. */
+    /* If our caller ignored SIGCHLD, the kernel would discard the exit statuses
+     * of our children. */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     return lockctl_run(argc, argv, NULL);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockctl/lockctl.h"
+/* Turns operands into keys and key prefixes; see operand.h. */
+#include "cmd/lockctl/operand.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +8,7 @@
 #include "client/command_key.h"
 #include "client/open.h"
 
-/* The key that lockrun gives to the command at `path`. */
+/* Computes the key that lockrun gives to the command at `path`. */
 static enum hf_err key_of_command(struct lockctl *ctl, const char *path,
                                   char key[HF_KEY_SIZE], struct hf_error *error)
 {
@@ -35,6 +36,7 @@ static enum hf_err check_prefix(const char *prefix, struct hf_error *error)
 {
     char key[HF_KEY_SIZE + 8];
     size_t size = strlen(prefix);
+    const char *padding = "";
     const char *at;
     int slashes = 0;
 
@@ -44,17 +46,21 @@ static enum hf_err check_prefix(const char *prefix, struct hf_error *error)
                             HF_KEY_BYTES_MAX);
     for (at = prefix; *at; at++)
         slashes += *at == '/';
-    snprintf(key, sizeof(key), "%s%s%s", prefix, "x",
-             slashes == 0   ? "/x/x"
-             : slashes == 1 ? "/x"
-                            : "");
+    if (slashes == 0)
+        padding = "/x/x";
+    else if (slashes == 1)
+        padding = "/x";
+    snprintf(key, sizeof(key), "%sx%s", prefix, padding);
     if (size + 5 > HF_KEY_BYTES_MAX)
         key[size] = '\0';
     return hf_key_check(key, error);
 }
 
-/* The start of the keys of the commands in `directory`, which ends with a
- * slash: that of a command "x" without its name. */
+/*
+ * Computes the common prefix of the keys of all commands in `directory`, which
+ * ends with a slash. It takes the key of an imaginary command "x" in that
+ * directory, and removes the "x".
+ */
 static enum hf_err key_of_directory(struct lockctl *ctl, const char *directory,
                                     char prefix[HF_KEY_SIZE],
                                     struct hf_error *error)
@@ -77,10 +83,10 @@ enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
     size_t size = strlen(operand);
     enum hf_err err;
 
+    if (operand[0] == '/' && operand[size - 1] == '/')
+        return key_of_directory(ctl, operand, prefix, error);
     if (operand[0] == '/')
-        return operand[size - 1] == '/'
-                   ? key_of_directory(ctl, operand, prefix, error)
-                   : key_of_command(ctl, operand, prefix, error);
+        return key_of_command(ctl, operand, prefix, error);
     err = check_prefix(operand, error);
     if (!err)
         memcpy(prefix, operand, size + 1);
@@ -92,6 +98,7 @@ enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
                          struct hf_error *error)
 {
     *is_whole = *operand && operand[strlen(operand) - 1] != '/';
-    return *is_whole ? operand_key(ctl, operand, key, error)
-                     : operand_prefix(ctl, operand, key, error);
+    if (*is_whole)
+        return operand_key(ctl, operand, key, error);
+    return operand_prefix(ctl, operand, key, error);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl policy apply: the arbiter reads its files, and stores what they say.
+/*
+ * `lockctl policy apply` has an arbiter read its class files and its
+ * configuration, and store them as the policy of all arbiters. It prints what
+ * has changed.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -14,12 +17,14 @@ static const struct table_column columns[] = {
 static void print_json(struct lockctl *ctl, const struct hf_policy_out *out)
 {
     struct hf_json json;
+    const char *outcome = "applied";
 
+    if (!out->count)
+        outcome = "unchanged";
+    else if (ctl->options.is_dry_run)
+        outcome = "would-apply";
     lockctl_begin_json(ctl, &json);
-    hf_json_text(&json, "outcome",
-                 !out->count               ? "unchanged"
-                 : ctl->options.is_dry_run ? "would-apply"
-                                           : "applied");
+    hf_json_text(&json, "outcome", outcome);
     hf_json_u64(&json, "version", out->version);
     hf_json_array(&json, "changes");
     for (size_t i = 0; i < out->count; i++) {
@@ -37,6 +42,7 @@ static void print_json(struct lockctl *ctl, const struct hf_policy_out *out)
 
 static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
 {
+    const char *state = "is in force; other arbiters follow within a second";
     struct table table;
 
     table_init(&table, columns);
@@ -47,29 +53,35 @@ static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
         table_add(&table, out->items[i].before);
         table_add(&table, out->items[i].after);
     }
-    /* No width: a reviewer must see whole values. */
+    /* Do not fit the table to the terminal, because a reviewer must see every
+     * column. */
     if (out->count)
         table_finish(&table, 0, &ctl->out);
+    if (!out->count)
+        state = "is the same as the arbiter's files";
+    else if (ctl->options.is_dry_run)
+        state = "would have these changes; nothing was changed";
     (void)hf_buf_printf(&ctl->out, "policy %" PRIu64 " %s\n", out->version,
-                        !out->count ? "is the same as the arbiter's files"
-                        : ctl->options.is_dry_run
-                            ? "would have these changes; nothing was changed"
-                            : "is in force; other arbiters follow within a "
-                              "second");
+                        state);
 }
 
-/* Jobs of a class whose keys are named anew do not see those that run. */
-static void warn(const struct hf_policy_out *out)
+/*
+ * Warns about changes that give the jobs of an existing class different keys. A
+ * new job would then not be kept out by a job that still runs under the old
+ * key.
+ */
+static void warn_of_new_keys(const struct hf_policy_out *out)
 {
-    const char *skip = "";
+    const char *added_or_removed = "";
 
     for (size_t i = 0; i < out->count; i++) {
         const struct hf_policy_change *change = &out->items[i];
         const char *field = change->field;
 
         if (!field[0])
-            skip = change->name; /* it is new */
-        if (strcmp(change->name, skip) == 0 ||
+            /* A change without a field concerns the whole class. */
+            added_or_removed = change->name;
+        if (strcmp(change->name, added_or_removed) == 0 ||
             (strcmp(field, "key") != 0 && strcmp(field, "scope") != 0 &&
              strcmp(field, "slots") != 0))
             continue;
@@ -91,6 +103,6 @@ int lockctl_policy_apply(struct lockctl *ctl)
         print_json(ctl, &request->out.policy);
     else
         print_text(ctl, &request->out.policy);
-    warn(&request->out.policy);
+    warn_of_new_keys(&request->out.policy);
     return 0;
 }

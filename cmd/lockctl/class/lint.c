@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl class lint [CLASS|FILE]...: checks class files before they are used.
- * Errors go to standard output, one per line, in the format of compilers.
+ * `lockctl class lint [CLASS|FILE]...` checks class files before they are used.
+ * Errors go to standard output, one per line, in the format that compilers use.
  */
 #include <limits.h>
 #include <stdio.h>
@@ -17,10 +17,11 @@ struct lint {
     struct class_files files;
 };
 
-/* Report one file. `review` is NULL if it could not be read. */
-static void tell(struct lint *lint, const char *where,
-                 const struct hf_class_reading *review,
-                 const struct hf_error *error)
+/* Reports the result for one file. `review` is NULL if the file could not be
+ * read. */
+static void report_file(struct lint *lint, const char *where,
+                        const struct hf_class_reading *review,
+                        const struct hf_error *error)
 {
     struct hf_buf *out = &lint->ctl->out;
 
@@ -44,21 +45,22 @@ static void tell(struct lint *lint, const char *where,
         class_cost_text(out, &review->class, "  ");
 }
 
-/* Check one class. `where` is its file, or the operand. */
-static void judge(struct lint *lint, const char *folder, const char *name,
-                  const char *where)
+/* Checks the class `name` in `folder`. `where` is what the output calls it: the
+ * path of its file, or the operand. */
+static void lint_class(struct lint *lint, const char *folder, const char *name,
+                       const char *where)
 {
     struct hf_class_reading review;
     struct hf_error error;
 
     if (hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error))
-        tell(lint, where, NULL, &error);
+        report_file(lint, where, NULL, &error);
     else
-        tell(lint, where, &review, &review.distrust);
+        report_file(lint, where, &review, &review.distrust);
 }
 
-/* Check a file by its path: "DIR/NAME.yaml" or "NAME.yaml". */
-static void judge_file(struct lint *lint, const char *path)
+/* Checks a class file, given its path: "DIR/NAME.yaml" or "NAME.yaml". */
+static void lint_file(struct lint *lint, const char *path)
 {
     const char *slash = strrchr(path, '/');
     const char *file = slash ? slash + 1 : path;
@@ -67,7 +69,7 @@ static void judge_file(struct lint *lint, const char *path)
     char *folder;
 
     if (!class_of_file(file, name, &error)) {
-        tell(lint, path, NULL, &error);
+        report_file(lint, path, NULL, &error);
         return;
     }
     folder = slash ? strndup(path, (size_t)(slash - path) + (slash == path))
@@ -76,22 +78,22 @@ static void judge_file(struct lint *lint, const char *path)
         lint->ctl->out.failed = HF_ERR_NOMEM;
         return;
     }
-    judge(lint, folder, name, path);
+    lint_class(lint, folder, name, path);
     free(folder);
 }
 
-static void judge_operand(struct lint *lint, const char *operand)
+static void lint_operand(struct lint *lint, const char *operand)
 {
     size_t size = strlen(operand);
 
     if (strchr(operand, '/') ||
         (size > 5 && strcmp(operand + size - 5, ".yaml") == 0))
-        judge_file(lint, operand);
+        lint_file(lint, operand);
     else
-        judge(lint, class_folder(lint->ctl), operand, operand);
+        lint_class(lint, class_folder(lint->ctl), operand, operand);
 }
 
-static enum hf_err judge_folder(struct lint *lint, struct hf_error *error)
+static enum hf_err lint_folder(struct lint *lint, struct hf_error *error)
 {
     const char *folder = class_folder(lint->ctl);
     enum hf_err err = class_files_read(folder, &lint->files, error);
@@ -102,10 +104,11 @@ static enum hf_err judge_folder(struct lint *lint, struct hf_error *error)
         return hf_error_set(error, HF_ERR_CONFIG, "there is no directory %s",
                             folder);
     for (size_t i = 0; i < lint->files.count; i++) {
-        char path[PATH_MAX + CLASS_FILE_NAME_SIZE]; /* the folder was opened */
+        /* The folder could be opened, so its path is shorter than PATH_MAX. */
+        char path[PATH_MAX + CLASS_FILE_NAME_SIZE];
 
         snprintf(path, sizeof(path), "%s/%s", folder, lint->files.names[i]);
-        judge_file(lint, path);
+        lint_file(lint, path);
     }
     if (lint->files.count == 0)
         lockctl_note("no class files in %s; the only classes are the built-in "
@@ -124,9 +127,9 @@ int lockctl_class_lint(struct lockctl *ctl)
         hf_json_array(&lint.json, "files");
     }
     for (int i = 0; i < ctl->opts.operand_count; i++)
-        judge_operand(&lint, ctl->opts.operands[i]);
+        lint_operand(&lint, ctl->opts.operands[i]);
     if (ctl->opts.operand_count == 0)
-        (void)judge_folder(&lint, &error);
+        (void)lint_folder(&lint, &error);
     if (ctl->options.is_json) {
         hf_json_array_end(&lint.json);
         hf_json_u64(&lint.json, "errors", lint.errors);

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl class ls: lists the available classes. */
+/* `lockctl class ls` lists the available classes. */
 #include <string.h>
 
 #include "cli/table.h"
 #include "cmd/lockctl/class/text.h"
 
-/* The fields that the list shows. */
-static const char *const told[] = {"ttl.default",  "ttl.max",  "mode",
-                                   "wait.default", "hold_max", "key"};
+/* The class fields that the table shows, in the order of its columns. */
+static const char *const listed_fields[] = {"ttl.default",  "ttl.max",  "mode",
+                                            "wait.default", "hold_max", "key"};
 
 static const struct table_column columns[] = {
     {.title = "CLASS"},
@@ -26,7 +26,9 @@ struct listing {
     struct table table;
     struct hf_json json;
     struct class_files files;
-    struct hf_request *policy; /* instead of the files, from an arbiter */
+    /* The classes from an arbiter's policy. If there is no arbiter, this is
+     * empty and `files` is used. */
+    struct hf_request *policy;
     int status;
 };
 
@@ -34,19 +36,23 @@ static void add_row(struct listing *listing,
                     const struct hf_class_reading *review)
 {
     table_add(&listing->table, review->class.name);
-    for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
+    for (size_t i = 0; i < sizeof(listed_fields) / sizeof(listed_fields[0]);
+         i++) {
         const char *name;
         const char *meaning;
         size_t n = 0;
 
         while (hf_class_review_field(n, &name, &meaning) &&
-               strcmp(name, told[i]) != 0)
+               strcmp(name, listed_fields[i]) != 0)
             n++;
         class_add_value(&listing->table, &review->class, n);
     }
-    table_add(&listing->table, listing->policy->out.risks.count ? "policy"
-                               : review->is_built_in            ? "built in"
-                                                                : "file");
+    if (listing->policy->out.risks.count)
+        table_add(&listing->table, "policy");
+    else if (review->is_built_in)
+        table_add(&listing->table, "built in");
+    else
+        table_add(&listing->table, "file");
 }
 
 static void add_review(struct listing *listing,
@@ -71,7 +77,7 @@ static void add_policy(struct listing *listing)
     }
 }
 
-static void add(struct listing *listing, const char *name)
+static void add_class(struct listing *listing, const char *name)
 {
     struct hf_class_reading review;
     struct hf_error error;
@@ -86,6 +92,8 @@ static void add(struct listing *listing, const char *name)
     add_review(listing, &review);
 }
 
+/* Adds the classes of the files and the built-in classes, merged in the order
+ * of their names. A file replaces the built-in class of the same name. */
 static void add_all(struct listing *listing)
 {
     const struct hf_class *const *built_in = hf_classes_built_in;
@@ -100,12 +108,12 @@ static void add_all(struct listing *listing)
         }
         for (; *built_in && strcmp((*built_in)->name, name) <= 0; built_in++) {
             if (strcmp((*built_in)->name, name) != 0)
-                add(listing, (*built_in)->name);
+                add_class(listing, (*built_in)->name);
         }
-        add(listing, name);
+        add_class(listing, name);
     }
     for (; *built_in; built_in++)
-        add(listing, (*built_in)->name);
+        add_class(listing, (*built_in)->name);
 }
 
 int lockctl_class_ls(struct lockctl *ctl)
@@ -114,9 +122,13 @@ int lockctl_class_ls(struct lockctl *ctl)
         .ctl = ctl, .folder = class_folder(ctl), .policy = &ctl->request};
     bool has_arbiter = class_has_arbiter(ctl);
     struct hf_error error;
+    enum hf_err err;
 
-    if (has_arbiter ? class_fetch(ctl, listing.policy, &error)
-                    : class_files_read(listing.folder, &listing.files, &error))
+    if (has_arbiter)
+        err = class_fetch(ctl, listing.policy, &error);
+    else
+        err = class_files_read(listing.folder, &listing.files, &error);
+    if (err)
         return lockctl_fail(&error);
     table_init(&listing.table, columns);
     if (ctl->options.is_json) {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl class show CLASS: shows the rules of a class, with their meaning and
- * cost. */
+/*
+ * `lockctl class show CLASS` shows the rules of a class, with their meaning and
+ * their cost.
+ */
 #include <string.h>
 
 #include "cli/table.h"
@@ -38,9 +40,9 @@ static void print_text(struct lockctl *ctl,
     class_cost_text(&ctl->out, &review->class, "");
 }
 
-static enum hf_err fetch(struct lockctl *ctl, const char *name,
-                         struct hf_class_reading *review,
-                         struct hf_error *error)
+static enum hf_err fetch_class(struct lockctl *ctl, const char *name,
+                               struct hf_class_reading *review,
+                               struct hf_error *error)
 {
     struct hf_request *request = &ctl->request;
     enum hf_err err = hf_class_check_name(name, error);
@@ -66,11 +68,14 @@ int lockctl_class_show(struct lockctl *ctl)
     struct hf_class_reading review;
     struct hf_error error;
     struct hf_json json;
+    enum hf_err err;
 
-    if (class_has_arbiter(ctl)
-            ? fetch(ctl, name, &review, &error)
-            : hf_class_review_read(&ctl->sys, class_folder(ctl), name, &review,
-                                   &error))
+    if (class_has_arbiter(ctl))
+        err = fetch_class(ctl, name, &review, &error);
+    else
+        err = hf_class_review_read(&ctl->sys, class_folder(ctl), name, &review,
+                                   &error);
+    if (err)
         return lockctl_fail(&error);
     if (ctl->options.is_json) {
         class_begin_json(ctl, &json);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds and prints classes; see text.h. */
 #include "cmd/lockctl/class/text.h"
 
 #include <dirent.h>
@@ -54,12 +55,16 @@ void class_add_value(struct table *table, const struct hf_class *class,
     hf_buf_clear(&value);
 }
 
-/* Commits of one job without renewals. If the key is free: its grant and its
- * release. If it must wait: its place in the queue and its release; it is
- * granted the key by the release of the previous holder. */
+/*
+ * The number of store commits that a job causes. If the key is free, they are
+ * the grant and the release. If the job must wait, they are joining the queue
+ * and the release; its grant is part of the previous holder's release. A failed
+ * try commits nothing.
+ */
 enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 
-/* A minimum hold is put with the grant, but its end is a commit of its own. */
+/* A minimum hold or a duplicate window is written together with the grant, but
+ * removing it takes one more commit. */
 static unsigned int commits_per_job(const struct hf_class *class)
 {
     return COMMITS_PER_JOB + (class->hold_min_ms || class->duplicate_window_ms);
@@ -71,7 +76,8 @@ static struct hf_span renewal_every(int64_t ttl_ms)
     return (struct hf_span){hf_span_ms(ttl_ms).ns / 3};
 }
 
-/* Renewals per second, as "0.05". */
+/* Appends the number of renewals per second, such as "0.050", for renewals at
+ * the interval `every`. */
 static void rate_text(struct hf_buf *to, struct hf_span every)
 {
     int64_t milli = every.ns > 0 ? INT64_C(1000000000000) / every.ns : 0;

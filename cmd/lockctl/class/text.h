@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For lockctl's class commands: the rules and cost of a class as text and as
- * JSON, and the list of class files in a directory.
+ * What lockctl's class commands share: finding the classes, in an arbiter's
+ * policy or in a directory of class files, and printing the rules and the cost
+ * of a class as text and as JSON.
  */
 #ifndef LOCKCTL_CLASS_TEXT_H
 #define LOCKCTL_CLASS_TEXT_H
@@ -11,42 +12,54 @@
 #include "client/class_review.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* The directory named by --classes or HOLDFAST_CLASSES, or the compiled-in
- * default. */
+/* Returns the directory of class files: that of --classes or HOLDFAST_CLASSES,
+ * or the compiled-in default. */
 const char *class_folder(const struct lockctl *ctl);
 
-/* Do the rules come from the policy of an arbiter, and not from files? */
+/* Whether the classes come from the policy of an arbiter rather than from
+ * files. */
 bool class_has_arbiter(struct lockctl *ctl);
-/* Get them, sorted by name, into request->out.risks. The caller clears the
- * request. Errors: those of lockctl_open and lockctl_call. */
+/*
+ * Opens the store and fetches the classes of the arbiter's policy into
+ * request->out.risks, sorted by name. The caller clears the request. Errors:
+ * those of lockctl_open and lockctl_call.
+ */
 enum hf_err class_fetch(struct lockctl *ctl, struct hf_request *request,
                         struct hf_error *error);
-/* Begin the output as a JSON object, with the member "store" or "folder". */
+/* Begins the output as a JSON object. Its first member, "store" or "folder",
+ * says where the classes come from. */
 void class_begin_json(struct lockctl *ctl, struct hf_json *json);
 
-/* Add the value of field `n` (hf_class_review_field) as a cell. */
+/* Adds a cell with the value of the class's field number `n`, as
+ * hf_class_review_field numbers them. */
 void class_add_value(struct table *table, const struct hf_class *class,
                      size_t n);
-/* The cost of a class. Each line starts with `indent`. */
+/* Appends a description of what the class costs: its load on the store, and how
+ * long a dead holder blocks a key. Each line starts with `indent`. */
 void class_cost_text(struct hf_buf *to, const struct hf_class *class,
                      const char *indent);
-/* Add origin, rules and cost to the open JSON object. */
+/* Adds the name, the origin, the rules and the cost of the class to the open
+ * JSON object. */
 void class_json(struct hf_json *json, const struct hf_class_reading *review);
 
 enum { CLASS_FILES_MAX = 1024, CLASS_FILE_NAME_SIZE = 256 };
 
-/* The file names in a directory that end in .yaml or .yml, sorted by byte. */
+/* The names of the files in a directory that end in .yaml or .yml, in strcmp
+ * order. */
 struct class_files {
     size_t count;
     bool is_missing; /* the directory does not exist */
     char names[CLASS_FILES_MAX][CLASS_FILE_NAME_SIZE];
 };
 
-/* Errors: CONFIG. */
+/* Lists the class files in `folder`. A missing directory is not an error, but
+ * sets `is_missing`. Errors: CONFIG. */
 enum hf_err class_files_read(const char *folder, struct class_files *files,
                              struct hf_error *error);
-/* Get the class name from a file name. False if the loader would never read a
- * file of that name; `error` says why. */
+/*
+ * Derives the name of a class from the name of its file. Returns false, with
+ * the reason in `error`, if a file of that name would never be read as a class.
+ */
 bool class_of_file(const char *file, char name[HF_CLASS_NAME_SIZE],
                    struct hf_error *error);
 

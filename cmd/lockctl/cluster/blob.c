@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and writes files in a blob store; see blob.h. */
 #include "cmd/lockctl/cluster/blob.h"
 
 enum { RECORD_SIZE = 4096, MODE = 0600 };
 
-/* `sys` must live as long as the result. */
-static struct hf_blob_store *begin(struct hf_sys *sys, const char *url,
-                                   struct hf_error *error)
+/* Initialises `sys` and opens the blob store. `sys` must live as long as the
+ * store. Returns NULL after an error. */
+static struct hf_blob_store *open_store(struct hf_sys *sys, const char *url,
+                                        struct hf_error *error)
 {
     struct hf_blob_store *store;
 
@@ -16,9 +18,11 @@ static struct hf_blob_store *begin(struct hf_sys *sys, const char *url,
     return store;
 }
 
-static enum hf_err finish(struct hf_blob_store *store, const char *url,
-                          const char *name, enum hf_err err,
-                          struct hf_error *error)
+/* Closes the store. Turns the operation's result `err` into one of the errors
+ * that blob.h promises, and adds the file's name to the message. */
+static enum hf_err close_store(struct hf_blob_store *store, const char *url,
+                               const char *name, enum hf_err err,
+                               struct hf_error *error)
 {
     store->ops->close(store);
     if (!err)
@@ -32,26 +36,26 @@ enum hf_err blob_get(const char *url, const char *name, int fd,
                      struct hf_error *error)
 {
     struct hf_sys sys;
-    struct hf_blob_store *store = begin(&sys, url, error);
+    struct hf_blob_store *store = open_store(&sys, url, error);
     enum hf_err err;
 
     if (!store)
         return error->code;
     err = store->ops->get(store, name, SIZE_MAX, fd, error);
-    return finish(store, url, name, err, error);
+    return close_store(store, url, name, err, error);
 }
 
 enum hf_err blob_put(const char *url, const char *name, int fd,
                      enum hf_blob_put how, struct hf_error *error)
 {
     struct hf_sys sys;
-    struct hf_blob_store *store = begin(&sys, url, error);
+    struct hf_blob_store *store = open_store(&sys, url, error);
     enum hf_err err;
 
     if (!store)
         return error->code;
     err = store->ops->put(store, name, fd, how, error);
-    return finish(store, url, name, err, error);
+    return close_store(store, url, name, err, error);
 }
 
 enum hf_err blob_read(const char *url, const char *name,
@@ -59,7 +63,7 @@ enum hf_err blob_read(const char *url, const char *name,
                       struct hf_error *error)
 {
     struct hf_sys sys;
-    struct hf_blob_store *store = begin(&sys, url, error);
+    struct hf_blob_store *store = open_store(&sys, url, error);
     struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
     enum hf_err err;
 
@@ -71,7 +75,7 @@ enum hf_err blob_read(const char *url, const char *name,
         err = hf_error_set(error, HF_ERR_DAMAGED, "it is damaged: %s",
                            error->text);
     hf_buf_clear(&text);
-    return finish(store, url, name, err, error);
+    return close_store(store, url, name, err, error);
 }
 
 enum hf_err blob_write(const char *url, const char *name,
@@ -79,7 +83,7 @@ enum hf_err blob_write(const char *url, const char *name,
                        enum hf_blob_put how, struct hf_error *error)
 {
     struct hf_sys sys;
-    struct hf_blob_store *store = begin(&sys, url, error);
+    struct hf_blob_store *store = open_store(&sys, url, error);
     struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
     enum hf_err err;
 
@@ -89,5 +93,5 @@ enum hf_err blob_write(const char *url, const char *name,
     (void)hf_buf_add(&text, "\n", 1);
     err = hf_blob_write(store, name, &text, how, error);
     hf_buf_clear(&text);
-    return finish(store, url, name, err, error);
+    return close_store(store, url, name, err, error);
 }

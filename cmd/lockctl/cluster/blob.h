@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Snapshots and records in the blob store at `url` (blob/blob.h), only for
- * their owner. Errors are UNAVAILABLE unless noted, and name the file.
+ * Reads and writes snapshots and small records in a blob store (blob/blob.h),
+ * which is a folder or an S3 bucket named by `url`. Each call opens the store
+ * anew. New local files are readable only by their owner. Errors are
+ * UNAVAILABLE unless noted otherwise, and their message names the file.
  */
 #ifndef LOCKCTL_CLUSTER_BLOB_H
 #define LOCKCTL_CLUSTER_BLOB_H
@@ -11,17 +13,22 @@
 
 enum { BLOB_URL_MAX = 700, BLOB_NAME_SIZE = 256 };
 
-/* Copy it to the empty file `fd`. NOT_HELD: there is no such file. */
+/* Copies the blob `name` into the empty file `fd`. Returns NOT_HELD if there is
+ * no such blob. */
 enum hf_err blob_get(const char *url, const char *name, int fd,
                      struct hf_error *error);
-/* Copy all of the file `fd`. BUSY: HF_BLOB_CREATE, and the name exists. */
+/* Stores the whole file `fd` as the blob `name`. Returns BUSY if `how` is
+ * HF_BLOB_CREATE and the blob exists already. */
 enum hf_err blob_put(const char *url, const char *name, int fd,
                      enum hf_blob_put how, struct hf_error *error);
 
-/* The same for a small JSON object. DAMAGED: it does not fit `fields`. */
+/* Like blob_get, but decodes a small JSON object into `record`. Returns DAMAGED
+ * if the object does not match `fields`. */
 enum hf_err blob_read(const char *url, const char *name,
                       const struct hf_field *fields, void *record,
                       struct hf_error *error);
+/* Like blob_put, but stores `record` as a JSON object with the members
+ * `fields`. */
 enum hf_err blob_write(const char *url, const char *name,
                        const struct hf_field *fields, const void *record,
                        enum hf_blob_put how, struct hf_error *error);

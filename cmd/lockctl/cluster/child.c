@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Runs other programs and provides a scratch folder; see child.h. */
 #include "cmd/lockctl/cluster/child.h"
 
 #include <errno.h>
@@ -14,7 +15,7 @@
 
 #include "base/launch.h"
 
-static void isolate(void)
+static void isolate_environment(void)
 {
     static const char *const starts[] = {"ETCD",    "HOLDFAST_",     "LOCK_",
                                          "LISTEN_", "NOTIFY_SOCKET", NULL};
@@ -31,8 +32,8 @@ static void isolate(void)
     *to = NULL;
 }
 
-static pid_t start(const struct child *child, const char *const *argv, int out,
-                   int log)
+static pid_t fork_and_exec(const struct child *child, const char *const *argv,
+                           int out, int log)
 {
     char *const *words = (char *const *)(uintptr_t)argv;
     pid_t parent = getpid();
@@ -47,7 +48,7 @@ static pid_t start(const struct child *child, const char *const *argv, int out,
         dup2(out, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0)
         _exit(126);
     if (child->is_isolated)
-        isolate();
+        isolate_environment();
     if (child->is_ours)
         hf_exec_tool(argv);
     else
@@ -59,7 +60,7 @@ static pid_t start(const struct child *child, const char *const *argv, int out,
 
 pid_t child_start(const struct child *child, const char *const *argv)
 {
-    return start(child, argv, child->out, child->out);
+    return fork_and_exec(child, argv, child->out, child->out);
 }
 
 void child_stop(pid_t pid)
@@ -80,7 +81,8 @@ void child_add_quoted(struct hf_buf *to, const char *before, const char *text)
     (void)hf_buf_add(to, "'", 1);
 }
 
-/* Without the newlines at the end. */
+/* Reads text from `fd`, starting at the offset `from`, and removes any trailing
+ * newlines. */
 static void read_text(int fd, off_t from, char *to, size_t room)
 {
     ssize_t size = pread(fd, to, room - 1, from);
@@ -103,10 +105,11 @@ enum hf_err child_explain(const char *name, int log, struct hf_error *error)
                         *line ? line : "failed without a message");
 }
 
-/* Files, not pipes: a daemon that the child starts may keep them open. */
 enum hf_err child_run(struct child *child, const char *const *argv,
                       struct hf_error *error)
 {
+    /* Capture the output in files rather than pipes. A daemon that the child
+     * starts could keep a pipe open, and reading it would then never end. */
     int out = memfd_create("out", MFD_CLOEXEC);
     int log = memfd_create("log", MFD_CLOEXEC);
     enum hf_err err = HF_ERR_OK;
@@ -115,7 +118,7 @@ enum hf_err child_run(struct child *child, const char *const *argv,
     child->status = -1;
     child->text[0] = '\0';
     if (out >= 0 && log >= 0)
-        pid = start(child, argv, child->out ? child->out : out, log);
+        pid = fork_and_exec(child, argv, child->out ? child->out : out, log);
     if (pid < 0) {
         err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                  "cannot start %s", argv[0]);
@@ -132,8 +135,12 @@ enum hf_err child_run(struct child *child, const char *const *argv,
     return err;
 }
 
-/* The cleaner waits for the end of a pipe. It may need a second try, because
- * children of a killed lockctl write until they have died. */
+/*
+ * The cleaner is a shell that removes the folder when its pipe from lockctl is
+ * closed, which also happens if lockctl is killed. It tries a second time if
+ * necessary, because the children of a killed lockctl may still be writing
+ * files for a moment.
+ */
 enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error)
 {
     const char *top = getenv("TMPDIR");

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs other programs for the cluster commands, and gives them a private
- * folder. Neither outlives lockctl, however that ends. All calls block.
+ * Runs other programs for the cluster commands, and provides a private scratch
+ * folder for their files. Neither a child nor the folder outlives lockctl, even
+ * if lockctl is killed.
  */
 #ifndef LOCKCTL_CLUSTER_CHILD_H
 #define LOCKCTL_CLUSTER_CHILD_H
@@ -14,41 +15,60 @@
 
 #define CHILD_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-/* Start with zeros. Descriptors are borrowed. */
+/* How to run a program, and its result. Members that are not needed must be
+ * zero. The descriptors are borrowed. */
 struct child {
-    int in;           /* a file, read from its start; 0: no input */
-    int out;          /* 0: child_run puts the start of the output in `text` */
-    bool is_ours;     /* of Holdfast: look near lockctl before PATH */
-    bool is_isolated; /* without the variables of etcd and Holdfast */
-    int status;       /* of child_run; as in a shell; -1: not started */
+    /* A file for standard input, which is read from its start; 0 for no
+     * input. */
+    int in;
+    /* The descriptor for standard output. If it is 0, child_run puts the start
+     * of the output into `text`. */
+    int out;
+    /* The program is part of Holdfast, so look for it next to lockctl before
+     * searching PATH. */
+    bool is_ours;
+    /* Remove the variables of etcd, Holdfast and systemd from the program's
+     * environment. */
+    bool is_isolated;
+    /* Set by child_run: the exit status as in a shell, or -1 if the program was
+     * not started. */
+    int status;
     char text[4096];
 };
 
-/* Error: UNAVAILABLE unless the status is 0, with the program's last words. */
+/* Runs a program and waits for it. If its exit status is not 0, returns
+ * UNAVAILABLE with the last line of its standard error as the message. */
 enum hf_err child_run(struct child *child, const char *const *argv,
                       struct hf_error *error);
-/* Do not wait. Both outputs go to `child->out`. Returns the pid, or -1. */
+/* Starts a program without waiting for it. Its standard output and standard
+ * error both go to `child->out`. Returns the pid, or -1. */
 pid_t child_start(const struct child *child, const char *const *argv);
-/* Kill it and wait for that. Does nothing unless `pid` is above 0. */
+/* Kills a child and waits for it. Does nothing unless `pid` is positive. */
 void child_stop(pid_t pid);
-/* UNAVAILABLE, with the last line of the file `log`. */
+/* Sets and returns an UNAVAILABLE error for the failed program `name`, with the
+ * last line of the file `log` as the message. */
 enum hf_err child_explain(const char *name, int log, struct hf_error *error);
 
-/* Append `before`, and `text` as one word for a shell. */
+/* Appends `before` unchanged, and then `text` quoted as one word for a
+ * shell. */
 void child_add_quoted(struct hf_buf *to, const char *before, const char *text);
 
-/* Room for a path in the folder, or for an option with such a path. */
+/* The size of a buffer for a path in the scratch folder, or for an option that
+ * contains such a path. */
 enum { SCRATCH_PATH_SIZE = 512 };
 
-/* A folder with mode 0700 in TMPDIR or /var/tmp. Start with zeros. */
+/* A temporary folder with mode 0700 in TMPDIR or /var/tmp. Initialise the
+ * struct to all zero. */
 struct scratch {
     char path[SCRATCH_PATH_SIZE / 2];
-    pid_t cleaner;
-    int pipe;
+    pid_t cleaner; /* the process that removes the folder */
+    int pipe;      /* the cleaner acts when this is closed */
 };
 
-/* Error: UNAVAILABLE. */
+/* Creates the folder and starts its cleaner. Errors: UNAVAILABLE. */
 enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error);
+/* Removes the folder, and waits until that is done. Does nothing if
+ * scratch_init has not succeeded. */
 void scratch_clear(struct scratch *scratch);
 
 #endif

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reads clusters.yaml, and contacts the cluster that it describes; see
+ * config.h.
+ */
 #include "cmd/lockctl/cluster/config.h"
 
 #include <errno.h>
@@ -13,12 +17,15 @@
 #include "cmd/lockctl/cluster/blob.h"
 
 #define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
-/* With only one, two runs at once could remove each other's snapshot. */
+/* The limits for the setting `keep`. At least two snapshots must be kept: with
+ * one, two concurrent runs could remove each other's snapshot. */
 enum { KEEP_LEAST = 2, KEEP_DEFAULT = 100, KEEP_MOST = 1000000 };
 
 struct setting {
     const char *name; /* NULL ends a list */
-    const char **to;  /* NULL: not a text; the caller reads it */
+    /* Where to store the text, or NULL if the setting is not a text and the
+     * caller parses it. */
+    const char **to;
     bool is_required;
 };
 
@@ -212,7 +219,8 @@ static enum hf_err read_entry(struct cluster_config *config,
     };
 
     config->name = map->name;
-    /* A member is ready only when most of the others have started. */
+    /* The default must not block, because a member becomes ready only after a
+     * majority of the members has started. */
     config->start = "systemctl start --no-block etcd";
     config->prefix = "/holdfast/";
     if (read_settings(&config->yaml, map, settings, error) ||
@@ -285,14 +293,15 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
             continue;
         argv[count++] = options[i][0];
         argv[count++] = options[i][1];
-        /* etcdctl refuses an option that the environment has too. */
+        /* etcdctl refuses an option that is also set in the environment. */
         (void)unsetenv(options[i][2]);
     }
     for (; *words; words++) {
         hf_assert(count + 1 < sizeof(argv) / sizeof(*argv));
         argv[count++] = *words;
     }
-    (void)unsetenv("ETCDCTL_WRITE_OUT"); /* callers read the plain format */
+    /* Our callers parse the plain format. */
+    (void)unsetenv("ETCDCTL_WRITE_OUT");
     child->is_isolated = config->is_scratch;
     if (!child_run(child, argv, error))
         return HF_ERR_OK;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A cluster configuration says where the members, snapshots and witnesses of
- * one etcd cluster are. It is an entry of clusters.yaml, see
- * lockctl-cluster(8).
+ * Reads the configuration of one etcd cluster, which says where its members,
+ * its snapshots and its witnesses (witness.h) are. The configuration is an
+ * entry of clusters.yaml, which lockctl-cluster(8) describes. This module also
+ * contacts the configured cluster, through etcdctl and through the arbiter.
  */
 #ifndef LOCKCTL_CLUSTER_CONFIG_H
 #define LOCKCTL_CLUSTER_CONFIG_H
@@ -18,48 +19,61 @@ struct cluster_config_member {
     const char *client; /* URL */
     const char *peer;   /* URL */
     const char *data;   /* etcd's --data-dir */
-    const char *ssh;    /* NULL: it is on this machine */
+    /* The ssh destination of the member's machine, or NULL if the member is on
+     * this machine. */
+    const char *ssh;
 };
 
-/* Start with zeros. The strings belong to `yaml`. */
+/* Initialise this to all zero. The strings are owned by `yaml`. */
 struct cluster_config {
     struct hf_yaml yaml;
     const char *name;
-    const char *snapshots; /* a blob store (blob.h), like the witnesses */
-    size_t keep;           /* snapshots; 0 in S3, where none are removed */
+    /* The URL of the blob store (blob.h) for snapshots. */
+    const char *snapshots;
+    /* How many snapshots to keep. It is 0 for S3, where lockctl removes
+     * none. */
+    size_t keep;
     const char *witnesses[CLUSTER_WITNESSES_MAX];
     size_t witness_count;
     struct cluster_config_member members[CLUSTER_MEMBERS_MAX];
     size_t member_count;
     struct hf_span longest_ttl;
-    const char *start; /* a shell command */
+    const char *start; /* the shell command that starts a member */
     const char *prefix;
-    const char *ca; /* these three may be NULL */
+    /* The files for TLS to etcd. Each of the three may be NULL. */
+    const char *ca;
     const char *certificate;
     const char *key;
-    bool is_scratch; /* of a drill */
+    bool is_scratch; /* This is the temporary cluster of a drill. */
 };
 
-/* Has this machine got the file? */
+/* Whether this machine has a clusters.yaml, or HOLDFAST_CLUSTERS names one. */
 bool cluster_config_file_exists(void);
 /*
- * Read the entry `name`, or the only one if that is NULL. Clear the cluster
- * configuration afterwards in any case. Errors: CONFIG, NOMEM; USAGE: no such
- * entry.
+ * Reads the entry `name` of clusters.yaml, or the only entry if `name` is NULL.
+ * Call cluster_config_clear afterwards, even after an error. Errors: CONFIG,
+ * NOMEM; USAGE if there is no such entry, or if there are several and `name` is
+ * NULL.
  */
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
                                 struct hf_error *error);
+/* Frees the configuration. */
 void cluster_config_clear(struct cluster_config *config);
 
-/* Run etcdctl with up to 6 `words` against one member, or any if NULL.
- * Errors: UNAVAILABLE; CONFIG: etcd answers, but refuses the user. */
+/*
+ * Runs etcdctl with up to 6 arguments, `words`, against `member`, or against
+ * any member if that is NULL. The output is in `child`, as for child_run.
+ * Errors: UNAVAILABLE; CONFIG if etcd answers but refuses the user.
+ */
 enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
                                    const struct cluster_config_member *member,
                                    struct child *child,
                                    const char *const *words,
                                    struct hf_error *error);
-/* Ask the arbiter for the epoch, on a new connection. CONFIG: it serves
- * something else. */
+/*
+ * Asks the arbiter for the cluster's epoch, on a new connection. Errors: CONFIG
+ * if the store is not an arbiter of this etcd cluster; those of lockctl_call.
+ */
 enum hf_err cluster_config_epoch(const struct cluster_config *config,
                                  struct lockctl *ctl,
                                  struct hf_epoch_info *info,

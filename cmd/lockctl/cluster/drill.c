@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl cluster drill: restores a snapshot into a scratch cluster, and checks
- * the result. It only reads the snapshots and the witnesses, and never talks to
- * the real cluster.
+ * `lockctl cluster drill` rehearses a restore: it restores a snapshot into a
+ * temporary cluster on this machine, and checks the result. It only reads the
+ * real snapshots and witnesses, and never contacts the real cluster.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,7 +16,8 @@
 
 #define KEY_OPTION "--key=holdfast/drill/job"
 enum { LIMIT_MS = 15 * 60 * 1000, AGE_MOST_MS = 2 * 60 * 60 * 1000 };
-/* The snapshot may come from a machine whose clock is ahead. */
+/* A snapshot's date may be this far in the future, because it may come from a
+ * machine whose clock is ahead. */
 enum { SKEW_MOST_MS = 5 * 60 * 1000 };
 enum { FETCH, WITNESS, UNPACK, START, ADVANCE, JOB, FENCE, TARGETS, STEPS };
 
@@ -32,12 +33,13 @@ struct drill {
     struct hf_epoch_info epoch;
     char old_token[24];
     char new_token[24];
-    int done; /* steps */
+    int done; /* the number of steps that have succeeded */
     int64_t step_ms[STEPS];
-    int64_t rebuild_ms; /* until the first job has run */
+    /* The time from the start until the first job has run. */
+    int64_t rebuild_ms;
 };
 
-static enum hf_err fetch(struct drill *drill, struct hf_error *error)
+static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
 {
     const struct lockctl_options *options = &drill->ctl->options;
 
@@ -54,7 +56,11 @@ static enum hf_err fetch(struct drill *drill, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* A restore needs only most of them. A drill is there to find the others. */
+/*
+ * Checks that every witness knows the snapshot's epoch. A real restore needs
+ * only a majority of them, but the purpose of a drill is to find any that are
+ * broken.
+ */
 static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
 {
     witnesses_read(&drill->witnesses, &drill->config, false);
@@ -67,13 +73,14 @@ static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
                 "the witness %s does not confirm epoch %" PRIu32, witness->url,
                 drill->snapshot.epoch);
     }
-    /* The highest token that the real cluster can have granted. */
+    /* For the fence test, use the highest token that the real cluster can have
+     * granted. */
     snprintf(drill->old_token, sizeof(drill->old_token), "%" PRIu64,
              (((uint64_t)drill->witnesses.highest + 1) << 48) - 1);
     return HF_ERR_OK;
 }
 
-static enum hf_err unpack(struct drill *drill, struct hf_error *error)
+static enum hf_err unpack_snapshot(struct drill *drill, struct hf_error *error)
 {
     drill->restore.ctl = &drill->cluster.ctl;
     drill->restore.config = &drill->cluster.config;
@@ -104,7 +111,7 @@ static enum hf_err advance(struct drill *drill, struct hf_error *error)
     enum hf_err err;
 
     witnesses_read(&copy, &cluster->config, false);
-    if (witnesses_tell(&copy, drill->witnesses.highest, error) ||
+    if (witnesses_record(&copy, drill->witnesses.highest, error) ||
         epoch_reopen(&cluster->ctl, &cluster->config, &drill->snapshot,
                      &drill->epoch, error))
         return error->code;
@@ -130,7 +137,8 @@ static enum hf_err run_job(struct drill *drill, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Returns the exit status of lockfence. */
+/* Writes a file through lockfence with the given token. Returns the exit status
+ * of lockfence. */
 static int write_fenced(const struct drill *drill, const char *token,
                         struct hf_error *error)
 {
@@ -194,9 +202,9 @@ static const struct {
     enum hf_err (*run)(struct drill *drill, struct hf_error *error);
     const char *shown;
 } steps[STEPS] = {
-    [FETCH] = {"fetch", fetch, "the snapshot matches its checksum"},
+    [FETCH] = {"fetch", fetch_snapshot, "the snapshot matches its checksum"},
     [WITNESS] = {"witnesses", ask_witnesses, "all of them know its epoch"},
-    [UNPACK] = {"unpack", unpack, "each member has the data"},
+    [UNPACK] = {"unpack", unpack_snapshot, "each member has the data"},
     [START] = {"start", start, "the cluster runs, and is sealed"},
     [ADVANCE] = {"advance", advance, "it is open, and no old hold is left"},
     [JOB] = {"job", run_job, "a job has run under a lock"},
@@ -204,7 +212,7 @@ static const struct {
     [TARGETS] = {"targets", check_targets, "--max-time and --max-age are met"},
 };
 
-static enum hf_err take_steps(struct drill *drill, struct hf_error *error)
+static enum hf_err run_steps(struct drill *drill, struct hf_error *error)
 {
     struct hf_sys *sys = &drill->ctl->sys;
 
@@ -278,16 +286,17 @@ static void print_text(const struct drill *drill, const char *result,
         (void)hf_buf_printf(to, "error     %s\n", failure);
 }
 
-/* To the file of --report, or else to standard output. */
-static enum hf_err report(const struct drill *drill, const char *result,
-                          const char *failure, struct hf_error *error)
+/* Writes the report to the file of --report, or else to standard output. */
+static enum hf_err write_report(const struct drill *drill, const char *result,
+                                const char *failure, struct hf_error *error)
 {
     struct lockctl *ctl = drill->ctl;
     const char *path = ctl->options.report;
     struct stat status;
     int errnum;
 
-    /* The file is replaced, which must not happen to /dev/stdout. */
+    /* The report replaces the file by a rename, which must not happen to
+     * something like /dev/stdout. */
     if (path && lstat(path, &status) == 0 && !S_ISREG(status.st_mode))
         return hf_error_set(error, HF_ERR_USAGE,
                             "--report: %s is not a regular file", path);
@@ -312,13 +321,14 @@ int lockctl_cluster_drill(struct lockctl *ctl)
     struct hf_error error;
     int status = 0;
 
-    /* A drill that is killed must not leave the last "passed" behind. */
-    if (ctl->options.report && report(&drill, "unfinished", NULL, &error))
+    /* Overwrite the previous report first, so that a drill that is killed does
+     * not leave an old "passed" behind. */
+    if (ctl->options.report && write_report(&drill, "unfinished", NULL, &error))
         return lockctl_fail(&error);
-    if (take_steps(&drill, &failure))
+    if (run_steps(&drill, &failure))
         status = lockctl_fail(&failure);
-    if (report(&drill, status ? "failed" : "passed",
-               status ? failure.text : NULL, &error))
+    if (write_report(&drill, status ? "failed" : "passed",
+                     status ? failure.text : NULL, &error))
         status = lockctl_fail(&error);
     drill_cluster_clear(&drill.cluster);
     snapshot_clear(&drill.snapshot);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the temporary cluster of a drill; see drill_cluster.h. */
 #include "cmd/lockctl/cluster/drill_cluster.h"
 
 #include <errno.h>
@@ -13,8 +14,11 @@
 #include "base/file.h"
 #include "cmd/lockctl/cluster/blob.h"
 
-/* etcd can bind the port too, but the kernel gives it to nobody else. Returns
- * its URL, or NULL with errno. */
+/*
+ * Reserves a free port by binding a socket with SO_REUSEADDR. etcd can then
+ * still bind the port, but the kernel does not hand it out to anybody else.
+ * Returns the port's URL, or NULL and sets errno.
+ */
 static const char *reserve_port(struct drill_cluster *cluster)
 {
     struct drill_port *port = &cluster->ports[cluster->port_count];
@@ -52,7 +56,8 @@ enum hf_err drill_cluster_init(struct drill_cluster *cluster,
     snprintf(cluster->key, SCRATCH_PATH_SIZE, "%s/root.key", scratch->path);
     hf_sys_init_real(&cluster->ctl.sys);
     cluster->ctl.options.store = cluster->store;
-    cluster->ctl.options.is_now = true; /* no job has ever used it */
+    /* No job has ever used this cluster, so there are no leases to wait for. */
+    cluster->ctl.options.is_now = true;
     config->is_scratch = true;
     config->name = real->name;
     config->prefix = real->prefix;
@@ -60,7 +65,8 @@ enum hf_err drill_cluster_init(struct drill_cluster *cluster,
     config->key = cluster->key;
     snprintf(cluster->witness, SCRATCH_PATH_SIZE, "%s/witness", scratch->path);
     config->witnesses[config->witness_count++] = cluster->witness;
-    (void)mkdir(cluster->witness, 0700); /* its first use reports a failure */
+    /* If this fails, the first use of the witness reports it. */
+    (void)mkdir(cluster->witness, 0700);
     for (size_t i = 0; i < real->member_count; i++) {
         struct cluster_config_member *member =
             &config->members[config->member_count++];
@@ -123,7 +129,8 @@ static enum hf_err start_member(struct drill_cluster *cluster,
     return spawn(cluster, false, argv, error);
 }
 
-/* It has no memory, as if all arbiters had been lost too. */
+/* Starts the arbiter without a state file, as if all arbiters had been lost
+ * together with etcd. */
 static enum hf_err start_arbiter(struct drill_cluster *cluster,
                                  struct hf_error *error)
 {
@@ -153,8 +160,10 @@ static enum hf_err start_arbiter(struct drill_cluster *cluster,
     return spawn(cluster, true, argv, error);
 }
 
-/* If one has ended, `error` gets its last words. */
-static bool all_run(struct drill_cluster *cluster, struct hf_error *error)
+/* Whether all processes of the cluster are still running. If one has exited,
+ * `error` gets the last line of its output. */
+static bool are_all_running(struct drill_cluster *cluster,
+                            struct hf_error *error)
 {
     for (size_t i = 0; i < cluster->process_count; i++) {
         struct drill_process *process = &cluster->processes[i];
@@ -168,8 +177,11 @@ static bool all_run(struct drill_cluster *cluster, struct hf_error *error)
     return true;
 }
 
-/* The copy is alone, so it must not have the shard map of its original. Nor its
- * policy, which may not allow the job of the drill. */
+/*
+ * Deletes the shard map and the policy from the restored data. The map refers
+ * to other clusters, which the drill does not have, and the policy might not
+ * allow the drill's test job.
+ */
 static enum hf_err drop_settings(const struct cluster_config *config,
                                  struct hf_error *error)
 {
@@ -204,12 +216,14 @@ enum hf_err drill_cluster_start(struct drill_cluster *cluster,
         err = restore_check_members(restore, error);
         if (!err)
             err = drop_settings(&cluster->config, error);
-    } while (restore_retries(restore, began, err) && all_run(cluster, error));
+    } while (restore_retries(restore, began, err) &&
+             are_all_running(cluster, error));
     if (err || start_arbiter(cluster, error))
         return error->code;
     do
         err = restore_check_arbiter(restore, info, error);
-    while (restore_retries(restore, began, err) && all_run(cluster, error));
+    while (restore_retries(restore, began, err) &&
+           are_all_running(cluster, error));
     return err;
 }
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The scratch cluster of a drill: etcd and an arbiter, as children of lockctl.
- * A snapshot has secrets, so etcd accepts only a certificate that is made for
- * the drill. Its name is root, which also opens a snapshot that has users.
+ * The temporary cluster of a drill: etcd members and an arbiter, which run as
+ * children of lockctl. A snapshot contains secrets, so these etcd members
+ * accept only a certificate that is generated for the drill. The certificate's
+ * common name is root, so that it also works if the snapshot has etcd's
+ * authentication enabled.
  */
 #ifndef LOCKCTL_CLUSTER_DRILL_CLUSTER_H
 #define LOCKCTL_CLUSTER_DRILL_CLUSTER_H
@@ -10,7 +12,7 @@
 #include "cmd/lockctl/cluster/restore.h"
 
 struct drill_port {
-    int fd; /* keeps the port reserved */
+    int fd; /* a bound socket that keeps the port reserved */
     char url[32];
 };
 
@@ -20,10 +22,11 @@ struct drill_process {
     int log;
 };
 
-/* Start with zeros, do not move it, and clear it in any case. */
+/* Initialise this to all zero. It points into itself, so it must not be moved.
+ * Call drill_cluster_clear even after an error. */
 struct drill_cluster {
     struct cluster_config config;
-    struct lockctl ctl; /* leads to its arbiter */
+    struct lockctl ctl; /* a context whose store is this cluster's arbiter */
     const struct scratch *scratch;
     char store[SCRATCH_PATH_SIZE];
     char certificate[SCRATCH_PATH_SIZE];
@@ -36,16 +39,25 @@ struct drill_cluster {
     size_t process_count;
 };
 
-/* Lay out a cluster like `real`. Its only witness is in the scratch folder. */
+/*
+ * Prepares a cluster with the same members as `real`: their ports, their data
+ * folders and a certificate. Starts nothing. The cluster's only witness is a
+ * folder in `scratch`. Errors: UNAVAILABLE.
+ */
 enum hf_err drill_cluster_init(struct drill_cluster *cluster,
                                const struct cluster_config *real,
                                const struct scratch *scratch,
                                struct hf_error *error);
-/* After restore_install: start it, and wait until the arbiter sees the data. */
+/*
+ * Starts the members and the arbiter; call this after restore_install. Waits
+ * until the arbiter sees the restored data, and puts the epoch that it reports
+ * into *info.
+ */
 enum hf_err drill_cluster_start(struct drill_cluster *cluster,
                                 const struct restore *restore,
                                 struct hf_epoch_info *info,
                                 struct hf_error *error);
+/* Kills the cluster's processes and closes its descriptors. */
 void drill_cluster_clear(struct drill_cluster *cluster);
 
 #endif

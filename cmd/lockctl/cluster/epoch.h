@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The epoch record as text and as JSON. For lockctl's epoch commands. */
+/*
+ * What lockctl's commands share about the epoch. The epoch is the high part of
+ * every fencing token; advancing it ends all holds. A store is *sealed*, and
+ * grants nothing, during an advance and after a suspected loss of data
+ * (docs/internals/etcd-seal.md). The functions are in epoch_show.c and
+ * epoch_advance.c.
+ */
 #ifndef LOCKCTL_CLUSTER_EPOCH_H
 #define LOCKCTL_CLUSTER_EPOCH_H
 
@@ -7,17 +13,22 @@
 #include "base/utc.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* Add the members to the open JSON object. */
+/* Adds the members that describe the epoch to the open JSON object. */
 void epoch_json(struct hf_json *json, const struct hf_epoch_info *info);
+/* Appends the same description as lines of text. */
 void epoch_text(struct hf_buf *to, const char *store_name,
                 const struct hf_epoch_info *info);
-/* "UID (NAME) on HOST", as far as known. */
-void epoch_who_asks(char to[HF_HOST_SIZE]);
+/* Describes the person who runs lockctl, as "UID (NAME) on HOST", for the
+ * record of who advanced an epoch. */
+void epoch_describe_operator(char to[HF_HOST_SIZE]);
 
 struct cluster_config;
 struct snapshot;
-/* The advance that ends a restore from `snapshot`, unless somebody has made it
- * already. It asks no questions. */
+/*
+ * Advances the epoch as the last step of a restore from `snapshot`, without
+ * asking for confirmation. Does nothing if somebody has already done so. Puts
+ * the resulting epoch into *info.
+ */
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,
                          const struct snapshot *snapshot,

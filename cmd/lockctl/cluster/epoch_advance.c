@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl epoch advance --why TEXT: ends everything that is held. It first
- * shows what that is, and continues only after the user has typed the number of
- * the current epoch. lockctl cluster init NAME is the advance to the first one.
+ * `lockctl epoch advance --why TEXT` starts a new epoch, which ends all holds.
+ * It first shows what would end, and continues only after the user has typed
+ * the number of the current epoch. `lockctl cluster init NAME` uses the same
+ * code to advance an empty cluster to its first epoch.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -12,6 +13,7 @@
 
 #include "client/call.h"
 #include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/locks/hold.h"
@@ -23,18 +25,25 @@ enum { NAMED_MAX = 50 };
 
 struct advancing {
     struct lockctl *ctl;
-    const char *name; /* cluster init; otherwise NULL */
+    /* The cluster's name for `cluster init`; NULL for `epoch advance`. */
+    const char *name;
     struct hf_request show;
     struct hf_request list;
     struct hf_request advance;
-    const struct cluster_config
-        *config; /* `own_config`, or that of a restore */
+    /* Points to `own_config`, or to the configuration of a restore. */
+    const struct cluster_config *config;
     struct cluster_config own_config;
     struct witnesses witnesses;
-    int64_t own_wait_ms; /* for leases that the arbiters have not seen */
+    /* How long lockctl itself waits before the advance, for leases that the
+     * arbiters may not know about after a loss of data. */
+    int64_t own_wait_ms;
 };
 
-/* The arbiter decides this; here it is only announced. */
+/*
+ * Whether the arbiter will refuse the advance because no witness knows which
+ * epochs were used. The arbiter makes that decision; we only predict it for the
+ * plan.
+ */
 static bool lacks_witness(const struct advancing *advancing)
 {
     const struct hf_store_checks *checks = &advancing->show.out.epoch.checks;
@@ -45,7 +54,7 @@ static bool lacks_witness(const struct advancing *advancing)
            !options->above.number && !options->is_unwitnessed;
 }
 
-static void print_kept(const struct hf_records *list, struct hf_buf *to)
+static void print_min_holds(const struct hf_records *list, struct hf_buf *to)
 {
     size_t named = 0;
 
@@ -62,7 +71,8 @@ static void print_kept(const struct hf_records *list, struct hf_buf *to)
     }
 }
 
-/* Print what would end and how long the command would wait, for people. */
+/* Appends the plan for people: what the advance would end, and how long it
+ * would wait. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
     const struct hf_epoch_info *info = &advancing->show.out.epoch;
@@ -91,7 +101,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                             hold->who.pid, hold_state_name(hold_state_of(hold)),
                             age_print(hold->age_ms).text);
     }
-    print_kept(list, to);
+    print_min_holds(list, to);
     if (info->checks.members || advancing->ctl->options.above.number)
         (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
     if (lacks_witness(advancing))
@@ -152,7 +162,8 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     hf_json_end_line(&json);
 }
 
-/* Show the plan on standard error, and ask for the number of the epoch. */
+/* Shows the plan on standard error, and has the user confirm it by typing the
+ * number of the current epoch, or the cluster's name for `cluster init`. */
 static enum hf_err confirm(const struct advancing *advancing,
                            struct hf_error *error)
 {
@@ -187,7 +198,7 @@ static enum hf_err confirm(const struct advancing *advancing,
     return HF_ERR_OK;
 }
 
-void epoch_who_asks(char to[HF_HOST_SIZE])
+void epoch_describe_operator(char to[HF_HOST_SIZE])
 {
     char host[HF_HOST_SIZE] = "";
     struct phrase user = user_print(geteuid());
@@ -198,8 +209,13 @@ void epoch_who_asks(char to[HF_HOST_SIZE])
     snprintf(to, HF_HOST_SIZE, "%.20s on %.40s", user.text, host);
 }
 
-/* Claim the next epoch at the witnesses, and ask the arbiter for that one. */
-static enum hf_err claim(struct advancing *advancing, struct hf_error *error)
+/*
+ * Waits for `own_wait_ms`, claims the next epoch at the witnesses, and makes
+ * the request ask the arbiter for that epoch. Does nothing if there are no
+ * witnesses.
+ */
+static enum hf_err claim_next_epoch(struct advancing *advancing,
+                                    struct hf_error *error)
 {
     struct hf_sys *sys = &advancing->ctl->sys;
     uint32_t next = advancing->show.out.epoch.next;
@@ -230,7 +246,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
     if (advancing->name)
         snprintf(request->in.advance.name, sizeof(request->in.advance.name),
                  "%s", advancing->name);
-    epoch_who_asks(request->in.advance.by);
+    epoch_describe_operator(request->in.advance.by);
     if (ctl->options.why)
         snprintf(request->in.advance.why, sizeof(request->in.advance.why), "%s",
                  ctl->options.why);
@@ -241,7 +257,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
                      age_print(waits_ms).text);
     end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
     lockctl_close(ctl);
-    if (claim(advancing, error) || lockctl_open(ctl, false, error))
+    if (claim_next_epoch(advancing, error) || lockctl_open(ctl, false, error))
         return error->code;
     lockctl_address(ctl, request);
     hf_call_begin(&ctl->sys, ctl->transport, request);
@@ -260,8 +276,10 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         *error = request->error;
         return error->code;
     }
-    /* It is higher than the claim if an arbiter has sealed in between. */
-    if (witnesses_tell(&advancing->witnesses, request->out.epoch.epoch, error))
+    /* Record the actual epoch at the witnesses. It is higher than the claimed
+     * one if an arbiter has sealed the cluster in between. */
+    if (witnesses_record(&advancing->witnesses, request->out.epoch.epoch,
+                         error))
         return hf_error_wrap(error, "the epoch has been advanced");
     return HF_ERR_OK;
 }
@@ -276,9 +294,9 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
 
     if (!advancing->config) {
         advancing->config = &advancing->own_config;
-        if (witnesses_site(&advancing->own_config,
-                           advancing->name ? advancing->name : info->name,
-                           error))
+        if (witnesses_read_config(
+                &advancing->own_config,
+                advancing->name ? advancing->name : info->name, error))
             return error->code;
     }
     witnesses_read(witnesses, advancing->config,
@@ -286,7 +304,8 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     if (info->next <= witnesses->highest)
         info->next = witnesses->highest + 1;
     witnesses->must_remember = checks->failed[0] != '\0';
-    /* An arbiter that knows the last epoch can have missed its last holders. */
+    /* After a loss of data, always wait for the longest TTL. Even an arbiter
+     * that knows the last epoch may have missed its last leases. */
     ttl_ms = advancing->config->longest_ttl.ns / 1000000;
     if (checks->failed[0] || (advancing->name && witnesses->highest))
         advancing->own_wait_ms = ttl_ms + ttl_ms / 100;
@@ -295,8 +314,8 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     return witnesses_check(witnesses, error);
 }
 
-/* Find out what would end, before the store is opened for writing. */
-/* Has an earlier cluster init done all that this one is asked for? */
+/* Whether an earlier `cluster init` has already done all that this one asks
+ * for. */
 static bool is_initialized(const struct advancing *advancing)
 {
     const struct hf_epoch_info *epoch = &advancing->show.out.epoch;
@@ -306,7 +325,10 @@ static bool is_initialized(const struct advancing *advancing)
            epoch->epoch > advancing->ctl->options.above.number;
 }
 
-static enum hf_err look(struct advancing *advancing, struct hf_error *error)
+/* Opens the store read-only, reads the epoch, the holds and the witnesses, and
+ * checks that an advance is possible. */
+static enum hf_err read_state(struct advancing *advancing,
+                              struct hf_error *error)
 {
     struct lockctl *ctl = advancing->ctl;
     struct hf_epoch_info *epoch = &advancing->show.out.epoch;
@@ -314,7 +336,8 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
 
     if (lockctl_open(ctl, true, error))
         return error->code;
-    /* If the arbiter has several clusters, the name says which one. */
+    /* If the arbiter has several clusters, the NAME of `cluster init` selects
+     * the cluster. */
     if (advancing->name && !ctl->options.cluster &&
         !lockctl_map(ctl, "", &info, error) && info.config.clusters[0])
         ctl->options.cluster = advancing->name;
@@ -347,12 +370,12 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
     return epoch->checks.members ? ask_witnesses(advancing, error) : HF_ERR_OK;
 }
 
-static int look_and_advance(struct advancing *advancing)
+static int check_and_advance(struct advancing *advancing)
 {
     struct lockctl *ctl = advancing->ctl;
     struct hf_error error;
 
-    if (look(advancing, &error))
+    if (read_state(advancing, &error))
         return lockctl_fail(&error);
     if (is_initialized(advancing)) {
         if (ctl->options.is_json)
@@ -421,7 +444,7 @@ static int run(struct lockctl *ctl, const char *name)
 
     init(&advancing, ctl);
     advancing.name = name;
-    status = look_and_advance(&advancing);
+    status = check_and_advance(&advancing);
     clear(&advancing);
     return status;
 }
@@ -440,10 +463,11 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
              sizeof(advancing.advance.in.advance.why), "restored from %s",
              snapshot->name);
     lockctl_close(ctl);
-    err = look(&advancing, error);
+    err = read_state(&advancing, error);
     if (!err && !advancing.show.out.epoch.sealed &&
         advancing.show.out.epoch.epoch > snapshot->epoch) {
-        /* By an earlier run or another operator. New jobs may be running. */
+        /* An earlier run or another operator has advanced the epoch. Do not
+         * advance it again, because new jobs may be running. */
         lockctl_note("the epoch has been advanced already");
         *info = advancing.show.out.epoch;
     } else if (!err) {

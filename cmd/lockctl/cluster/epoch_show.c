@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl epoch show and cluster status; both work on a sealed store. */
+/*
+ * `lockctl epoch show` and `lockctl cluster status`. Both also work on a sealed
+ * store.
+ */
 #include <inttypes.h>
 
 #include "base/json.h"

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl cluster move: brings all clusters to the shard map of the arbiter.
- * It remembers nothing. Each round reads all clusters and takes one step, on
- * condition that the cluster has not changed. So it can be killed at any moment
- * and run again. docs/internals/shards.md explains the order of the steps.
+ * `lockctl cluster move` brings all etcd clusters to the arbiter's shard map,
+ * which assigns keys to clusters. The command keeps no state of its own. In
+ * each round it reads all clusters and takes one step, on condition that the
+ * cluster has not changed since. So it can be killed at any moment and run
+ * again. docs/internals/shards.md explains the steps: begin, drain and finish.
  */
+#include "cmd/lockctl/cluster/move.h"
+
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -15,18 +18,21 @@
 #include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/freeze.h"
 
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \
     "%+-./0123456789:=@ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz"
-/* PAGE: the answer must fit even if all its keys and notes are long. */
+/* PAGE is the number of records per list request. It is small enough that the
+ * answer fits even if all keys and notes are long. */
 enum { PAUSE_MS = 500, PAGE = 100 };
 
 struct cluster {
     char name[HF_CLUSTER_NAME_SIZE];
     struct hf_map_record record;
     struct hf_epoch_info epoch;
-    char blocker[HF_KEY_SIZE]; /* a key that it must drain, or "" */
+    /* A key that must become free before this cluster is drained, or "". */
+    char blocker[HF_KEY_SIZE];
     bool is_drained;
 };
 
@@ -95,7 +101,11 @@ static bool is_moving(const struct cluster *cluster)
     return !hf_map_is_empty(&cluster->record.next);
 }
 
-/* Which stores are behind the names in two maps? */
+/*
+ * Computes a digest of the store ids of the clusters that either of the two
+ * maps uses. The digest reveals if a cluster's name later points to a different
+ * store.
+ */
 static void digest_ids(const struct move *move, const struct hf_map *a,
                        const struct hf_map *b, uint8_t to[8])
 {
@@ -122,7 +132,11 @@ static bool has_same_ids(const struct move *move,
     return memcmp(ids, record->ids, sizeof(ids)) == 0;
 }
 
-/* Every cluster that may still serve a key must take part. */
+/*
+ * Checks that the move is consistent with the map that `cluster` has recorded.
+ * In particular, every cluster that may still serve a key by that map must take
+ * part in the move.
+ */
 static enum hf_err check_record(struct move *move,
                                 const struct cluster *cluster)
 {
@@ -199,9 +213,13 @@ static bool must_begin(const struct move *move, const struct cluster *cluster)
             !hf_map_is_same(&cluster->record.map, &move->config.map));
 }
 
-static bool gains(const struct move *move, const struct cluster *cluster)
+static bool gains_keys(const struct move *move, const struct cluster *cluster)
 {
-    /* Without a map, nobody knows which keys the others have served. */
+    /*
+     * If the cluster has recorded no map, we cannot know which keys the other
+     * clusters have served. So assume that it gains keys, if it is one of
+     * several and the new map uses it.
+     */
     if (hf_map_is_empty(&cluster->record.map))
         return move->count > 1 && hf_map_uses(&move->config.map, cluster->name);
     return hf_map_gains(&cluster->record.map, &move->config.map, cluster->name);
@@ -209,13 +227,16 @@ static bool gains(const struct move *move, const struct cluster *cluster)
 
 /* ---- draining ------------------------------------------------------------ */
 
-/* Read one key (SHOW) or a prefix (LIST), and note a key that must go. */
-static enum hf_err look(struct move *move, struct cluster *cluster,
-                        enum hf_request_kind kind, const char *key,
-                        bool *has_more)
+/*
+ * Reads the records of one key (SHOW) or of a prefix (LIST). If one of them
+ * must end before the cluster is drained, puts its key into cluster->blocker.
+ */
+static enum hf_err search_records(struct move *move, struct cluster *cluster,
+                                  enum hf_request_kind kind, const char *key,
+                                  bool *has_more)
 {
     struct hf_request request = {.kind = kind, .in.list.limit = PAGE};
-    bool must_be_empty = gains(move, cluster);
+    bool must_be_empty = gains_keys(move, cluster);
     enum hf_err err;
 
     memcpy(request.key, key, strlen(key) + 1);
@@ -232,9 +253,11 @@ static enum hf_err look(struct move *move, struct cluster *cluster,
 }
 
 /*
- * Set cluster->blocker. A list that is too long is split by the next byte of
- * the key. The parts need not be read at one moment: a key that is drained
- * stays so.
+ * Searches for a key that keeps the cluster from being drained, and puts it
+ * into cluster->blocker. If the list for a prefix is longer than a page, the
+ * search continues with each one-byte extension of that prefix. It does not
+ * matter that these lists are read at different times, because a drained key
+ * gets no new holders.
  */
 static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
 {
@@ -244,21 +267,22 @@ static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
     size_t size = 0;
     bool has_more;
 
-    /* While the last one is there, no search is needed. */
+    /* If the previous blocker is still there, no search is needed. */
     memcpy(last_blocker, cluster->blocker, sizeof(last_blocker));
     cluster->blocker[0] = '\0';
     if (last_blocker[0] &&
-        look(move, cluster, HF_REQUEST_SHOW, last_blocker, &has_more))
+        search_records(move, cluster, HF_REQUEST_SHOW, last_blocker, &has_more))
         return move->error.code;
     if (cluster->blocker[0] || move->count == 1 ||
         hf_map_is_same(&cluster->record.map, &move->config.map))
         return HF_ERR_OK;
     do {
-        if (look(move, cluster, HF_REQUEST_LIST, prefix, &has_more))
+        if (search_records(move, cluster, HF_REQUEST_LIST, prefix, &has_more))
             return move->error.code;
         if (has_more && size < HF_KEY_BYTES_MAX) {
             if (!hf_key_check(prefix, &ignored) &&
-                look(move, cluster, HF_REQUEST_SHOW, prefix, &has_more))
+                search_records(move, cluster, HF_REQUEST_SHOW, prefix,
+                               &has_more))
                 return move->error.code;
             prefix[size++] = KEY_BYTES[0];
             continue;
@@ -293,7 +317,11 @@ static enum hf_err drain(struct move *move, struct cluster *cluster)
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* If somebody else was faster, nothing changes, and the next round sees why. */
+/*
+ * Records in the cluster that the move has begun or, with `finish`, that it has
+ * finished. If somebody else has changed the cluster since we read it, nothing
+ * is written, and the next round sees the new state.
+ */
 static enum hf_err write_record(struct move *move,
                                 const struct cluster *cluster, bool finish)
 {
@@ -302,14 +330,15 @@ static enum hf_err write_record(struct move *move,
         .kind = HF_REQUEST_MAP_MOVE,
         .in.step = {.revision = cluster->epoch.revision,
                     .finish = finish,
-                    .gains = gains(move, cluster)}};
+                    .gains = gains_keys(move, cluster)}};
 
     digest_ids(move, finish ? to : &cluster->record.map, to,
                request.in.step.ids);
     return send_request(move, cluster, &request);
 }
 
-/* The highest epoch in which another cluster has granted a key that moves. */
+/* Returns the highest epoch that another cluster recorded when the move began.
+ * No key that moves here was granted in a higher epoch. */
 static uint32_t epoch_of_others(const struct move *move,
                                 const struct cluster *cluster)
 {
@@ -322,14 +351,15 @@ static uint32_t epoch_of_others(const struct move *move,
     return most;
 }
 
-/* Claim an epoch at the witnesses; `above` rises to just below it. */
-static enum hf_err claim(struct move *move, const struct cluster *cluster,
-                         uint32_t *above)
+/* If the cluster has witnesses, claims the next epoch above *above at them, and
+ * raises *above to just below the claimed epoch. */
+static enum hf_err claim_epoch(struct move *move, const struct cluster *cluster,
+                               uint32_t *above)
 {
     struct cluster_config config = {.name = NULL};
     struct witnesses witnesses;
     enum hf_err err =
-        witnesses_site(&config, cluster->epoch.name, &move->error);
+        witnesses_read_config(&config, cluster->epoch.name, &move->error);
 
     if (!err && config.witness_count) {
         witnesses_read(&witnesses, &config, false);
@@ -343,34 +373,37 @@ static enum hf_err claim(struct move *move, const struct cluster *cluster,
     return err;
 }
 
-static enum hf_err finish(struct move *move, const struct cluster *cluster)
+static enum hf_err finish_cluster(struct move *move,
+                                  const struct cluster *cluster)
 {
+    /* The cluster is drained, so the advance need not wait for leases. */
     struct hf_request advance = {
         .kind = HF_REQUEST_EPOCH_ADVANCE,
         .in.advance = {.now = true,
-                       /* it is drained */ .revision = cluster->epoch.revision,
+                       .revision = cluster->epoch.revision,
                        .above = epoch_of_others(move, cluster),
                        .why = WHY}};
 
     if (!cluster->epoch.sealed &&
-        (!gains(move, cluster) ||
+        (!gains_keys(move, cluster) ||
          cluster->epoch.epoch > advance.in.advance.above))
         return write_record(move, cluster, true);
-    if (claim(move, cluster, &advance.in.advance.above))
+    if (claim_epoch(move, cluster, &advance.in.advance.above))
         return move->error.code;
-    epoch_who_asks(advance.in.advance.by);
+    epoch_describe_operator(advance.in.advance.by);
     return send_request(move, cluster, &advance);
 }
 
-static enum hf_err step(struct move *move, bool *is_done)
+static enum hf_err take_step(struct move *move, bool *is_done)
 {
     const struct cluster *end = move->clusters + move->count;
     struct cluster *cluster;
 
-    /* An advance of ours that was cut off. */
+    /* A sealed cluster means that our own epoch advance was interrupted;
+     * check_epoch has refused any other seal. Complete that advance first. */
     for (cluster = move->clusters; cluster < end; cluster++)
         if (cluster->epoch.sealed)
-            return finish(move, cluster);
+            return finish_cluster(move, cluster);
     for (cluster = move->clusters; cluster < end; cluster++)
         if (must_begin(move, cluster))
             return write_record(move, cluster, false);
@@ -379,7 +412,7 @@ static enum hf_err step(struct move *move, bool *is_done)
             return drain(move, cluster);
     for (cluster = move->clusters; cluster < end; cluster++)
         if (is_moving(cluster))
-            return finish(move, cluster);
+            return finish_cluster(move, cluster);
     *is_done = true;
     return HF_ERR_OK;
 }
@@ -417,7 +450,7 @@ static void print_text(const struct move *move, struct hf_buf *to)
                             cluster->epoch.epoch);
         if (!hf_map_is_same(&cluster->record.map, &move->config.map))
             map_text(to, &cluster->record.map);
-        if (gains(move, cluster))
+        if (gains_keys(move, cluster))
             (void)hf_buf_add_str(
                 to, "  it gains keys: it takes no new locks during the move, "
                     "and all its locks must end\n");
@@ -452,7 +485,7 @@ static void print_json(const struct move *move, struct hf_buf *to)
         hf_json_text(&json, "name", cluster->name);
         hf_json_text(&json, "state", state_of(move, cluster));
         hf_json_u64(&json, "epoch", cluster->epoch.epoch);
-        hf_json_bool(&json, "gains", gains(move, cluster));
+        hf_json_bool(&json, "gains", gains_keys(move, cluster));
         if (cluster->blocker[0])
             hf_json_text(&json, "waits_for", cluster->blocker);
         map_json(&json, &cluster->record.map);
@@ -523,7 +556,7 @@ static enum hf_err run(struct move *move)
     if (!ctl->options.is_yes && confirm(move))
         return move->error.code;
     while (!is_done)
-        if (read_all(move) || step(move, &is_done))
+        if (read_all(move) || take_step(move, &is_done))
             return hf_error_wrap(&move->error, "the move is not finished");
     return HF_ERR_OK;
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl cluster restore. etcdutl does the work, in a shell on each member. */
+/*
+ * `lockctl cluster restore` rebuilds an etcd cluster from a snapshot. The
+ * actual work is done by etcdutl, which a shell script runs on each member.
+ */
 #include "cmd/lockctl/cluster/restore.h"
 
 #include <inttypes.h>
@@ -13,36 +16,45 @@
 #include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/cluster/witness.h"
 
-/* The new revision is 60,000 for each second since 2026, twice what a cluster
- * can use. So tokens rise even if an epoch does repeat. */
+/*
+ * The restored cluster starts at a revision of 60,000 for each second since
+ * 2026. That is twice the rate at which a cluster can use revisions, so tokens
+ * keep rising even if an epoch is used twice.
+ */
 #define START_OF_2026_MS INT64_C(1767225600000)
 enum { REVISIONS_PER_MS = 60 };
-/* Half of what a token has room for; reached in the year 2100. */
+/* The highest starting revision, which is half of what a token has room for.
+ * The formula above reaches it in the year 2100. */
 #define REVISION_MOST (UINT64_C(1) << 47)
-/* etcd reads all of its database before it answers. */
+/* How long we wait for the restored cluster. etcd reads its whole database
+ * before it answers. */
 #define START_LIMIT hf_span_ms(300000)
 
 /* ---- scripts, which run in the data directory of a member ---------------- */
 
-/* The script of a killed restore may still be running. */
+/* Locks the data directory, because a script of an earlier, killed restore may
+ * still be running. */
 #define ONE_AT_A_TIME "exec 9<.; flock 9\n"
-/* Says which restore made the data, until that restore has finished. */
+/* The mark file says which restore produced a member's data. It is removed when
+ * that restore has finished. */
 #define MARK "member/holdfast-restore"
-/* etcd keeps its database locked. */
+/* Tests that etcd is not running, by taking the lock that etcd holds on its
+ * database file. */
 #define IS_STOPPED                                                             \
     "{ [ ! -e member/snap/db ] || { exec 8<member/snap/db; flock -n 8; }; }"
 #define STILL_STOPPED                                                          \
     IS_STOPPED " || fail 'etcd has started meanwhile; see lockctl cluster "    \
                "status before you stop it'\n"
 
-static const char look_script[] = ONE_AT_A_TIME
+static const char inspect_script[] = ONE_AT_A_TIME
     "[ -w . ] || fail \"cannot write to $data\"\n"
     "etcdutl snapshot restore --help 2>&1 | grep -q bump-revision ||\n"
     "    fail 'no etcdutl with --bump-revision is in PATH'\n"
     "if " IS_STOPPED "; then printf 0; else printf 1; fi\n"
     "[ ! -e " MARK " ] || cat " MARK;
 
-/* etcdutl verifies the checksum that etcd has put into the snapshot. */
+/* Unpacks the snapshot, which arrives on standard input, next to the member's
+ * data. etcdutl verifies the checksum that etcd has put into the snapshot. */
 static const char unpack_script[] = ONE_AT_A_TIME STILL_STOPPED
     "umask 077; new=holdfast-new-$id\n"
     "[ ! -e $new ] || fail 'another member has the same data directory'\n"
@@ -54,7 +66,11 @@ static const char unpack_script[] = ONE_AT_A_TIME STILL_STOPPED
     "rm $new/snapshot; echo \"$mark\" >$new/data/" MARK "\n"
     "find $new -exec sync {} +";
 
-/* The subshell finishes even if lockctl or the connection dies. */
+/*
+ * Replaces the member's data with the unpacked snapshot. The two renames run in
+ * a subshell that ignores signals, so that both are done even if lockctl or the
+ * ssh connection dies.
+ */
 static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
     "new=holdfast-new-$id\n"
     "[ -e $new/data/" MARK " ] || fail 'another restore is running'\n"
@@ -66,7 +82,11 @@ static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
 static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
 static const char finish_script[] = "rm -f " MARK;
 
-/* Root must not write where another user can plant symbolic links. */
+/*
+ * If the script runs as root and the data directory belongs to another user,
+ * switch to that user. Root must not write where another user can plant
+ * symbolic links.
+ */
 static const char as_owner[] =
     "[ \"$(id -u)\" != 0 ] || [ -O . ] || exec env -i PATH=\"$PATH\" setpriv "
     "$(stat -c '--reuid=%u --regid=%g' .) --clear-groups sh -ec \"$script\"\n";
@@ -168,7 +188,8 @@ enum hf_err restore_install(const struct restore *restore,
     if (!run_on_all(restore, unpack_script, restore->snapshot->fd, error) &&
         !run_on_all(restore, install_script, 0, error))
         return HF_ERR_OK;
-    /* The copies may have filled a disk that the old data still needs. */
+    /* Remove the unpacked copies, because they may have filled a disk that the
+     * old data still needs. */
     (void)run_on_all(restore, discard_script, 0, &ignored);
     return error->code;
 }
@@ -226,11 +247,13 @@ struct command {
     struct witnesses witnesses;
     struct hf_epoch_info epoch;
     bool is_running[CLUSTER_MEMBERS_MAX];
-    bool is_resumed; /* an earlier run has begun to start the members */
+    /* An earlier, interrupted restore has installed the data and started some
+     * members. */
+    bool is_resumed;
 };
 
-static enum hf_err refuse(const char *who, const char *evidence,
-                          struct hf_error *error)
+static enum hf_err refuse_live_cluster(const char *who, const char *evidence,
+                                       struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_BUSY,
                         "the cluster is alive: %s %s. Nothing was changed. To "
@@ -238,7 +261,12 @@ static enum hf_err refuse(const char *who, const char *evidence,
                         who, evidence);
 }
 
-static enum hf_err look_at_members(struct command *command,
+/*
+ * Finds out which members are running. A running member is accepted only if the
+ * mark files show that an interrupted restore of the same snapshot started it;
+ * we then resume that restore.
+ */
+static enum hf_err inspect_members(struct command *command,
                                    struct hf_error *error)
 {
     const struct cluster_config *config = &command->config;
@@ -251,15 +279,21 @@ static enum hf_err look_at_members(struct command *command,
         struct child child = {.in = 0};
         const char *line;
 
-        if (run_on(&command->restore, &config->members[i], look_script, &child,
-                   error))
+        if (run_on(&command->restore, &config->members[i], inspect_script,
+                   &child, error))
             return error->code;
-        line = strrchr(child.text, '\n'); /* a login script may print, too */
+        /* Use only the last line, because a login script may print something
+         * first. */
+        line = strrchr(child.text, '\n');
         line = line ? line + 1 : child.text;
         command->is_running[i] = line[0] != '0';
         if (command->is_running[i])
             running = config->members[i].name;
-        /* Marks are set and removed from the first member to the last. */
+        /*
+         * All members must have the same mark. The first members may lack it if
+         * they are running, because the last step of a restore removes the
+         * marks in order.
+         */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])
             snprintf(mark, sizeof(mark), "%.127s", line + 1);
@@ -268,22 +302,26 @@ static enum hf_err look_at_members(struct command *command,
     if (!running)
         return HF_ERR_OK;
     if (!marks_agree || strncmp(mark, command->snapshot.name, size) != 0)
-        return refuse(running, "is running", error);
+        return refuse_live_cluster(running, "is running", error);
     command->is_resumed = true;
     command->restore.revision = strtoull(mark + size, NULL, 10);
     return HF_ERR_OK;
 }
 
-/* The file may name other machines or directories than those in use. */
-static enum hf_err look_from_outside(struct command *command,
-                                     struct hf_error *error)
+/*
+ * Checks that neither the arbiter nor any member's client URL can reach a live
+ * cluster. inspect_members alone would miss one if clusters.yaml named the
+ * wrong machines or directories.
+ */
+static enum hf_err check_cluster_is_down(struct command *command,
+                                         struct hf_error *error)
 {
     struct child child = {.in = 0};
     enum hf_err err = cluster_config_epoch(
         &command->config, command->restore.ctl, &command->epoch, error);
 
     if (!err)
-        return refuse("the arbiter", "can read it", error);
+        return refuse_live_cluster("the arbiter", "can read it", error);
     if (!hf_err_is_outage(err) && err != HF_ERR_SEALED)
         return err;
     if (!cluster_config_etcdctl(&command->config, NULL, &child,
@@ -292,11 +330,11 @@ static enum hf_err look_from_outside(struct command *command,
                                            command->config.prefix),
                                 error) ||
         error->code == HF_ERR_CONFIG)
-        return refuse("a member", "answers", error);
+        return refuse_live_cluster("a member", "answers", error);
     return child.status == 127 ? error->code : HF_ERR_OK;
 }
 
-/* Everything that can be checked without changing anything. */
+/* Fetches the snapshot, and performs all checks that change nothing. */
 static enum hf_err prepare(struct command *command, struct hf_error *error)
 {
     const struct lockctl_options *options = &command->restore.ctl->options;
@@ -306,8 +344,8 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
         snapshot_fetch(&command->snapshot, &command->config, options->snapshot,
                        &command->scratch, error) ||
         restore_plan(&command->restore, error) ||
-        look_at_members(command, error) ||
-        (!command->is_resumed && look_from_outside(command, error)))
+        inspect_members(command, error) ||
+        (!command->is_resumed && check_cluster_is_down(command, error)))
         return error->code;
     witnesses_read(&command->witnesses, &command->config,
                    options->is_unwitnessed);
@@ -359,7 +397,8 @@ static enum hf_err confirm(const struct command *command,
                         command->config.name);
 }
 
-static enum hf_err start(struct command *command, struct hf_error *error)
+static enum hf_err start_cluster(struct command *command,
+                                 struct hf_error *error)
 {
     const struct restore *restore = &command->restore;
     const struct cluster_config *config = &command->config;
@@ -389,7 +428,8 @@ static enum hf_err start(struct command *command, struct hf_error *error)
     return err;
 }
 
-static enum hf_err carry_out(struct command *command, struct hf_error *error)
+static enum hf_err perform_restore(struct command *command,
+                                   struct hf_error *error)
 {
     const struct restore *restore = &command->restore;
 
@@ -398,7 +438,7 @@ static enum hf_err carry_out(struct command *command, struct hf_error *error)
         if (restore_install(restore, error))
             return error->code;
     }
-    if (start(command, error) ||
+    if (start_cluster(command, error) ||
         epoch_reopen(restore->ctl, &command->config, &command->snapshot,
                      &command->epoch, error))
         return error->code;
@@ -445,7 +485,7 @@ static int run(struct command *command, struct lockctl *ctl)
                              "would do); nothing was changed");
     if (prepare(command, &error) || (is_real && confirm(command, &error)))
         return lockctl_fail(&error);
-    if (is_real && carry_out(command, &error)) {
+    if (is_real && perform_restore(command, &error)) {
         int status = lockctl_fail(&error);
 
         lockctl_note("the restore is not finished: fix that, and run it again");

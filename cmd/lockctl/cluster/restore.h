@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The steps of a restore, which the drill takes too. docs/internals/
- * etcd-restore.md says why it is safe to stop anywhere.
+ * The steps of restoring an etcd cluster from a snapshot, which `lockctl
+ * cluster restore` and `lockctl cluster drill` share.
+ * docs/internals/etcd-restore.md explains why a restore can safely be
+ * interrupted anywhere.
  */
 #ifndef LOCKCTL_CLUSTER_RESTORE_H
 #define LOCKCTL_CLUSTER_RESTORE_H
@@ -9,27 +11,37 @@
 #include "cmd/lockctl/cluster/snapshot.h"
 
 struct restore {
-    struct lockctl *ctl; /* these three are borrowed */
+    struct lockctl *ctl; /* The three pointers are borrowed. */
     const struct cluster_config *config;
     const struct snapshot *snapshot;
-    char id[17];       /* random; the new cluster id is made from it */
-    uint64_t revision; /* the new cluster starts with it */
+    /* Random hex digits, from which etcd derives the new cluster id. */
+    char id[17];
+    uint64_t revision; /* the revision at which the new cluster starts */
 };
 
-/* Choose id and revision. */
+/* Chooses `id` and `revision`. Errors: UNAVAILABLE. */
 enum hf_err restore_plan(struct restore *restore, struct hf_error *error);
-/* Unpack the snapshot on all members, and then put it in place on each. */
+/* Unpacks the snapshot on all members, and only then replaces the data of each.
+ * The members must be stopped. Errors: UNAVAILABLE, NOMEM. */
 enum hf_err restore_install(const struct restore *restore,
                             struct hf_error *error);
-/* One try: are all members healthy? */
+/* Checks once that every member answers a linearizable read. Errors: those of
+ * cluster_config_etcdctl. */
 enum hf_err restore_check_members(const struct restore *restore,
                                   struct hf_error *error);
-/* One try: does the arbiter see the restored data? CONFIG: it sees other data.
+/*
+ * Checks once that the arbiter sees the restored data, and puts the epoch that
+ * it reports into *info. Errors: CONFIG if it sees other data; those of
+ * cluster_config_epoch.
  */
 enum hf_err restore_check_arbiter(const struct restore *restore,
                                   struct hf_epoch_info *info,
                                   struct hf_error *error);
-/* After a try that failed with `err`: pause, or return false to give up. */
+/*
+ * Decides whether to repeat a check that returned `err`. If the error is
+ * temporary and less than five minutes have passed since `first_try`, pauses
+ * briefly and returns true.
+ */
 bool restore_retries(const struct restore *restore, struct hf_time first_try,
                      enum hf_err err);
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl cluster snapshot, and reading what it wrote. */
+/*
+ * `lockctl cluster snapshot` saves a snapshot of etcd. This file also fetches
+ * saved snapshots; see snapshot.h.
+ */
 #include "cmd/lockctl/cluster/snapshot.h"
 
 #include <dirent.h>
@@ -29,7 +32,7 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct snapshot, sha256, HEX, ALWAYS),
     HF_FIELD_IGNORE_OTHERS};
 
-/* What etcdutl snapshot status prints. */
+/* The part of the output of `etcdutl snapshot status` that we need. */
 static const struct hf_field status_fields[] = {
     HF_FIELD(struct snapshot, revision, U64, ALWAYS), HF_FIELD_IGNORE_OTHERS};
 
@@ -124,11 +127,15 @@ void snapshot_json(const struct snapshot *snapshot, struct hf_json *json)
     (void)hf_field_encode(fields, snapshot, hf_json_value(json, "snapshot"));
 }
 
-/* ---- removing old ones --------------------------------------------------- */
+/* ---- removing old snapshots ---------------------------------------------- */
 
 enum { NAME_LENGTH = sizeof("20270104T063000.125Z") - 1 };
 
-/* Including what a killed run has left, but no copy that somebody has made. */
+/*
+ * Whether the file belongs to a snapshot that lockctl has written. This
+ * includes the partial files of a killed run, but not a copy that somebody has
+ * made under another name.
+ */
 static int is_snapshot_file(const struct dirent *entry)
 {
     const char *ending = entry->d_name + NAME_LENGTH;
@@ -138,8 +145,12 @@ static int is_snapshot_file(const struct dirent *entry)
             !fnmatch(".*.part-??????", ending, 0));
 }
 
-/* It counts back from `newest`, so a wrong clock cannot empty the folder. That
- * order also removes each description before its data. */
+/*
+ * Removes all but config->keep snapshots. They are counted backward from
+ * `newest`, the one just taken, so that snapshots with a wrong date in the
+ * future cannot displace it. Going backward also removes each description
+ * before its data.
+ */
 static enum hf_err prune(const struct cluster_config *config,
                          const char *newest, struct hf_error *error)
 {
@@ -177,20 +188,26 @@ static enum hf_err prune(const struct cluster_config *config,
     return err;
 }
 
-/* ---- taking one ---------------------------------------------------------- */
+/* ---- taking a snapshot --------------------------------------------------- */
 
-/* Data that has failed a check must not become the newest snapshot. */
-static enum hf_err describe(struct lockctl *ctl,
-                            const struct cluster_config *config,
-                            struct witnesses *witnesses,
-                            struct snapshot *snapshot, struct hf_error *error)
+/*
+ * Checks that the cluster is neither sealed nor behind its witnesses, because
+ * such data must not become the newest snapshot. Then fills in the description
+ * of the new snapshot.
+ */
+static enum hf_err check_and_describe(struct lockctl *ctl,
+                                      const struct cluster_config *config,
+                                      struct witnesses *witnesses,
+                                      struct snapshot *snapshot,
+                                      struct hf_error *error)
 {
     struct hf_wall now = ctl->sys.wall(&ctl->sys);
     struct hf_utc_text time = hf_utc_print(now, 3);
     struct hf_epoch_info info;
     char *to = snapshot->name;
 
-    /* First, so that an advance in between does not look like old data. */
+    /* Read the witnesses before the cluster. In the other order, an epoch
+     * advance in between would make the cluster look outdated. */
     witnesses_read(witnesses, config, false);
     if (cluster_config_epoch(config, ctl, &info, error))
         return error->code;
@@ -216,7 +233,11 @@ static enum hf_err describe(struct lockctl *ctl,
     return HF_ERR_OK;
 }
 
-/* A member that is cut off would send old data. The read rules that out. */
+/*
+ * Saves a snapshot from one member to `path`. A member that is cut off from the
+ * quorum would send stale data, so we first make a linearizable read through
+ * it.
+ */
 static enum hf_err save_from(const struct cluster_config *config,
                              const struct cluster_config_member *member,
                              const char *path, struct snapshot *snapshot,
@@ -269,7 +290,11 @@ static enum hf_err save(const struct cluster_config *config,
                         "no member has given a snapshot");
 }
 
-/* A line of the list is "ID, STATUS, NAME, PEER URLS, CLIENT URLS, LEARNER". */
+/*
+ * Whether `list`, the output of `etcdctl member list`, has the member's name
+ * and peer URL. Each line is "ID, STATUS, NAME, PEER URLS, CLIENT URLS,
+ * LEARNER".
+ */
 static bool is_listed(const struct cluster_config_member *member,
                       const char *list)
 {
@@ -285,8 +310,12 @@ static bool is_listed(const struct cluster_config_member *member,
     return memmem(peers, strcspn(peers, " "), word, strlen(word)) != NULL;
 }
 
-/* Members that a restore does not know could go on as a second cluster. Only
- * now can etcd be asked who they are. */
+/*
+ * Checks that clusters.yaml lists the same members as etcd does. After a
+ * restore, members that were not listed could continue as a second cluster. We
+ * check this with each snapshot, because etcd cannot be asked any more when a
+ * restore is needed.
+ */
 static enum hf_err check_members(const struct cluster_config *config,
                                  const struct cluster_config_member *source,
                                  struct hf_error *error)
@@ -328,15 +357,17 @@ static enum hf_err publish(const struct cluster_config *config,
         blob_write(url, file_of(config, "newest", "json", file), fields,
                    snapshot, HF_BLOB_REPLACE, error))
         return error->code;
-    /* A witness may be new, or have missed an advance. */
-    err = witnesses_tell(witnesses, snapshot->epoch, error)
-              ? HF_ERR_UNAVAILABLE
-              : check_members(config, source, error);
+    /* Record the epoch at any witness that is new or has missed an advance. */
+    if (witnesses_record(witnesses, snapshot->epoch, error))
+        err = HF_ERR_UNAVAILABLE;
+    else
+        err = check_members(config, source, error);
     if (config->keep && prune(config, snapshot->name, error))
         err = error->code;
-    return err ? hf_error_set(error, err, "the snapshot is saved, but %s",
-                              error->text)
-               : HF_ERR_OK;
+    if (!err)
+        return HF_ERR_OK;
+    return hf_error_set(error, err, "the snapshot is saved, but %s",
+                        error->text);
 }
 
 int lockctl_cluster_snapshot(struct lockctl *ctl)
@@ -350,7 +381,7 @@ int lockctl_cluster_snapshot(struct lockctl *ctl)
     int status = 0;
 
     if (cluster_config_read(&config, ctl->options.cluster, &error) ||
-        describe(ctl, &config, &witnesses, &snapshot, &error) ||
+        check_and_describe(ctl, &config, &witnesses, &snapshot, &error) ||
         scratch_init(&scratch, &error) ||
         save(&config, &scratch, &source, &snapshot, &error) ||
         publish(&config, source, &witnesses, &snapshot, &error)) {

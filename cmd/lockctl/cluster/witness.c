@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and claims epochs at the witnesses of a cluster; see witness.h. */
 #include "cmd/lockctl/cluster/witness.h"
 
 #include <inttypes.h>
@@ -23,8 +24,9 @@ static void name_file(const char *cluster, uint32_t number,
     snprintf(to, BLOB_NAME_SIZE, "%s/epochs/%" PRIu32, cluster, number);
 }
 
-/* Find the last file: double the number until one is absent, then bisect. */
-static void read_one(struct witness *witness, const char *cluster)
+/* Reads the last file of a witness without listing its files: doubles the file
+ * number until a file is absent, and then bisects. */
+static void read_witness(struct witness *witness, const char *cluster)
 {
     uint32_t absent = 0;
 
@@ -54,7 +56,7 @@ static void read_one(struct witness *witness, const char *cluster)
     witness->error.code = HF_ERR_OK;
 }
 
-static void warn(const struct witness *witness)
+static void warn_if_failed(const struct witness *witness)
 {
     if (witness->error.code)
         lockctl_note("a witness has failed: %s", witness->error.text);
@@ -71,20 +73,21 @@ void witnesses_read(struct witnesses *witnesses,
         struct witness *witness = &witnesses->all[i];
 
         witness->url = config->witnesses[i];
-        read_one(witness, config->name);
-        warn(witness);
+        read_witness(witness, config->name);
+        warn_if_failed(witness);
         if (witnesses->highest < witness->epoch)
             witnesses->highest = witness->epoch;
     }
 }
 
-enum hf_err witnesses_site(struct cluster_config *config, const char *cluster,
-                           struct hf_error *error)
+enum hf_err witnesses_read_config(struct cluster_config *config,
+                                  const char *cluster, struct hf_error *error)
 {
-    enum hf_err err = cluster_config_file_exists()
-                          ? cluster_config_read(config, cluster, error)
-                          : HF_ERR_OK;
+    enum hf_err err;
 
+    if (!cluster_config_file_exists())
+        return HF_ERR_OK;
+    err = cluster_config_read(config, cluster, error);
     if (err != HF_ERR_USAGE)
         return err;
     lockctl_note("%s, so only the arbiters remember its epochs", error->text);
@@ -121,12 +124,12 @@ enum hf_err witnesses_check(const struct witnesses *witnesses,
                         good, witnesses->count);
 }
 
-enum hf_err witnesses_tell(struct witnesses *witnesses, uint32_t epoch,
-                           struct hf_error *error)
+enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
+                             struct hf_error *error)
 {
     struct claim claim = {.epoch = epoch};
 
-    epoch_who_asks(claim.by);
+    epoch_describe_operator(claim.by);
     for (size_t i = 0; i < witnesses->count; i++) {
         struct witness *witness = &witnesses->all[i];
         char name[BLOB_NAME_SIZE];
@@ -142,7 +145,7 @@ enum hf_err witnesses_tell(struct witnesses *witnesses, uint32_t epoch,
                                 "somebody else has just claimed an epoch at "
                                 "%s: check the cluster and run this again",
                                 witness->url);
-        warn(witness);
+        warn_if_failed(witness);
         if (!err) {
             witness->files++;
             witness->epoch = epoch;
@@ -160,7 +163,7 @@ enum hf_err witnesses_claim(struct witnesses *witnesses, uint32_t epoch,
                             "the cluster has used up its epochs");
     if (witnesses_check(witnesses, error))
         return error->code;
-    return witnesses_tell(witnesses, epoch, error);
+    return witnesses_record(witnesses, epoch, error);
 }
 
 void witnesses_text(const struct witnesses *witnesses, struct hf_buf *to)

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Witnesses remember the epochs of a cluster in blob stores outside etcd and
- * the arbiters. Each has the files NAME/epochs/1, 2, 3 ..., with rising epochs.
- * To claim an epoch is to create the next file, which only one writer can do.
- * More than half of the witnesses must answer, so every reader sees every
- * claim.
+ * A *witness* is a blob store, outside of etcd and the arbiters, that remembers
+ * which epochs a cluster has used. Witnesses keep a restored cluster from using
+ * an epoch, and so its fencing tokens, a second time.
+ *
+ * Each witness has the files NAME/epochs/1, 2, 3 and so on, which contain
+ * rising epochs. To *claim* an epoch is to create the next file, which only one
+ * writer can do. Readers and writers both need more than half of the witnesses,
+ * so every reader sees every claim.
  */
 #ifndef LOCKCTL_CLUSTER_WITNESS_H
 #define LOCKCTL_CLUSTER_WITNESS_H
@@ -14,42 +17,59 @@
 
 struct witness {
     const char *url;
-    uint32_t files;
-    uint32_t epoch;        /* in the last file; 0: there is none */
-    struct hf_error error; /* OK: it has answered */
+    uint32_t files; /* the number of its files */
+    uint32_t epoch; /* the epoch in the last file, or 0 if there is no file */
+    /* The code is HF_ERR_OK if the witness has answered. */
+    struct hf_error error;
 };
 
-/* With all zeros there are none, and each call succeeds. */
+/* The witnesses of one cluster. An all-zero struct has no witnesses, and all
+ * functions succeed for it. */
 struct witnesses {
     const char *cluster;
     struct witness all[CLUSTER_WITNESSES_MAX];
     size_t count;
-    uint32_t highest;
-    bool takes_minority; /* --unwitnessed */
-    /* Set it if etcd has lost data. Then an empty witness does not count. */
+    uint32_t highest; /* the highest epoch that any witness knows */
+    /* Proceed even without a majority (--unwitnessed). */
+    bool takes_minority;
+    /*
+     * The caller sets this if etcd has lost data. A witness without any file
+     * then does not count toward the majority, because it may be a disk that is
+     * not mounted.
+     */
     bool must_remember;
 };
 
-/* Ask them all. The cluster configuration must outlive the result. */
+/* Reads the latest epoch from each witness of the cluster. A witness that fails
+ * gets a note on standard error. `config` must outlive the result. */
 void witnesses_read(struct witnesses *witnesses,
                     const struct cluster_config *config, bool takes_minority);
-/* Read the configuration of a cluster, which the caller clears. If this
- * machine has none, it stays without witnesses. Errors: CONFIG, NOMEM. */
-enum hf_err witnesses_site(struct cluster_config *config, const char *cluster,
-                           struct hf_error *error);
-/* UNAVAILABLE: too few have answered. */
+/*
+ * Reads the configuration of the cluster named `cluster`, in order to find its
+ * witnesses. If this machine has no such configuration, *config stays without
+ * witnesses, which is not an error. The caller clears *config. Errors: CONFIG,
+ * NOMEM.
+ */
+enum hf_err witnesses_read_config(struct cluster_config *config,
+                                  const char *cluster, struct hf_error *error);
+/* Checks that a majority of the witnesses has answered. Errors: UNAVAILABLE. */
 enum hf_err witnesses_check(const struct witnesses *witnesses,
                             struct hf_error *error);
-/* Claim an epoch above `highest`, before it is used. Errors: UNAVAILABLE;
- * NOT_HELD: somebody else has written since they were read. */
+/*
+ * Claims `epoch`, which must be above `highest`. Call this before the epoch is
+ * used. Errors: UNAVAILABLE; NOT_HELD if somebody else has written to a witness
+ * since witnesses_read.
+ */
 enum hf_err witnesses_claim(struct witnesses *witnesses, uint32_t epoch,
                             struct hf_error *error);
-/* Tell an epoch that is in use to those that lack it. The same errors. */
-enum hf_err witnesses_tell(struct witnesses *witnesses, uint32_t epoch,
-                           struct hf_error *error);
+/* Records an epoch that is already in use at the witnesses that do not know it
+ * yet. Errors: as for witnesses_claim. */
+enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
+                             struct hf_error *error);
 
+/* Appends one line for each witness. */
 void witnesses_text(const struct witnesses *witnesses, struct hf_buf *to);
-/* Add the member "witnesses" to the open object, if there are any. */
+/* Adds the member "witnesses" to the open JSON object, if there are any. */
 void witnesses_json(const struct witnesses *witnesses, struct hf_json *json);
 
 #endif

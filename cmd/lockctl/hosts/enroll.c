@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl host enroll and host renew: the credentials of this host. */
+/*
+ * `lockctl host enroll` and `lockctl host renew` obtain and renew the
+ * certificate with which this host identifies itself to the arbiters.
+ */
 #include <ctype.h>
 #include <grp.h>
 #include <stdio.h>
@@ -10,7 +13,7 @@
 #include "client/enroll.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* (gid_t)-1 if /etc/group has no such group. */
+/* Returns the id of the group, or (gid_t)-1 if /etc/group does not list it. */
 static gid_t find_group(const char *name)
 {
     FILE *file = fopen("/etc/group", "re");
@@ -101,7 +104,8 @@ int lockctl_host_enroll(struct lockctl *ctl)
     if (ctl->options.group && gid == (gid_t)-1)
         return lockctl_failf(HF_ERR_USAGE, "/etc/group has no group \"%.64s\"",
                              group);
-    /* Only root may give a file to any group. */
+    /* Only root can give a file to a group that it does not belong to. So other
+     * users do not get the default group. */
     if (!ctl->options.group && geteuid() != 0)
         gid = (gid_t)-1;
     if (choose_name(ctl, name, &error) ||

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl join-token create, ls and revoke, and host ls. */
+/*
+ * The commands that manage an arbiter's enrollment records: `lockctl join-token
+ * create`, `ls` and `revoke`, and `lockctl host ls`.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -64,7 +67,8 @@ int lockctl_join_token_revoke(struct lockctl *ctl)
 
 /* ---- the lists ----------------------------------------------------------- */
 
-/* Fill the command's request with all pages of a list of hosts or tokens. */
+/* Opens the store, and reads all pages of the list of hosts or of join tokens
+ * into ctl->request. */
 static enum hf_err read_all_pages(struct lockctl *ctl,
                                   enum hf_request_kind kind,
                                   struct hf_error *error)

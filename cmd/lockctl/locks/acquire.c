@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl acquire KEY --pid PID, and its watcher. */
+/*
+ * `lockctl acquire KEY --pid PID`, and the watcher process that it leaves
+ * behind; see acquire.h.
+ */
 #include "cmd/lockctl/locks/acquire.h"
 
 #include <errno.h>
@@ -16,28 +19,30 @@
 #include "base/launch.h"
 #include "base/proc.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/operand.h"
 
 enum { WORDS_MAX = 32 };
 
-static const struct sigaction usual = {.sa_handler = SIG_DFL};
+static const struct sigaction default_action = {.sa_handler = SIG_DFL};
 
-static int fail(const char *what)
+static int fail_with_errno(const char *what)
 {
     return lockctl_failf(errno == EPERM ? HF_ERR_DENIED : HF_ERR_UNAVAILABLE,
                          "acquire: %s: %s", what, strerror(errno));
 }
 
-/* Never 0: it is asked only if the key is not held. */
-static int status_of(pid_t child)
+/* Waits for the child, and returns its exit status, but never 0. The status is
+ * used only if the key was not acquired, so it must indicate a failure. */
+static int wait_for_failure(pid_t child)
 {
     int status = hf_wait_child(child);
 
     return status > 0 ? status : hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
-/* Returns only if it fails. The lockrun beside this program comes first. */
-static int become_lockrun(const struct lockctl_options *options,
-                          const char *key)
+/* Executes lockrun with the keeper as its job, preferring the lockrun that is
+ * installed next to this program. Returns only on failure. */
+static int exec_lockrun(const struct lockctl_options *options, const char *key)
 {
     char note[HF_NOTE_SIZE];
     const char *const values[][2] = {
@@ -55,7 +60,7 @@ static int become_lockrun(const struct lockctl_options *options,
     size_t count = 2;
 
     if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
-        return fail("cannot read /proc/self/exe");
+        return fail_with_errno("cannot read /proc/self/exe");
     (void)hf_proc_about((pid_t)options->pid.number, &owner);
     snprintf(note, sizeof(note), "for pid %d (%s)", (int)options->pid.number,
              owner.name);
@@ -73,12 +78,16 @@ static int become_lockrun(const struct lockctl_options *options,
     words[count++] = "keeper";
     words[count] = options->is_json ? "--json" : NULL;
     hf_exec_tool(words);
-    return fail("cannot run lockrun");
+    return fail_with_errno("cannot run lockrun");
 }
 
 /* ---- the watcher --------------------------------------------------------- */
 
-/* As in $(lockctl acquire 2>&1), which ends when nobody has that pipe open. */
+/*
+ * Whether standard error is the same pipe as standard output, as in $(lockctl
+ * acquire 2>&1). The shell waits until that pipe is closed, so the background
+ * processes must not keep it open.
+ */
 static bool is_stderr_captured(void)
 {
     struct stat out;
@@ -89,8 +98,11 @@ static bool is_stderr_captured(void)
            out.st_ino == err.st_ino;
 }
 
-/* Leave the caller's terminal, so that ^C and ^Z reach only the script, and
- * keep none of its descriptors but standard error. */
+/*
+ * Leaves the caller's terminal, so that ^C and ^Z reach only the script. Closes
+ * all of the caller's descriptors except standard error, unless that is
+ * captured too.
+ */
 static bool detach(int owner, int out)
 {
     bool is_captured = is_stderr_captured();
@@ -104,24 +116,32 @@ static bool detach(int owner, int out)
     return true;
 }
 
-/* Its pid; 0 if lockrun has ended without one. */
+/*
+ * Waits until the keeper has started, and returns its pid. Returns 0 if lockrun
+ * has exited without starting it. If the owner or `lockctl acquire` exits
+ * first, lockrun is told to stop waiting for the key.
+ */
 static pid_t await_keeper(int from_keeper, pid_t lockrun)
 {
     struct pollfd ready[] = {
         {.fd = from_keeper, .events = POLLIN},
         {.fd = KEEPER_OWNER_FD, .events = POLLIN},
-        {.fd = STDOUT_FILENO}, /* an error: lockctl acquire was ended */
+        /* Reports an error if `lockctl acquire` has exited. */
+        {.fd = STDOUT_FILENO},
     };
     pid_t keeper;
 
     while (poll(ready, 3, -1) < 0)
         continue;
-    /* Once more: the keeper may have come while poll looked at the others. */
+    /* Check the keeper's pipe once more, because the keeper may have written to
+     * it while poll() was examining the other descriptors. */
     if (poll(ready, 1, 0) == 0)
         (void)kill(lockrun, SIGTERM);
     return read(from_keeper, &keeper, sizeof(keeper)) > 0 ? keeper : 0;
 }
 
+/* Waits until the keeper exits. If it did so without writing its final byte, it
+ * was killed, and so we kill the owner too. */
 static void watch_keeper(int from_keeper, pid_t keeper)
 {
     struct pollfd ready[] = {
@@ -136,24 +156,26 @@ static void watch_keeper(int from_keeper, pid_t keeper)
         (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGKILL, NULL, 0);
 }
 
-static int watch(const struct lockctl_options *options, const char *key,
-                 int owner, int out)
+static int run_watcher(const struct lockctl_options *options, const char *key,
+                       int owner, int out)
 {
     sigset_t all;
     pid_t lockrun;
     pid_t keeper;
     int ends[2];
 
-    (void)sigaction(SIGTERM, &usual, NULL); /* the script may ignore it */
+    /* The script may ignore SIGTERM, and lockrun must not inherit that. */
+    (void)sigaction(SIGTERM, &default_action, NULL);
     if (!detach(owner, out) || pipe2(ends, O_CLOEXEC))
-        return fail("cannot go into the background");
+        return fail_with_errno("cannot go into the background");
     lockrun = fork();
-    /* Whoever kills the process group of lockrun must not kill us with it. */
+    /* lockrun gets a session of its own, so that killing its process group does
+     * not kill the watcher too. */
     if (lockrun < 0 ||
         (!lockrun && (setsid() < 0 || dup2(ends[1], KEEPER_WATCHER_FD) < 0)))
-        return fail("cannot start lockrun");
+        return fail_with_errno("cannot start lockrun");
     if (!lockrun)
-        return become_lockrun(options, key);
+        return exec_lockrun(options, key);
     close(ends[1]);
     sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, &all, NULL);
@@ -161,12 +183,16 @@ static int watch(const struct lockctl_options *options, const char *key,
     keeper = await_keeper(ends[0], lockrun);
     if (keeper)
         watch_keeper(ends[0], keeper);
-    return status_of(lockrun);
+    return wait_for_failure(lockrun);
 }
 
 /* ---- the command --------------------------------------------------------- */
 
-/* False: they did not come. Messages of lockrun may come before them. */
+/*
+ * Reads the keeper's variables, which are enclosed in two NUL bytes, into `to`.
+ * Any text before them is a message of lockrun, and is copied to standard
+ * error. Returns false if the variables did not arrive.
+ */
 static bool read_variables(int from, struct hf_buf *to)
 {
     int marks = 0;
@@ -190,17 +216,17 @@ static int acquire_for(struct lockctl *ctl, const char *key, int owner)
     int ends[2];
 
     if (pidfd_send_signal(owner, 0, NULL, 0))
-        return fail("cannot send signals to the process of --pid");
+        return fail_with_errno("cannot send signals to the process of --pid");
     if (pipe2(ends, O_CLOEXEC))
-        return fail("cannot make a pipe");
+        return fail_with_errno("cannot make a pipe");
     watcher = fork();
     if (!watcher)
-        _exit(watch(&ctl->options, key, owner, ends[1]));
+        _exit(run_watcher(&ctl->options, key, owner, ends[1]));
     close(ends[1]);
     if (watcher < 0)
-        status = fail("cannot start a process");
+        status = fail_with_errno("cannot start a process");
     else if (!read_variables(ends[0], &ctl->out))
-        status = status_of(watcher);
+        status = wait_for_failure(watcher);
     close(ends[0]);
     return status;
 }
@@ -212,24 +238,26 @@ int lockctl_acquire(struct lockctl *ctl)
     int status;
     int owner;
 
-    /* Our parent would be a bad default: it is often a short-lived subshell. */
-    if (!ctl->options.pid.is_given || ctl->options.cluster)
+    if (ctl->options.cluster)
         return lockctl_failf(
-            HF_ERR_USAGE, "%s",
-            ctl->options.cluster
-                ? "acquire takes no --cluster: the key decides that"
-                : "acquire needs --pid, the process that the hold is for; in a "
-                  "script, use --pid=$$");
-    /* No descriptor of ours may get the number of a closed standard one. */
+            HF_ERR_USAGE, "acquire takes no --cluster: the key decides that");
+    /* --pid has no default, because our parent is often a short-lived
+     * subshell. */
+    if (!ctl->options.pid.is_given)
+        return lockctl_failf(HF_ERR_USAGE,
+                             "acquire needs --pid, the process that the hold "
+                             "is for; in a script, use --pid=$$");
+    /* Fill any closed standard descriptor, so that none of the descriptors that
+     * we open gets its number. */
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) != fd)
-            return fail("cannot open /dev/null");
+            return fail_with_errno("cannot open /dev/null");
     }
     if (operand_key(ctl, ctl->opts.operands[0], key, &error))
         return lockctl_fail(&error);
     owner = pidfd_open((pid_t)ctl->options.pid.number, 0);
     if (owner < 0)
-        return fail("cannot watch the process of --pid");
+        return fail_with_errno("cannot watch the process of --pid");
     status = acquire_for(ctl, key, owner);
     close(owner);
     return status;

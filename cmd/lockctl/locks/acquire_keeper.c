@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The keeper of lockctl acquire, and how lockctl release ends it. */
+/*
+ * The keeper process of `lockctl acquire`, and the functions with which
+ * `lockctl release` finds and ends it; see acquire.h.
+ */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -17,7 +20,8 @@
 #include "cmd/lockctl/locks/process.h"
 
 #define KEEPER_NAME "holdfast-keeper"
-/* Longer than lockrun tries to release a key. */
+/* How long we wait for lockrun to exit. This is longer than lockrun keeps
+ * trying to release a key. */
 enum { END_WAIT_MS = 60000 };
 
 static const char *const names[] = {
@@ -54,7 +58,9 @@ static void add_json(struct hf_buf *to)
     hf_json_end_line(&json);
 }
 
-static void stand_in(int signals)
+/* Forwards SIGTERM to the owner. Returns when the owner has exited, or when
+ * `lockctl release` tells us to exit. */
+static void wait_for_owner(int signals)
 {
     for (;;) {
         struct pollfd ready[] = {{.fd = KEEPER_OWNER_FD, .events = POLLIN},
@@ -69,8 +75,10 @@ static void stand_in(int signals)
             continue;
         if (arrived.ssi_signo == SIGTERM)
             (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGTERM, NULL, 0);
-        else if (arrived.ssi_code == SI_QUEUE)
-            return; /* a plain SIGUSR1 may be meant for a whole service */
+        /* Only a SIGUSR1 from sigqueue(3) is from `lockctl release`. One from
+         * kill(2) may be meant for a whole service. */
+        if (arrived.ssi_signo != SIGTERM && arrived.ssi_code == SI_QUEUE)
+            return;
     }
 }
 
@@ -100,7 +108,7 @@ int lockctl_keeper(struct lockctl *ctl)
     (void)hf_buf_add(&ctl->out, "", 1);
     (void)prctl(PR_SET_NAME, KEEPER_NAME);
     if (lockctl_flush(ctl))
-        stand_in(signals);
+        wait_for_owner(signals);
     hf_buf_reset(&ctl->out);
     (void)!write(KEEPER_WATCHER_FD, "", 1);
     close(signals);
@@ -113,9 +121,10 @@ pid_t keeper_find(const struct hf_hold_info *hold)
 
     process_tree_read(hold, &tree);
     for (size_t i = 0; !tree.has_lost_holder && i < tree.count; i++) {
-        /* An ordinary job may have the keeper of another hold below it. */
+        /* Check the session too, because an ordinary job may have the keeper of
+         * another hold among its descendants. */
         if (strcmp(tree.list[i].name, KEEPER_NAME) == 0 &&
-            process_is_of(tree.list[i].pid, hold->who.session))
+            process_has_session(tree.list[i].pid, hold->who.session))
             return (pid_t)tree.list[i].pid;
     }
     return 0;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl force-release, approve and requests: it takes two persons to end the
- * hold of somebody else. The arbiter decides; this file shows what is at stake.
+ * `lockctl force-release`, `approve` and `requests`. Ending somebody else's
+ * hold takes two people: one requests it, and another approves. The arbiter
+ * enforces that rule; these commands show the people what they are about to
+ * end.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,6 +14,7 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 
 /* ---- output -------------------------------------------------------------- */
@@ -43,7 +46,8 @@ static void print_json(struct lockctl *ctl, const char *outcome,
     hf_json_end_line(&json);
 }
 
-/* A recent renewal tells that the job is alive. Left out if it is unknown. */
+/* Appends a line about the hold's lease, because a recent renewal shows that
+ * the job is alive. The line is left out if the lease cannot be read. */
 static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
                       struct hf_buf *to)
 {
@@ -60,6 +64,17 @@ static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
                      lease_print(&show.out.records.infos[i]).text);
     }
     hf_request_clear(&show);
+}
+
+/* Returns what the approval of this request would do to the hold. */
+static const char *effect_of(const struct hf_force *force)
+{
+    if (force->hold.kind == HF_MIN_HOLD)
+        return "the job has ended; its --hold-min ends at once";
+    if (force->fenced)
+        return "the hold ends at once; the fence must refuse the job's writes";
+    return "the job is told to stop; the hold ends when it has, or with its "
+           "lease";
 }
 
 static void describe(struct lockctl *ctl, const struct hf_force *force,
@@ -79,21 +94,15 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
     add_lease(ctl, &force->hold, to);
     line_add(to, "class", "%s (%s)", who->class_name,
              force->fenced ? "fenced" : "advisory");
-    line_add(
-        to, "effect", "%s",
-        force->hold.kind == HF_MIN_HOLD
-            ? "the job has ended; its --hold-min ends at once"
-        : force->fenced
-            ? "the hold ends at once; the fence must refuse the job's writes"
-            : "the job is told to stop; the hold ends when it has, or with its "
-              "lease");
+    line_add(to, "effect", "%s", effect_of(force));
     line_add(to, "asked by", "%s (%s) at %s", force->words.asked_by,
              force->asked_as, time_print(force->asked_wall_ms).text);
     if (force->words.reason[0])
         line_add(to, "reason", "%s", force->words.reason);
 }
 
-/* Submit FORCE or APPROVE. After that the answer has one record. */
+/* Sends a FORCE or APPROVE request. On success, request->out.forces has exactly
+ * one item. */
 static enum hf_err send_request(struct lockctl *ctl, struct hf_request *request,
                                 struct hf_error *error)
 {
@@ -130,7 +139,8 @@ int lockctl_force_release(struct lockctl *ctl)
              options->session ? options->session : "");
     input->dry_run = options->is_dry_run;
     if (lockctl_open(ctl, true, &error) ||
-        list_find_line(ctl, ctl->opts.operands[0], request->key, &error) ||
+        list_find_command_line(ctl, ctl->opts.operands[0], request->key,
+                               &error) ||
         send_request(ctl, request, &error))
         return lockctl_fail(&error);
     if (options->is_json) {
@@ -152,8 +162,11 @@ int lockctl_force_release(struct lockctl *ctl)
 
 /* ---- approve ------------------------------------------------------------- */
 
-/* Set the key and the id of the approval, from the requests for the keys with
- * this prefix. */
+/*
+ * Looks for the force-release whose id is the operand, among those for keys
+ * with this prefix. Copies its key and id into the APPROVE `request`. If the
+ * list is too long, searches again with the key of --key as the prefix.
+ */
 static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
                                 struct hf_request *request,
                                 struct hf_error *error)
@@ -195,8 +208,11 @@ static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
     return err;
 }
 
-/* Get the key and the digits from the options, or from the terminal. The
- * arbiter compares the digits. */
+/*
+ * Has the approver confirm the key and the last six digits of the token,
+ * through options or at the terminal. The key is compared here, and the digits
+ * by the arbiter.
+ */
 static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
                            struct hf_error *error)
 {
@@ -235,7 +251,7 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
     return HF_ERR_OK;
 }
 
-static void tell_approved(struct lockctl *ctl, const struct hf_force *force)
+static void print_approval(struct lockctl *ctl, const struct hf_force *force)
 {
     bool has_ended = force->fenced || force->hold.kind == HF_MIN_HOLD;
     const char *outcome = has_ended ? "forced" : "revoked";
@@ -262,7 +278,8 @@ int lockctl_approve(struct lockctl *ctl)
     const struct lockctl_options *options = &ctl->options;
     struct hf_error error;
 
-    /* A dry run comes first, so that nobody types in vain. */
+    /* Send a dry run first, so that the user is not asked to confirm a request
+     * that the arbiter would refuse anyway. */
     request->in.force.dry_run = true;
     if (lockctl_open(ctl, true, &error) ||
         find_request(ctl, "", request, &error) ||
@@ -272,7 +289,7 @@ int lockctl_approve(struct lockctl *ctl)
     if ((!options->is_dry_run || options->key || options->digits) &&
         (confirm(ctl, request, &error) || send_request(ctl, request, &error)))
         return lockctl_fail(&error);
-    tell_approved(ctl, request->out.forces.items);
+    print_approval(ctl, request->out.forces.items);
     return 0;
 }
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl freeze, thaw and freezes. */
-#include "cmd/lockctl/lockctl.h"
+/*
+ * `lockctl freeze`, `thaw` and `freezes`, which set, lift and list freezes; see
+ * freeze.h.
+ */
+#include "cmd/lockctl/locks/freeze.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +13,7 @@
 #include "cli/time_range.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 
 /* ---- input --------------------------------------------------------------- */
@@ -20,7 +24,8 @@ static enum hf_err read_prefix(struct lockctl *ctl, char prefix[HF_KEY_SIZE],
     const char *operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     bool is_whole;
 
-    /* An unset shell variable must not freeze everything. */
+    /* An empty PREFIX needs --all-keys, so that an unset shell variable cannot
+     * freeze everything. */
     if (ctl->options.is_all == (*operand != '\0'))
         return hf_error_set(error, HF_ERR_USAGE,
                             "give either a PREFIX or --all-keys");
@@ -153,7 +158,7 @@ int lockctl_freezes(struct lockctl *ctl)
     return 0;
 }
 
-static int change(struct lockctl *ctl, struct hf_request *request)
+static int freeze_or_thaw(struct lockctl *ctl, struct hf_request *request)
 {
     bool is_dry = ctl->options.is_dry_run;
     struct hf_error error;
@@ -199,10 +204,10 @@ int lockctl_freeze(struct lockctl *ctl)
         return lockctl_failf(error.code, "--until: %s", error.text);
     snprintf(input->why, sizeof(input->why), "%s", ctl->options.why);
     snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
-    return change(ctl, request);
+    return freeze_or_thaw(ctl, request);
 }
 
 int lockctl_thaw(struct lockctl *ctl)
 {
-    return change(ctl, lockctl_request(ctl, HF_REQUEST_THAW));
+    return freeze_or_thaw(ctl, lockctl_request(ctl, HF_REQUEST_THAW));
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl held KEY: does a job on this host hold the key? For health checks. */
+/*
+ * `lockctl held KEY` tells health checks whether a job on this host holds the
+ * key.
+ */
 #include <string.h>
 #include <sys/utsname.h>
 
@@ -7,10 +10,11 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/operand.h"
 
 enum { STATUS_HELD, STATUS_NOT_HELD, STATUS_UNKNOWN };
 
-static bool is_ours(const struct hf_hold_info *info)
+static bool is_live_on_this_host(const struct hf_hold_info *info)
 {
     struct process_tree tree;
     struct utsname here;
@@ -19,12 +23,14 @@ static bool is_ours(const struct hf_hold_info *info)
         info->is_foreign || uname(&here) ||
         strcmp(info->who.host, here.nodename) != 0)
         return false;
-    /* A lease outlives a lockrun that was killed. */
+    /* Check the process too, because the lease of a killed lockrun stays valid
+     * until it expires. */
     process_tree_read(info, &tree);
     return !tree.has_lost_holder;
 }
 
-/* The hold of this host, or else its place in the queue if that counts. */
+/* Returns this host's hold of the key. If it has none and `counts_waiters` is
+ * set, returns its place in the queue instead. Otherwise returns NULL. */
 static const struct hf_hold_info *find_ours(const struct hf_records *records,
                                             bool counts_waiters)
 {
@@ -33,15 +39,16 @@ static const struct hf_hold_info *find_ours(const struct hf_records *records,
     for (size_t i = 0; i < records->info_count; i++) {
         const struct hf_hold_info *info = &records->infos[i];
 
-        if (hf_is_hold(info) && is_ours(info))
+        if (hf_is_hold(info) && is_live_on_this_host(info))
             return info;
-        if (counts_waiters && !waiter && is_ours(info))
+        if (counts_waiters && !waiter && is_live_on_this_host(info))
             waiter = info;
     }
     return waiter;
 }
 
-/* Does the answer leave out records that would count? */
+/* Whether the answer was truncated in a way that may have left out a record of
+ * this host. */
 static bool is_cut_off(const struct hf_records *records, bool counts_waiters)
 {
     uint64_t holds = 0;
@@ -52,12 +59,12 @@ static bool is_cut_off(const struct hf_records *records, bool counts_waiters)
 }
 
 static void add_answer(struct hf_json *json, const char *name, int status,
-                       bool is_so)
+                       bool answer)
 {
     if (status == STATUS_UNKNOWN)
         hf_json_null(json, name);
     else
-        hf_json_bool(json, name, is_so);
+        hf_json_bool(json, name, answer);
 }
 
 static void print_json(struct lockctl *ctl, const char *key, int status,
@@ -97,7 +104,7 @@ int lockctl_held(struct lockctl *ctl)
 
     if (operand_key(ctl, operand, show->key, &error) ||
         lockctl_open(ctl, true, &error) ||
-        list_find_line(ctl, operand, show->key, &error) ||
+        list_find_command_line(ctl, operand, show->key, &error) ||
         lockctl_call(ctl, show, &error)) {
         if (error.code == HF_ERR_USAGE)
             return lockctl_fail(&error);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Describes holds and waiters as text and as JSON; see hold.h. */
 #include "cmd/lockctl/locks/hold.h"
 
 #include <inttypes.h>
@@ -23,7 +24,8 @@ enum hold_state hold_state_of(const struct hf_hold_info *info)
 {
     if (info->lease_known && info->proof == HF_PROOF_DEAD)
         return HOLD_DEAD;
-    /* Expired, even if processes are still alive. */
+    /* An expired lease decides the state, even if processes of the job are
+     * still alive. */
     if (!info->lease_known || info->lease_remaining_ms < 0)
         return HOLD_LAPSED;
     if (info->kind == HF_MIN_HOLD)
@@ -149,7 +151,6 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
     hf_hold_json_ids(json, info);
 }
 
-/* Most kinds have the same name for people as for programs. */
 const char *hold_event_text(enum hf_event_kind kind)
 {
     static const char *const words[] = {
@@ -163,6 +164,8 @@ const char *hold_event_text(enum hf_event_kind kind)
         [HF_EVENT_FREED] = "no longer kept",
     };
 
+    /* The kinds that are not listed above have the same name for people as in
+     * JSON. */
     return kind < sizeof(words) / sizeof(words[0]) && words[kind]
                ? words[kind]
                : hf_event_names[kind];

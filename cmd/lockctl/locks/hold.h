@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Describes a hold or waiter for lockctl's commands: its state, age and owner,
- * as text and as JSON. The data comes from the service; only user names are
- * read from /etc/passwd.
+ * Describes a hold or a waiter for lockctl's commands: its state, age and
+ * owner, as text and as JSON. All data comes from the store's answer, except
+ * that user names are read from /etc/passwd.
  */
 #ifndef LOCKCTL_LOCKS_HOLD_H
 #define LOCKCTL_LOCKS_HOLD_H
@@ -15,63 +15,80 @@
 #include "client/hold_json.h"
 
 enum hold_state {
-    HOLD_LIVE,   /* the kernel reports that one of its processes is alive */
-    HOLD_LEFT,   /* the same, but its command has ended */
-    HOLD_DEAD,   /* the kernel reports that all its processes are dead */
-    HOLD_LEASE,  /* only the lease is known, and it has not expired */
-    HOLD_LAPSED, /* its lease has expired; it is deleted on the next request */
-    HOLD_KEPT,   /* the job has ended, but --hold-min keeps the key locked */
-    HOLD_FREE    /* nobody holds the key; never the state of a record */
+    HOLD_LIVE, /* The kernel reports that a process of the job is alive. */
+    /* The command has exited, but other processes of the job are alive. */
+    HOLD_LEFT,
+    /* The kernel reports that all processes of the job are dead. */
+    HOLD_DEAD,
+    HOLD_LEASE, /* Only the lease is known, and it has not expired. */
+    /* The lease has expired; the next request for the key deletes the
+     * record. */
+    HOLD_LAPSED,
+    HOLD_KEPT, /* The job has ended, but --hold-min keeps the key locked. */
+    HOLD_FREE  /* Nobody holds the key. This is never the state of a record. */
 };
 
-/* Does the hold or wait still count, as far as is known? */
+/* Whether a hold or waiter in this state is still in force, as far as we
+ * know. */
 bool hold_is_valid(enum hold_state state);
+/* Derives the state of a record from its lease and from what is known about its
+ * processes. */
 enum hold_state hold_state_of(const struct hf_hold_info *info);
+/* Returns the name of a state, as tables and JSON show it. */
 const char *hold_state_name(enum hold_state state);
 
-/* Append the line "name      text", with the text escaped. */
+/* Appends a line of the form "name      text". The formatted text is
+ * escaped. */
 void line_add(struct hf_buf *to, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* A duration for people: "41s", "3m12s", "5h07m", "3d04h". */
+/* Formats a duration for people, such as "41s", "3m12s", "5h07m" or "3d04h". */
 struct phrase age_print(int64_t ms);
 
-/* "1000 (alice)", or "1000" if /etc/passwd does not list the user. */
+/* Formats a user as "1000 (alice)", or as "1000" if /etc/passwd does not list
+ * the user. */
 struct phrase user_print(uint32_t uid);
 
-/* When --hold-min stops keeping the key locked, as in RFC 3339. */
+/* Formats the time at which the minimum hold `info` ends, as in RFC 3339. */
 struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
                                    struct hf_wall now);
 
-/* "1m, renewed 19s ago, expires in 41s", "1m, renewed 1m12s ago, expired 12s
- * ago", or "unknown". The grant counts as a renewal. */
+/*
+ * Describes a lease, as in "1m, renewed 19s ago, expires in 41s", "1m, renewed
+ * 1m12s ago, expired 12s ago" or "unknown". The grant counts as the first
+ * renewal.
+ */
 struct phrase lease_print(const struct hf_hold_info *info);
-/* "12s"; or "at most 15s" if another arbiter keeps the time. */
+/* Formats the time until the lease expires, such as "12s". If the lease is
+ * renewed at another arbiter, only an upper bound is known: "at most 15s". */
 struct phrase lease_left(const struct hf_hold_info *info);
 
-/*
- * Add all fields to the open JSON object. `position` is that of a waiter in the
- * queue, counted from 1.
- */
+/* Adds all members that describe a hold or waiter to the open JSON object. For
+ * a waiter, `position` is its place in the queue, counted from 1. */
 void hold_json(struct hf_json *json, const struct hf_hold_info *info,
                uint64_t position);
-/* The same for a change: its kind, key and revision, and the hold or wait that
- * it concerns. */
+/* Adds the members that describe an event: its kind, key and revision, and the
+ * hold or waiter that it concerns. */
 void hold_event_json(struct hf_json *json, const struct hf_event *event);
-/* Add what the record of a hold or wait says: mode, token, holder and ids. */
+/* Adds only the members that are stored in the record itself: mode, token,
+ * holder and ids. */
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
-/* Who has forced a hold, and why: as members of the open JSON object, and as
- * "alice and bob: REASON" (not escaped). Nothing if nobody has. */
+/* Adds the members that say who forced the release of a hold, and why. Adds
+ * nothing if nobody did. */
 void hold_force_json(struct hf_json *json, const struct hf_force_words *force);
+/* Returns the same as "alice and bob: REASON", not escaped; or "" if nobody
+ * forced the release. */
 struct phrase hold_force_text(const struct hf_force_words *force);
-/* The kind of a change, for people: "released", "ended: expired or died". */
+/* Returns the name of a kind of event for people, such as "released" or "ended:
+ * expired or died". */
 const char *hold_event_text(enum hf_event_kind kind);
 
-/* For people: local time with its offset, as in RFC 3339; "" for 0. JSON has
- * UTC. */
+/* Formats a time for people, as local time with its offset (RFC 3339). Returns
+ * "" for 0. JSON output uses UTC instead. */
 struct hf_utc_text time_print(int64_t wall_ms);
 
-/* Add three cells: where a holder or waiter runs, its pid and its user. */
+/* Adds three cells for a holder or waiter: where it runs, its pid and its
+ * user. */
 void holder_add_cells(struct table *table, const struct hf_holder *who);
 
 #endif

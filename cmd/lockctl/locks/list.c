@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads, sorts and prints the list of holds; see list.h. */
 #include "cmd/lockctl/locks/list.h"
 
 #include <inttypes.h>
@@ -11,9 +12,12 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 
-enum { PART_RECORDS = 5000 }; /* about 7 MB */
+/* The number of records in each part of list_read_parts, which take about 7
+ * MB. */
+enum { PART_RECORDS = 5000 };
 
-/* On a narrow terminal, those with the highest `drop` are left out first. */
+/* On a narrow terminal, the columns with the highest `drop` are left out
+ * first. */
 static const struct table_column columns[] = {
     {.title = "KEY"},
     {.title = "STATE"},
@@ -31,7 +35,8 @@ static const struct table_column columns[] = {
     {.title = "NOTE", .drop = 3},
     {.title = NULL}};
 
-/* Order of the records of one key: holds, --hold-min, waiters. */
+/* Ranks the records of one key: holds first, then the minimum hold, then
+ * waiters. */
 static int rank_of(const struct hf_hold_info *info)
 {
     if (hf_is_hold(info))
@@ -54,7 +59,7 @@ int list_compare(const void *a, const void *b)
     return memcmp(left->who.grant, right->who.grant, sizeof(left->who.grant));
 }
 
-static int compare_of_all(const void *a, const void *b)
+static int compare_across_users(const void *a, const void *b)
 {
     const struct hf_hold_info *left = a;
     const struct hf_hold_info *right = b;
@@ -64,7 +69,7 @@ static int compare_of_all(const void *a, const void *b)
     return list_compare(a, b);
 }
 
-/* Build the lines from the sorted answer. */
+/* Builds the lines of the list from its records, which must be sorted. */
 static enum hf_err make_lines(struct list *list, struct hf_error *error)
 {
     const struct hf_records *from = &list->request.out.records;
@@ -78,9 +83,11 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
         size_t at;
 
         if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0 ||
-            (list->is_of_all && info->who.uid != from->infos[i - 1].who.uid))
+            (list->has_several_users &&
+             info->who.uid != from->infos[i - 1].who.uid))
             of_key = list->count;
-        /* Its time is over, so it no longer blocks anybody. */
+        /* Skip a minimum hold whose time is over, because it no longer blocks
+         * anybody. */
         if (info->kind == HF_MIN_HOLD && hold_state_of(info) != HOLD_KEPT)
             continue;
         if (hf_is_hold(info) || of_key == list->count)
@@ -164,7 +171,7 @@ void list_text(struct lockctl *ctl, const struct list *list, size_t width)
     if (list->count == 0)
         return;
     memcpy(shown, columns, sizeof(shown));
-    for (size_t i = 0; list->is_of_all && shown[i].title; i++) {
+    for (size_t i = 0; list->has_several_users && shown[i].title; i++) {
         if (strcmp(shown[i].title, "USER") == 0)
             shown[i].drop = 1;
     }
@@ -198,8 +205,11 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
     enum hf_err err;
 
     begin_list(prefix, list);
-    /* For the store of another user. The other commands only offer names, or
-     * must be quick. */
+    /*
+     * `lockctl ls` gets here only for the store of another user, and needs all
+     * of its pages. The other commands read one page, because they only suggest
+     * names or must be quick.
+     */
     list->request.in.list.all =
         ctl->opts.command && ctl->opts.command->id == LOCKCTL_LS;
     err = lockctl_call(ctl, &list->request, error);
@@ -210,8 +220,9 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
     return err;
 }
 
-static enum hf_err read_other(struct lockctl *ctl, struct history *history,
-                              struct hf_error *error)
+static enum hf_err read_other_store(struct lockctl *ctl,
+                                    struct history *history,
+                                    struct hf_error *error)
 {
     struct list list;
     enum hf_err err = list_read(ctl, history->key, &list, error);
@@ -242,10 +253,10 @@ static enum hf_err merge(struct list *list, const struct history *others,
         infos[to->info_count++] = others->runs.list[i].info;
         to->waiting += others->runs.list[i].info.kind == HF_WAITER;
     }
-    qsort(infos, to->info_count, sizeof(*infos), compare_of_all);
+    qsort(infos, to->info_count, sizeof(*infos), compare_across_users);
     free(list->lines);
     list->count = 0;
-    list->is_of_all = true;
+    list->has_several_users = true;
     return make_lines(list, error);
 }
 
@@ -255,7 +266,7 @@ static enum hf_err add_others(struct lockctl *ctl, struct list *list,
     struct history others = {.key = list->request.key};
     enum hf_err err = HF_ERR_OK;
 
-    others_read(ctl, read_other, &others);
+    others_read(ctl, read_other_store, &others);
     if (others.runs.count || others.failed)
         err = merge(list, &others, error);
     history_clear(&others);
@@ -275,7 +286,7 @@ enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
 
 /* ---- in parts ------------------------------------------------------------ */
 
-/* Add the next page to the records of `list`. */
+/* Reads the next page, and appends its records to those of `list`. */
 static enum hf_err read_page(struct lockctl *ctl, struct list *list,
                              struct hf_error *error)
 {
@@ -296,7 +307,11 @@ static enum hf_err read_page(struct lockctl *ctl, struct list *list,
     return err;
 }
 
-/* The shares and waiters of a key come after "KEY//" (api/page.h). */
+/*
+ * Whether a listing that has reached `cursor` has returned all records of
+ * `key`. Its shared holds and waiters are listed under "KEY//" (api/page.h), so
+ * the cursor must be past those.
+ */
 static bool is_complete(const char *key, const char *cursor)
 {
     char last[HF_CURSOR_SIZE];
@@ -305,7 +320,8 @@ static bool is_complete(const char *key, const char *cursor)
     return strcmp(last, cursor) < 0;
 }
 
-/* Move the records of the keys that are complete from `list` to `part`. */
+/* Moves the records of all keys that have been read completely from `list` into
+ * the new list `part`. */
 static enum hf_err split_off(struct list *list, struct list *part,
                              struct hf_error *error)
 {
@@ -336,7 +352,7 @@ enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
     struct list list;
     const struct hf_records *records = &list.request.out.records;
     size_t part_ends_at = PART_RECORDS;
-    bool goes_on = true;
+    bool wants_more = true;
     enum hf_err err;
 
     begin_list(prefix, &list);
@@ -347,28 +363,29 @@ enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
         if (records->info_count < part_ends_at)
             continue;
         err = split_off(&list, &part, error);
-        goes_on = !err && take(context, &part);
+        wants_more = !err && take(context, &part);
         list_clear(&part);
-        if (!goes_on)
+        if (!wants_more)
             break;
         part_ends_at = records->info_count + PART_RECORDS;
     }
-    if (!err && goes_on)
+    if (!err && wants_more)
         err = sort_into_lines(&list, error);
-    if (!err && goes_on)
+    if (!err && wants_more)
         err = add_others(ctl, &list, error);
-    if (!err && goes_on)
+    if (!err && wants_more)
         (void)take(context, &list);
     list_clear(&list);
     return err;
 }
 
-enum hf_err list_find_line(struct lockctl *ctl, const char *operand,
-                           char key[HF_KEY_SIZE], struct hf_error *error)
+enum hf_err list_find_command_line(struct lockctl *ctl, const char *operand,
+                                   char key[HF_KEY_SIZE],
+                                   struct hf_error *error)
 {
     size_t size = strlen(key);
     const char *found = NULL;
-    bool is_clear = true;
+    bool is_unambiguous = true;
     struct list list;
     enum hf_err err;
 
@@ -378,14 +395,15 @@ enum hf_err list_find_line(struct lockctl *ctl, const char *operand,
     if (err)
         return err;
     for (size_t i = 0; i < list.count; i++) {
-        const char *its = list.lines[i].info->key;
+        const char *candidate = list.lines[i].info->key;
 
-        if (its[size] && hf_key_command_size(its) != size)
+        if (candidate[size] && hf_key_command_size(candidate) != size)
             continue;
-        is_clear = is_clear && its[size] && (!found || !strcmp(found, its));
-        found = its;
+        is_unambiguous = is_unambiguous && candidate[size] &&
+                         (!found || !strcmp(found, candidate));
+        found = candidate;
     }
-    if (found && is_clear)
+    if (found && is_unambiguous)
         memcpy(key, found, strlen(found) + 1);
     list_clear(&list);
     return HF_ERR_OK;
@@ -400,7 +418,7 @@ void list_clear(struct list *list)
 
 /* ---- order ------------------------------------------------------------- */
 
-/* The line with the lowest weight comes first. */
+/* Returns the value by which a line is sorted; the lowest comes first. */
 static int64_t weight_of(const struct list_line *line, enum list_order order)
 {
     const struct hf_hold_info *info = line->info;
@@ -414,7 +432,8 @@ static int64_t weight_of(const struct list_line *line, enum list_order order)
     return INT64_MAX;
 }
 
-/* The records are sorted by key already, which decides among equals. */
+/* Compares two lines by weight. Among equals the address of the record decides,
+ * which keeps them sorted by key. */
 static int by_weight(const void *a, const void *b, void *order)
 {
     const struct list_line *left = a, *right = b;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The list of `lockctl ls` and `lockctl top`: one line for each hold, and the
- * number of waiters. It can be sorted, and printed as a table or as JSON.
+ * The list that `lockctl ls` and `lockctl top` show: one line for each hold,
+ * with the number of jobs that wait for its key. This module reads and sorts
+ * the list, and prints it as a table or as JSON.
  */
 #ifndef LOCKCTL_LOCKS_LIST_H
 #define LOCKCTL_LOCKS_LIST_H
@@ -9,9 +10,11 @@
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* A hold, or a key without a holder that has waiters or is kept. */
+/* One line of the list. It stands for a hold, or for a key that has no holder
+ * but has a minimum hold or waiters. */
 struct list_line {
-    const struct hf_hold_info *info; /* the hold, or the first waiter */
+    /* The hold, or else the minimum hold or the first waiter. */
+    const struct hf_hold_info *info;
     uint64_t waiting;
 };
 
@@ -19,7 +22,9 @@ struct list {
     struct hf_request request;
     struct list_line *lines;
     size_t count;
-    bool is_of_all; /* from several stores: keys of different users differ */
+    /* The list combines the stores of several users, in which equal keys are
+     * separate locks. */
+    bool has_several_users;
 };
 
 enum list_order {
@@ -28,50 +33,56 @@ enum list_order {
     LIST_BY_WAITING, /* longest queue first */
     LIST_BY_LEASE    /* next to expire first */
 };
-/* The values of --sort, ended by NULL (options.c). */
+/* The values of --sort, indexed by enum list_order and terminated by NULL.
+ * Defined in options.c. */
 extern const char *const list_order_names[];
 
-/* Read the list from the open store, sorted by key. Call list_clear afterwards,
- * unless this failed. */
+/*
+ * Reads the keys that start with `prefix` from the open store, sorted by key.
+ * Except for `lockctl ls`, only the first page is read. After a success, call
+ * list_clear. Errors: NOMEM, and those of lockctl_call.
+ */
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,
                       struct list *list, struct hf_error *error);
 /*
- * The same for all records, however many, and for root the locks of all other
- * users (other_users.h). `take` gets the list in parts of some thousand lines,
- * and returns false to stop. A key is never split between two parts.
+ * Reads all keys that start with `prefix`, however many there are. For root
+ * this includes the stores of all other users (other_users.h). The callback
+ * `take` gets the list in parts of a few thousand lines, and returns false to
+ * stop. The lines of one key are never split between two parts. Errors: as for
+ * list_read.
  */
 enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
                             bool (*take)(void *context,
                                          const struct list *part),
                             void *context, struct hf_error *error);
-/* Only the first page of each store, as one list. */
+/* Like list_read, but for root the list also includes the stores of all other
+ * users. */
 enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
                           struct list *list, struct hf_error *error);
+/* Frees the list. */
 void list_clear(struct list *list);
 /*
- * `key` is that of the operand. If this is the path of a command, nobody holds
- * or waits for that key, and somebody does for one line that runs the command
- * with arguments, then set `key` to the key of that line.
+ * Lets the user name a command by its path alone, although its key also depends
+ * on its arguments. `key` is the key that operand_key has made of `operand`. If
+ * the operand is a path, that key is not in use, and exactly one command line
+ * with that program is in use, `key` is replaced by the key of that command
+ * line. Errors: as for list_read.
  */
-enum hf_err list_find_line(struct lockctl *ctl, const char *operand,
-                           char key[HF_KEY_SIZE], struct hf_error *error);
+enum hf_err list_find_command_line(struct lockctl *ctl, const char *operand,
+                                   char key[HF_KEY_SIZE],
+                                   struct hf_error *error);
+/* Sorts the lines. Lines that are equal in `order` stay sorted by key. */
 void list_sort(struct list *list, enum list_order order);
-/* For qsort of hf_hold_info: by key; then holds, --hold-min and waiters; then
- * by creation. */
+/* Compares two struct hf_hold_info for qsort: by key; then holds before minimum
+ * holds before waiters; then by the order of creation. */
 int list_compare(const void *a, const void *b);
 
-/* Both append to ctl->out, which records a failure. `width` 0: no limit. */
+/* Appends the list to ctl->out as a table of `width` columns, or of any width
+ * if that is 0. A failure is recorded in ctl->out. */
 void list_text(struct lockctl *ctl, const struct list *list, size_t width);
+/* Appends the list to ctl->out as one JSON document. */
 void list_json(struct lockctl *ctl, const struct list *list);
-/* The items of the array "holds" in list_json. */
+/* Adds only the items of that document's array "holds", for output in parts. */
 void list_json_items(struct hf_json *json, const struct list *list);
-
-/* The table of waiters in `lockctl queue` and `lockctl show` (queue.c). */
-extern const struct table_column waiters_columns[];
-
-/* Add a row. `key` is "" if the table is for one key; `position` counts from 1.
- */
-void waiters_add(struct table *table, const struct hf_hold_info *info,
-                 uint64_t position, const char *key);
 
 #endif

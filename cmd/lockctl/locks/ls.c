@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl ls [PREFIX]: lists what is held, and how many jobs wait for it. */
+/*
+ * `lockctl ls [PREFIX]` lists the keys that are held, and how many jobs wait
+ * for each.
+ */
 #include <unistd.h>
 
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/operand.h"
 
-/* Say where we looked: the lock may be in another user's store. */
-static void say_empty(const struct lockctl *ctl, const char *prefix)
+/* Tells the user which store was searched in vain, because the lock that they
+ * expect may be in another user's store. */
+static void explain_empty_list(const struct lockctl *ctl, const char *prefix)
 {
     const char *others = ctl->transport->path
                              ? "other users have stores of their own"
@@ -17,7 +22,7 @@ static void say_empty(const struct lockctl *ctl, const char *prefix)
     if (!isatty(STDOUT_FILENO) || ctl->options.is_json ||
         access(ctl->transport->name, F_OK))
         return;
-    if (others_are_seen(ctl))
+    if (others_are_included(ctl))
         others = "the default stores of other users were read, too";
     if (prefix[0])
         lockctl_note("no key that starts with %s is held in %s; %s", prefix,
@@ -35,8 +40,11 @@ struct listing {
     bool has_output_failed;
 };
 
-/* Each part of a long list is a table of its own. A part is written when the
- * next one comes, so a short list is printed whole or not at all. */
+/*
+ * Prints one part of the list, as a table of its own. A part is written to
+ * standard output only when the next part arrives, so a short list is printed
+ * either completely or not at all.
+ */
 static bool print_part(void *context, const struct list *part)
 {
     struct listing *listing = context;
@@ -81,7 +89,7 @@ int lockctl_ls(struct lockctl *ctl)
         (void)hf_json_end_line(&listing.json);
     }
     if (listing.lines == 0)
-        say_empty(ctl, prefix);
+        explain_empty_list(ctl, prefix);
     if (listing.is_incomplete)
         lockctl_note("the list is incomplete: use a longer PREFIX");
     return 0;

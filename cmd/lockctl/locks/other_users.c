@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Lets root read the stores of other users safely; see other_users.h. */
 #include "cmd/lockctl/locks/other_users.h"
 
 #include <dirent.h>
@@ -20,21 +21,22 @@
 
 enum {
     SECONDS_MAX = 10,
-    RUNS_MAX = 32768, /* more than the history of a store has */
+    RUNS_MAX = 32768, /* more runs than the history of one store keeps */
     NO_GROUP = 65534
 };
 
-/* What the child sends first; the runs follow. */
+/* The header that the child sends first. `count` runs follow it. */
 struct head {
     uint32_t count;
     uint32_t more;
-    char error[HF_ERROR_TEXT_MAX]; /* "": none */
+    char error[HF_ERROR_TEXT_MAX]; /* "" if the store was read */
 };
 
 /* ---- in the child ------------------------------------------------------- */
 
-/* Keep nothing of root: no terminal, descriptor or group. */
-static bool become(uid_t uid, int pipe_fd)
+/* Switches to the user `uid`, and gives up root's terminal, descriptors, groups
+ * and environment. Also limits the CPU time, and forbids writing to files. */
+static bool drop_privileges(uid_t uid, int pipe_fd)
 {
     const struct rlimit nothing = {0, 0};
     const struct rlimit seconds = {SECONDS_MAX, SECONDS_MAX};
@@ -53,9 +55,9 @@ static bool become(uid_t uid, int pipe_fd)
            !prctl(PR_SET_PDEATHSIG, SIGKILL);
 }
 
-static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
-                            others_read_fn *reader,
-                            const struct history *wanted)
+static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
+                                 int pipe_fd, others_read_fn *reader,
+                                 const struct history *wanted)
 {
     struct history history = {.key = wanted->key,
                               .is_whole = wanted->is_whole,
@@ -72,7 +74,7 @@ static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
 
     hf_store_of_user(uid, path);
     hf_sys_init_real(&ctl.sys);
-    if (!become(uid, pipe_fd) ||
+    if (!drop_privileges(uid, pipe_fd) ||
         hf_open(&ctl.sys, &options, &ctl.transport, &error) ||
         reader(&ctl, &history, &error))
         memcpy(head.error, error.text, strnlen(error.text, sizeof(head.error)));
@@ -108,13 +110,16 @@ static bool is_named(unsigned number, const char *const *names)
     return false;
 }
 
-/* Small enough that sums and differences do not overflow. */
-static int64_t bounded(int64_t ms)
+/* Returns `ms`, or 0 if it is so large that later sums and differences could
+ * overflow. */
+static int64_t sanitize_ms(int64_t ms)
 {
     return ms > -(INT64_C(1) << 43) && ms < INT64_C(1) << 43 ? ms : 0;
 }
 
-static bool truth_of(const bool *any)
+/* Reads a bool whose byte may have any value, which would be undefined
+ * behaviour for a plain read. */
+static bool sanitize_bool(const bool *any)
 {
     return *(const unsigned char *)any != 0;
 }
@@ -123,7 +128,11 @@ static bool truth_of(const bool *any)
     memcpy(to->member, from->member,                                           \
            strnlen(from->member, sizeof(to->member) - 1))
 
-/* Copy member by member: `from` may be any bytes. False: it makes no sense. */
+/*
+ * Copies a run that the child has sent. The child is not trusted and `from` may
+ * contain any bytes, so each member is sanitized separately. Returns false if
+ * the run is invalid.
+ */
 static bool copy_run(const struct history_run *from, uid_t uid,
                      struct history_run *to)
 {
@@ -131,32 +140,34 @@ static bool copy_run(const struct history_run *from, uid_t uid,
 
     *to = (struct history_run){
         .owner = uid,
-        .has_ended = truth_of(&from->has_ended),
-        .is_end_unknown = truth_of(&from->is_end_unknown),
+        .has_ended = sanitize_bool(&from->has_ended),
+        .is_end_unknown = sanitize_bool(&from->is_end_unknown),
         .end = from->end,
-        .ended_ms = bounded(from->ended_ms),
-        .is_expectation = truth_of(&from->is_expectation),
-        .due = {bounded(from->due.every_ms), bounded(from->due.since_ms),
-                bounded(from->due.ok_ms), bounded(from->due.age_ms),
-                bounded(from->due.tried_ms), truth_of(&from->due.is_overdue),
-                truth_of(&from->due.is_forgotten), from->due.token},
+        .ended_ms = sanitize_ms(from->ended_ms),
+        .is_expectation = sanitize_bool(&from->is_expectation),
+        .due = {sanitize_ms(from->due.every_ms),
+                sanitize_ms(from->due.since_ms), sanitize_ms(from->due.ok_ms),
+                sanitize_ms(from->due.age_ms), sanitize_ms(from->due.tried_ms),
+                sanitize_bool(&from->due.is_overdue),
+                sanitize_bool(&from->due.is_forgotten), from->due.token},
         .info.kind = info->kind,
         .info.token = info->token & INT64_MAX,
         .info.created = info->created,
-        .info.age_ms = bounded(info->age_ms),
-        .info.lease_known = truth_of(&info->lease_known),
-        .info.lease_ttl_ms = bounded(info->lease_ttl_ms),
-        .info.lease_remaining_ms = bounded(info->lease_remaining_ms),
+        .info.age_ms = sanitize_ms(info->age_ms),
+        .info.lease_known = sanitize_bool(&info->lease_known),
+        .info.lease_ttl_ms = sanitize_ms(info->lease_ttl_ms),
+        .info.lease_remaining_ms = sanitize_ms(info->lease_remaining_ms),
         .info.proof = info->proof,
         .info.phase = info->phase,
-        .info.left = {bounded(info->left.wall_ms), info->left.status},
+        .info.left = {sanitize_ms(info->left.wall_ms), info->left.status},
         .info.result = info->result,
         .info.refused = info->refused,
-        .info.who.uid = uid, /* whatever the record claims */
+        /* The store's owner, whatever the record claims. */
+        .info.who.uid = uid,
         .info.who.pid = info->who.pid,
         .info.who.epoch = info->who.epoch,
         .info.who.mode = info->who.mode,
-        .info.who.since_wall_ms = bounded(info->who.since_wall_ms),
+        .info.who.since_wall_ms = sanitize_ms(info->who.since_wall_ms),
     };
     memcpy(to->info.who.grant, info->who.grant, HF_GRANT_ID_SIZE);
     COPY_TEXT(info.key);
@@ -172,9 +183,10 @@ static bool copy_run(const struct history_run *from, uid_t uid,
            !hf_key_check(to->info.key, NULL);
 }
 
-/* Returns NULL, or why the store was not read. */
-static const char *take(struct hf_sys *sys, int fd, uid_t uid,
-                        struct head *head, struct history *history)
+/* Receives the child's runs and adds them to `history`. Returns NULL, or the
+ * reason why the store could not be read. */
+static const char *receive_runs(struct hf_sys *sys, int fd, uid_t uid,
+                                struct head *head, struct history *history)
 {
     struct hf_time until =
         hf_time_add(sys->steady(sys), hf_span_ms(SECONDS_MAX * 1000));
@@ -198,8 +210,8 @@ static const char *take(struct hf_sys *sys, int fd, uid_t uid,
     return NULL;
 }
 
-static void visit(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
-                  struct history *history)
+static void read_store_of_user(struct lockctl *ctl, uid_t uid,
+                               others_read_fn *reader, struct history *history)
 {
     const char *why = "cannot create a process";
     char text[HF_ERROR_TEXT_MAX];
@@ -211,12 +223,16 @@ static void visit(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
         pid_t pid = fork();
 
         if (pid == 0)
-            serve(ctl, uid, ends[1], reader, history);
+            send_store(ctl, uid, ends[1], reader, history);
         close(ends[1]);
         if (pid > 0) {
-            why = take(&ctl->sys, ends[0], uid, &head, history);
+            why = receive_runs(&ctl->sys, ends[0], uid, &head, history);
             (void)kill(pid, SIGKILL);
-            /* A file system of the user can keep even a killed child. */
+            /*
+             * Do not wait for a child that failed to answer properly. A file
+             * system that the user controls can keep even a killed process from
+             * exiting.
+             */
             (void)waitpid(pid, NULL, why && why != head.error ? WNOHANG : 0);
         }
         close(ends[0]);
@@ -231,8 +247,11 @@ static void visit(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
                      user_print(uid).text, text);
 }
 
-/* The user whose store is in the directory of this name, or 0. Anybody can
- * create any name, so the owner must fit. */
+/*
+ * Returns the user whose default store is in the directory `name`, or 0 if
+ * there is none. Anybody can create a directory of any name there, so the
+ * directory must also belong to that user.
+ */
 static uid_t owner_of(const char *name)
 {
     uid_t uid = (uid_t)strtoul(name + strcspn(name, "0123456789"), NULL, 10);
@@ -244,13 +263,13 @@ static uid_t owner_of(const char *name)
         return 0;
     hf_store_of_user(uid, path);
     folder[strcspn(folder, "/")] = '\0';
-    return strcmp(folder, name) == 0 && !lstat(path, &about) &&
-                   S_ISDIR(about.st_mode) && about.st_uid == uid
-               ? uid
-               : 0;
+    if (strcmp(folder, name) != 0 || lstat(path, &about) ||
+        !S_ISDIR(about.st_mode) || about.st_uid != uid)
+        return 0;
+    return uid;
 }
 
-bool others_are_seen(const struct lockctl *ctl)
+bool others_are_included(const struct lockctl *ctl)
 {
     char path[HF_USER_STORE_SIZE];
 
@@ -262,7 +281,7 @@ bool others_are_seen(const struct lockctl *ctl)
 void others_read(struct lockctl *ctl, others_read_fn *reader,
                  struct history *history)
 {
-    DIR *folder = others_are_seen(ctl) ? opendir(HF_USER_STORES) : NULL;
+    DIR *folder = others_are_included(ctl) ? opendir(HF_USER_STORES) : NULL;
     const struct dirent *entry;
 
     if (!folder)
@@ -273,7 +292,7 @@ void others_read(struct lockctl *ctl, others_read_fn *reader,
         uid_t uid = owner_of(entry->d_name);
 
         if (uid)
-            visit(ctl, uid, reader, history);
+            read_store_of_user(ctl, uid, reader, history);
     }
     (void)closedir(folder);
 }

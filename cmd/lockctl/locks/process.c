@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the processes of a holder in /proc; see process.h. */
 #include "cmd/lockctl/locks/process.h"
 
 #include <dirent.h>
@@ -13,7 +14,8 @@
 
 #include "base/proc.h"
 
-/* The first pid namespace has the same number on all machines. */
+/* Whether the holder is in our pid namespace. The host name must match too,
+ * because the initial pid namespace has the same number on all machines. */
 static bool is_here(const struct hf_holder *who)
 {
     struct utsname here;
@@ -24,7 +26,8 @@ static bool is_here(const struct hf_holder *who)
            about.st_ino == who->pid_namespace;
 }
 
-/* /proc may hide the processes of other users (hidepid). */
+/* Whether the process exists although /proc does not show it, as happens for
+ * other users' processes with hidepid. */
 static bool is_hidden(pid_t pid)
 {
     struct hf_proc_about about;
@@ -68,8 +71,7 @@ static void add_children(struct process_tree *tree, uint32_t pid)
     }
 }
 
-/* Looks at the initial environment of the process. */
-bool process_is_of(uint32_t pid, const char *session)
+bool process_has_session(uint32_t pid, const char *session)
 {
     char wanted[128];
     char path[64];
@@ -90,7 +92,8 @@ bool process_is_of(uint32_t pid, const char *session)
     return has;
 }
 
-static void add_those_of_session(struct process_tree *tree, const char *session)
+static void add_session_processes(struct process_tree *tree,
+                                  const char *session)
 {
     const struct dirent *entry;
     DIR *proc = opendir("/proc");
@@ -98,7 +101,7 @@ static void add_those_of_session(struct process_tree *tree, const char *session)
     while (proc && (entry = readdir(proc))) {
         uint32_t pid = (uint32_t)strtoul(entry->d_name, NULL, 10);
 
-        if (pid != 0 && process_is_of(pid, session))
+        if (pid != 0 && process_has_session(pid, session))
             add_process(tree, pid);
     }
     if (proc)
@@ -122,11 +125,11 @@ void process_tree_read(const struct hf_hold_info *info,
                             about.is_over ||
                             hf_proc_is_younger(&about, info->age_ms);
     if (tree->has_lost_holder) {
-        add_those_of_session(tree, who->session);
+        add_session_processes(tree, who->session);
         return;
     }
     add_process(tree, who->pid);
-    /* Add all descendants, level by level; the list grows as we walk it. */
+    /* Add all descendants, level by level. The list grows during the loop. */
     for (size_t i = 0; i < tree->count; i++)
         add_children(tree, tree->list[i].pid);
 }

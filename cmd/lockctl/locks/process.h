@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads from /proc which processes a holder has, for `lockctl show`. This works
- * only if the holder is in our PID namespace, and /proc shows that namespace.
+ * Finds the processes of a holder in /proc, for `lockctl show` and other
+ * commands. This works only if the holder is in our pid namespace, and /proc
+ * shows that namespace.
  */
 #ifndef LOCKCTL_LOCKS_PROCESS_H
 #define LOCKCTL_LOCKS_PROCESS_H
@@ -19,22 +20,29 @@ struct process {
 };
 
 struct process_tree {
-    bool has_lost_holder; /* it is gone; the list is what it started */
-    bool is_hidden; /* there is such a process, but /proc does not show it */
-    size_t count; /* 0: unknown; otherwise list[0] is the holder if not lost */
+    /* The holder's lockrun is gone, and `list` has the processes that it left
+     * behind. */
+    bool has_lost_holder;
+    /* The holder's process exists, but /proc hides it from us. */
+    bool is_hidden;
+    /* The length of `list`, which is 0 if the processes are unknown. list[0] is
+     * the holder, unless `has_lost_holder` is set. */
+    size_t count;
     struct process list[PROCESSES_MAX];
-    bool more;
+    bool more; /* there are more processes than fit into `list` */
 };
 
 /*
- * The list is empty if the processes cannot be known, see above. The holder is
- * gone if there is no process with its PID, or if that process is younger than
- * the hold. The processes that it started are then found by LOCK_SESSION in
- * their environment, if we may read that.
+ * Lists the holder's process and its descendants. The list is empty if they
+ * cannot be seen from here. The holder counts as gone if no process has its
+ * pid, or if that process is younger than the hold. The job's remaining
+ * processes are then found by the LOCK_SESSION in their environment, as far as
+ * we may read it.
  */
 void process_tree_read(const struct hf_hold_info *info,
                        struct process_tree *tree);
-/* Was the process started with this LOCK_SESSION? False if we may not know. */
-bool process_is_of(uint32_t pid, const char *session);
+/* Whether the process was started with this LOCK_SESSION in its environment.
+ * Returns false if we may not read its environment. */
+bool process_has_session(uint32_t pid, const char *session);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl queue [KEY]: lists the waiters in the order of the queue. */
+/* `lockctl queue [KEY]` lists the waiters in the order of the queue. */
+#include "cmd/lockctl/locks/queue.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,8 +10,10 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/operand.h"
 
-/* On a narrow terminal, those with the highest `drop` are left out first. */
+/* On a narrow terminal, the columns with the highest `drop` are left out
+ * first. */
 const struct table_column waiters_columns[] = {
     {.title = "KEY"},
     {.title = "PLACE", .is_right = true},
@@ -47,8 +51,9 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
     table_add(table, who->note);
 }
 
-/* Keep only the waiters, and sort them. Returns their number. */
-static size_t sort(struct hf_records *answer)
+/* Moves the waiters to the front of the answer, overwriting the other records,
+ * and sorts them. Returns their number. */
+static size_t sort_waiters(struct hf_records *answer)
 {
     size_t count = 0;
 
@@ -61,7 +66,8 @@ static size_t sort(struct hf_records *answer)
     return count;
 }
 
-/* Place of the waiter at `at`; `former` is that of the one before it. */
+/* Returns the place in its queue of the waiter at index `at`. `former` is the
+ * place of the waiter at the previous index. */
 static uint64_t position_of(const struct hf_records *answer, size_t at,
                             uint64_t former)
 {
@@ -124,10 +130,11 @@ int lockctl_queue(struct lockctl *ctl)
     }
     if (lockctl_open(ctl, true, &error) ||
         (ctl->opts.operand_count &&
-         list_find_line(ctl, ctl->opts.operands[0], answer->key, &error)) ||
+         list_find_command_line(ctl, ctl->opts.operands[0], answer->key,
+                                &error)) ||
         lockctl_call(ctl, answer, &error))
         return lockctl_fail(&error);
-    count = sort(&answer->out.records);
+    count = sort_waiters(&answer->out.records);
     if (ctl->options.is_json)
         print_json(ctl, &answer->out.records, count);
     else

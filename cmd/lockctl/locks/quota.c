@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl quota: what each namespace may use, and what it uses. */
+/*
+ * `lockctl quota` shows the quota of each namespace, and how much of it is in
+ * use.
+ */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +10,7 @@
 #include "base/json.h"
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/operand.h"
 
 static int by_name(const void *left, const void *right)
 {

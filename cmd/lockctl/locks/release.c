@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl release KEY --token TOKEN: ends exactly that hold. It first checks
- * that the kernel does not report the job as alive, because a running job must
- * not lose its lock. The store then compares the token once more. If the job
- * has ended, the same command ends its minimum hold.
+ * `lockctl release KEY --token TOKEN` ends exactly the hold with that token. It
+ * refuses if the kernel reports that the job is alive, because a running job
+ * must not lose its lock. The store checks the token again when it commits the
+ * release. If the job has already ended, the same command ends its minimum
+ * hold.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,10 +16,13 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/operand.h"
 
 enum outcome {
     RELEASED,
-    ENDED, /* the store had already ended it: lease expired, or job dead */
+    /* The store had already ended the hold, because its lease had expired or
+     * its job was dead. */
+    ENDED,
     WOULD_RELEASE,
     NOT_HELD,
     ALIVE
@@ -30,13 +34,17 @@ struct releasing {
     struct hf_request show;
     struct hf_request list;
     struct hf_request release;
-    const struct hf_hold_info *hold;  /* with this token, or NULL */
-    const struct hf_hold_info *other; /* of the same key, with another token */
-    const struct hf_hold_info *min_hold; /* with this token, or NULL */
-    bool is_ambiguous; /* shared holds may have the same token */
+    const struct hf_hold_info *hold; /* the hold with this token, or NULL */
+    /* A hold of the same key with another token, or NULL. */
+    const struct hf_hold_info *other;
+    /* The minimum hold that the job with this token has left, or NULL. */
+    const struct hf_hold_info *min_hold;
+    /* Several shared holds have this token, and LOCK_SESSION selects none of
+     * them. */
+    bool is_ambiguous;
 };
 
-static void find(struct releasing *releasing)
+static void find_holds(struct releasing *releasing)
 {
     const struct hf_request *show = &releasing->show;
     const char *session = getenv("LOCK_SESSION");
@@ -62,7 +70,7 @@ static void find(struct releasing *releasing)
     }
 }
 
-/* Describe the holder: "host, pid 7 (sh), since ..., with token 5". */
+/* Describes a holder, as in "host, pid 7 (sh), since ..., with token 5". */
 static struct phrase describe(const struct hf_hold_info *info)
 {
     return phrase_of("%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
@@ -72,25 +80,26 @@ static struct phrase describe(const struct hf_hold_info *info)
                      hf_is_hold(info) ? info->token : info->who.kept_token);
 }
 
-/* How to end the job: by a signal to its lockrun, or if that is gone, to the
- * processes that it started. */
+/*
+ * Returns advice on how to end the job: a kill command for its lockrun or, if
+ * that is gone, for the remaining processes. If no process can be seen, returns
+ * the reason instead.
+ */
 static struct phrase how_to_stop(const struct hf_hold_info *info)
 {
     struct phrase how = {"kill"};
     struct process_tree tree;
 
     process_tree_read(info, &tree);
+    if (tree.count == 0 && tree.has_lost_holder)
+        return phrase_of("its lockrun is gone, and its processes cannot be "
+                         "found from here");
+    if (tree.count == 0 && tree.is_hidden)
+        return phrase_of("its processes cannot be seen from here, because "
+                         "/proc hides those of other users");
     if (tree.count == 0)
-        return phrase_of(
-            "%s",
-            tree.has_lost_holder
-                ? "its lockrun is gone, and its processes cannot be found "
-                  "from here"
-            : tree.is_hidden
-                ? "its processes cannot be seen from here, because /proc "
-                  "hides those of other users"
-                : "its processes cannot be seen from here, because they "
-                  "are in another pid namespace, such as a container");
+        return phrase_of("its processes cannot be seen from here, because they "
+                         "are in another pid namespace, such as a container");
     if (!tree.has_lost_holder)
         return phrase_of("kill %" PRIu32 ", or kill -9 %" PRIu32
                          " if it ignores that",
@@ -100,10 +109,10 @@ static struct phrase how_to_stop(const struct hf_hold_info *info)
     return how;
 }
 
-static enum hf_err sentence(const struct releasing *releasing,
-                            enum outcome outcome,
-                            const struct hf_hold_info *info,
-                            struct hf_error *error)
+static enum hf_err describe_outcome(const struct releasing *releasing,
+                                    enum outcome outcome,
+                                    const struct hf_hold_info *info,
+                                    struct hf_error *error)
 {
     const char *key = releasing->show.key;
     struct phrase who = info ? describe(info) : (struct phrase){""};
@@ -143,7 +152,7 @@ static enum hf_err sentence(const struct releasing *releasing,
     return HF_ERR_INTERNAL;
 }
 
-static int tell(struct releasing *releasing, enum outcome outcome)
+static int report_outcome(struct releasing *releasing, enum outcome outcome)
 {
     static const char *const names[] = {
         [RELEASED] = "released",
@@ -158,7 +167,7 @@ static int tell(struct releasing *releasing, enum outcome outcome)
     struct hf_error error;
     struct hf_json json;
 
-    (void)sentence(releasing, outcome, info, &error);
+    (void)describe_outcome(releasing, outcome, info, &error);
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
         hf_json_text(&json, "key", releasing->show.key);
@@ -181,11 +190,9 @@ static int tell(struct releasing *releasing, enum outcome outcome)
     return 0;
 }
 
-/*
- * Is this the only hold of its session? Then the session record must be deleted
- * too, because nobody else will do that.
- */
-static bool is_last(const struct releasing *releasing)
+/* Whether the hold is the only record of its session. The release must then
+ * delete the session's record too, because nobody else will. */
+static bool is_last_of_session(const struct releasing *releasing)
 {
     const struct hf_request *list = &releasing->list;
     size_t count = 0;
@@ -214,7 +221,7 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
     memcpy(request->session.id, hold->who.session, sizeof(request->session.id));
     request->session.lease = hold->lease;
     hf_request_set_hold(request, &ref);
-    request->in.hold.last = is_last(releasing);
+    request->in.hold.last = is_last_of_session(releasing);
     err = lockctl_call(releasing->ctl, request, error);
     if (err)
         return err;
@@ -225,17 +232,23 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
     releasing->other =
         request->out.records.info_count ? request->out.records.infos : NULL;
     /*
-     * Before it handles a request, the embedded store ends holds whose lease
-     * has expired or whose processes are dead. Then nothing is left to release.
+     * Before a local store handles a request, it ends the holds whose lease has
+     * expired or whose processes are dead. So "not held" can mean that our own
+     * request has just caused the hold to end.
      */
-    *outcome = !hold_is_valid(hold_state_of(hold)) && !releasing->other
-                   ? ENDED
-                   : NOT_HELD;
+    if (!hold_is_valid(hold_state_of(hold)) && !releasing->other)
+        *outcome = ENDED;
+    else
+        *outcome = NOT_HELD;
     return HF_ERR_OK;
 }
 
-/* The hold is from lockctl acquire. Only its lockrun can release it. */
-static int release_kept(struct releasing *releasing, pid_t keeper)
+/*
+ * Releases a hold that `lockctl acquire` has made. Only the lockrun behind it
+ * can release the key, so we end its keeper (acquire.h), and then check that
+ * the hold is gone.
+ */
+static int release_through_keeper(struct releasing *releasing, pid_t keeper)
 {
     struct hf_request *after = &releasing->release;
     struct hf_error error;
@@ -245,7 +258,7 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
             HF_ERR_USAGE, "several shared holds have this token: nothing was "
                           "changed; set LOCK_SESSION as acquire printed it");
     if (releasing->ctl->options.is_dry_run)
-        return tell(releasing, WOULD_RELEASE);
+        return report_outcome(releasing, WOULD_RELEASE);
     after->kind = HF_REQUEST_SHOW;
     memcpy(after->key, releasing->show.key, sizeof(after->key));
     if (keeper_end(keeper, releasing->hold, &error) ||
@@ -260,10 +273,11 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
             HF_ERR_UNAVAILABLE,
             "could not release the key; it is free when its lease expires");
     }
-    return tell(releasing, RELEASED);
+    return report_outcome(releasing, RELEASED);
 }
 
-/* The job has ended, and only its minimum hold keeps the key. */
+/* Ends the minimum hold that still keeps the key locked after its job has
+ * ended. */
 static int end_min_hold(struct releasing *releasing)
 {
     struct hf_request *request = &releasing->release;
@@ -272,7 +286,7 @@ static int end_min_hold(struct releasing *releasing)
 
     releasing->hold = releasing->min_hold;
     if (releasing->ctl->options.is_dry_run)
-        return tell(releasing, WOULD_RELEASE);
+        return report_outcome(releasing, WOULD_RELEASE);
     request->kind = HF_REQUEST_END_MIN_HOLD;
     memcpy(request->key, releasing->show.key, sizeof(request->key));
     request->in.hold.token = releasing->token;
@@ -286,11 +300,11 @@ static int end_min_hold(struct releasing *releasing)
             error.text, request->key, releasing->token);
     if (err)
         return lockctl_fail(&error);
-    return tell(releasing,
-                request->answer == HF_ANSWER_DONE ? RELEASED : NOT_HELD);
+    return report_outcome(
+        releasing, request->answer == HF_ANSWER_DONE ? RELEASED : NOT_HELD);
 }
 
-static int look_and_release(struct releasing *releasing)
+static int check_and_release(struct releasing *releasing)
 {
     struct lockctl *ctl = releasing->ctl;
     bool is_dry_run = ctl->options.is_dry_run;
@@ -299,21 +313,21 @@ static int look_and_release(struct releasing *releasing)
     struct hf_error error;
 
     if (lockctl_open(ctl, is_dry_run, &error) ||
-        list_find_line(ctl, ctl->opts.operands[0], releasing->show.key,
-                       &error) ||
+        list_find_command_line(ctl, ctl->opts.operands[0], releasing->show.key,
+                               &error) ||
         lockctl_call(ctl, &releasing->show, &error))
         return lockctl_fail(&error);
-    find(releasing);
+    find_holds(releasing);
     if (!releasing->hold && releasing->min_hold)
         return end_min_hold(releasing);
     if (!releasing->hold)
-        return tell(releasing, NOT_HELD);
+        return report_outcome(releasing, NOT_HELD);
     keeper = keeper_find(releasing->hold);
     if (keeper)
-        return release_kept(releasing, keeper);
+        return release_through_keeper(releasing, keeper);
     if (releasing->hold->lease_known &&
         releasing->hold->proof == HF_PROOF_LIVES)
-        return tell(releasing, ALIVE);
+        return report_outcome(releasing, ALIVE);
     if (hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS))
         return lockctl_failf(
             HF_ERR_DENIED,
@@ -329,7 +343,7 @@ static int look_and_release(struct releasing *releasing)
                      "only a fence can refuse its writes");
     if (!is_dry_run && release(releasing, &outcome, &error))
         return lockctl_fail(&error);
-    return tell(releasing, outcome);
+    return report_outcome(releasing, outcome);
 }
 
 int lockctl_release(struct lockctl *ctl)
@@ -354,7 +368,7 @@ int lockctl_release(struct lockctl *ctl)
             "release needs --token with the number of the hold "
             "to end; \"lockctl show %s\" prints it",
             releasing.show.key);
-    status = look_and_release(&releasing);
+    status = check_and_release(&releasing);
     hf_request_clear(&releasing.show);
     hf_request_clear(&releasing.list);
     hf_request_clear(&releasing.release);

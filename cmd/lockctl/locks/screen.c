@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Full-screen output and single-key input; see screen.h. */
 #include "cmd/lockctl/locks/screen.h"
 
 #include <errno.h>
@@ -11,22 +12,24 @@
 
 #include "base/file.h"
 
-/* Alternate screen, no cursor, no line wrap; and back. */
-static const char take_over[] = "\033[?1049h\033[?25l\033[?7l\033[H\033[J";
-static const char release_orphan[] = "\033[?7h\033[?25h\033[?1049l";
+/* The escape sequences that switch to the alternate screen, hide the cursor and
+ * turn off line wrapping; and those that undo this. */
+static const char enter_sequence[] = "\033[?1049h\033[?25l\033[?7l\033[H\033[J";
+static const char leave_sequence[] = "\033[?7h\033[?25h\033[?1049l";
 
-/* Signals that kill a process by default and that signalfd can receive. */
-static const int ending[] = {SIGHUP,  SIGINT,  SIGQUIT,   SIGTERM, SIGPIPE,
-                             SIGALRM, SIGUSR1, SIGUSR2,   SIGXCPU, SIGPROF,
-                             SIGIO,   SIGPWR,  SIGVTALRM, SIGXFSZ};
+/* The signals that end a process by default and that a signalfd can receive. */
+static const int fatal_signals[] = {
+    SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGPIPE, SIGALRM,   SIGUSR1,
+    SIGUSR2, SIGXCPU, SIGPROF, SIGIO,   SIGPWR,  SIGVTALRM, SIGXFSZ};
 
-/* If the terminal is gone, the next screen_wait gets its SIGHUP. */
+/* Writes to the terminal and ignores errors. If the terminal is gone, the next
+ * screen_wait receives SIGHUP. */
 static void put(const char *text, size_t size)
 {
     (void)hf_write_all(STDOUT_FILENO, text, size);
 }
 
-static void measure(struct screen *screen)
+static void read_size(struct screen *screen)
 {
     struct winsize size;
 
@@ -39,22 +42,22 @@ static void measure(struct screen *screen)
     }
 }
 
-static void take(struct screen *screen)
+static void enter_screen(struct screen *screen)
 {
     struct termios raw = screen->former;
 
-    /* ISIG stays on: ^C and ^Z still send signals. */
+    /* ISIG stays on, so that ^C and ^Z still send signals. */
     raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
     raw.c_cc[VMIN] = 0;
     raw.c_cc[VTIME] = 0;
     (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &raw);
-    put(take_over, sizeof(take_over) - 1);
-    measure(screen);
+    put(enter_sequence, sizeof(enter_sequence) - 1);
+    read_size(screen);
 }
 
-static void leave(struct screen *screen)
+static void leave_screen(struct screen *screen)
 {
-    put(release_orphan, sizeof(release_orphan) - 1);
+    put(leave_sequence, sizeof(leave_sequence) - 1);
     (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &screen->former);
 }
 
@@ -76,8 +79,9 @@ enum hf_err screen_init(struct screen *screen, struct hf_error *error)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot read the terminal settings");
     (void)sigemptyset(&signals);
-    for (size_t i = 0; i < sizeof(ending) / sizeof(ending[0]); i++)
-        (void)sigaddset(&signals, ending[i]);
+    for (size_t i = 0; i < sizeof(fatal_signals) / sizeof(fatal_signals[0]);
+         i++)
+        (void)sigaddset(&signals, fatal_signals[i]);
     (void)sigaddset(&signals, SIGTSTP);
     (void)sigaddset(&signals, SIGWINCH);
     screen->signal_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -85,13 +89,13 @@ enum hf_err screen_init(struct screen *screen, struct hf_error *error)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot wait for signals");
     (void)sigprocmask(SIG_BLOCK, &signals, &screen->former_signals);
-    take(screen);
+    enter_screen(screen);
     return HF_ERR_OK;
 }
 
 void screen_clear(struct screen *screen)
 {
-    leave(screen);
+    leave_screen(screen);
     (void)sigprocmask(SIG_SETMASK, &screen->former_signals, NULL);
     (void)close(screen->signal_fd);
 }
@@ -106,19 +110,20 @@ void screen_die(int signal)
     (void)raise(signal);
 }
 
-/* On ^Z, restore the terminal and stop; take the terminal again afterwards. */
-static void stop(struct screen *screen)
+/* Handles ^Z: restores the terminal and stops the process. When the process is
+ * resumed, takes over the terminal again. */
+static void suspend(struct screen *screen)
 {
     sigset_t signals;
 
-    leave(screen);
+    leave_screen(screen);
     (void)sigemptyset(&signals);
     (void)sigaddset(&signals, SIGTSTP);
     (void)sigprocmask(SIG_UNBLOCK, &signals, NULL);
     (void)raise(SIGTSTP);
     (void)sigprocmask(SIG_BLOCK, &signals, NULL);
     (void)tcgetattr(STDIN_FILENO, &screen->former);
-    take(screen);
+    enter_screen(screen);
 }
 
 void screen_draw(struct screen *screen, const struct hf_buf *picture)
@@ -147,8 +152,8 @@ void screen_draw(struct screen *screen, const struct hf_buf *picture)
     hf_buf_clear(&frame);
 }
 
-/* Read one key: a byte, or the sequence of an arrow key. Other keys in the
- * buffer stay for the next call. */
+/* Reads one key, which is a single byte or the escape sequence of an arrow key.
+ * Any further keys stay in the buffer for the next call. */
 static enum screen_event read_key(void)
 {
     char keys[4] = "";
@@ -185,11 +190,11 @@ static enum screen_event read_signal(struct screen *screen, int *signal)
     if (read(screen->signal_fd, &info, sizeof(info)) != sizeof(info))
         return SCREEN_NOTHING;
     if (info.ssi_signo == SIGTSTP) {
-        stop(screen);
+        suspend(screen);
         return SCREEN_NOTHING;
     }
     if (info.ssi_signo == SIGWINCH) {
-        measure(screen);
+        read_size(screen);
         return SCREEN_NOTHING;
     }
     *signal = (int)info.ssi_signo;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Full-screen output and single keys for `lockctl top`. The terminal is
- * restored on every exit, including one by a signal.
+ * Full-screen output and single-key input for `lockctl top`. The terminal is
+ * restored on every exit, including an exit that a signal causes.
  */
 #ifndef LOCKCTL_LOCKS_SCREEN_H
 #define LOCKCTL_LOCKS_SCREEN_H
@@ -22,26 +22,29 @@ struct screen {
 };
 
 enum screen_event {
-    SCREEN_NOTHING, /* timeout, new size or any other key: draw again */
-    SCREEN_QUIT,    /* q, or the end of input */
+    /* A timeout, a new window size or an unassigned key: just draw again. */
+    SCREEN_NOTHING,
+    SCREEN_QUIT, /* q, or the end of input */
     SCREEN_SORT,
     SCREEN_UP,
     SCREEN_DOWN,
-    SCREEN_SIGNAL /* a fatal signal: call screen_clear, then screen_die */
+    /* A fatal signal arrived: call screen_clear, and then screen_die. */
+    SCREEN_SIGNAL
 };
 
-/* Take over the terminal of standard input and output. Errors: USAGE (there is
- * none, or it is a dumb one), UNAVAILABLE. */
+/* Takes over the terminal of standard input and output. Errors: USAGE if there
+ * is no terminal or it is a dumb one; UNAVAILABLE. */
 enum hf_err screen_init(struct screen *screen, struct hf_error *error);
-/* Restore the terminal. */
+/* Restores the terminal and the signal mask. */
 void screen_clear(struct screen *screen);
 
-/* Draw as many rows of `picture` as fit. Does nothing while output is stopped
- * (^S). */
+/* Draws as many lines of `picture` as fit. Does nothing while the terminal's
+ * output is stopped (^S). */
 void screen_draw(struct screen *screen, const struct hf_buf *picture);
-/* Wait for a key, a signal or the timeout. *signal is set for SCREEN_SIGNAL. */
+/* Waits for a key or a signal, for at most `limit_ms`. Sets *signal if the
+ * result is SCREEN_SIGNAL. */
 enum screen_event screen_wait(struct screen *screen, int limit_ms, int *signal);
-/* Let that signal kill us. */
+/* Raises the signal with its default action, so that lockctl dies of it. */
 void screen_die(int signal);
 
 #endif

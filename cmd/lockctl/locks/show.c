@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl show KEY: shows who holds a key, who waits, and why it is stuck. */
+/*
+ * `lockctl show KEY` shows who holds a key, who waits for it, and why it is
+ * stuck.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,30 +14,41 @@
 #include "cli/user.h"
 #include "client/deadline.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/locks/queue.h"
 #include "cmd/lockctl/locks/why.h"
+#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/report/refused.h"
 
 /* Everything that is shown about the key. */
 struct shown {
     struct lockctl *ctl;
     struct hf_request show;
     struct hf_request epoch;
-    struct list list;       /* all keys, if this one has no records */
-    struct list below;      /* the same: the keys below it, for its slots */
-    struct history history; /* the same: its last holds */
-    struct list all; /* for root: keys that begin like it, of all users */
+    /* The next three members are read only if the key has no records. `list`
+     * has all keys, in order to suggest similar ones. */
+    struct list list;
+    struct list below;      /* the keys below this one, among them its slots */
+    struct history history; /* the past holds of this key */
+    /* For root: the keys that begin with this one, in the stores of all
+     * users. */
+    struct list all;
     struct history refused;
     struct hf_wall wall;
     struct hf_buf why;
-    struct process_tree tree; /* of the exclusive holder */
+    struct process_tree tree; /* the exclusive holder's processes */
 };
 
-/* Time until the holder's lockrun kills the job if the lease is not renewed.
- * lockrun's own deadline is earlier by the time that its request took. */
+/*
+ * Estimates the time until the holder's lockrun kills the job if the lease is
+ * not renewed. The real deadline is slightly earlier, because lockrun counts
+ * from when it sent its request.
+ */
 static int64_t deadline_ms(const struct hf_hold_info *info)
 {
     struct hf_deadline deadline = {.ttl = hf_span_ms(info->lease_ttl_ms)};
@@ -46,15 +60,16 @@ static int64_t deadline_ms(const struct hf_hold_info *info)
 static void add_deadline(struct hf_buf *to, const struct hf_hold_info *info)
 {
     int64_t left_ms = deadline_ms(info);
+    const char *bound = info->is_upper_bound ? "at most " : "";
 
     if (!hold_is_valid(hold_state_of(info)))
         return;
-    (void)hf_buf_printf(to,
-                        left_ms < 0 ? "%-9s passed %s%s ago\n"
-                                    : "%-9s in %s%s, unless the lease is "
-                                      "renewed\n",
-                        "deadline", info->is_upper_bound ? "at most " : "",
-                        age_print(left_ms < 0 ? -left_ms : left_ms).text);
+    if (left_ms < 0)
+        (void)hf_buf_printf(to, "%-9s passed %s%s ago\n", "deadline", bound,
+                            age_print(-left_ms).text);
+    else
+        (void)hf_buf_printf(to, "%-9s in %s%s, unless the lease is renewed\n",
+                            "deadline", bound, age_print(left_ms).text);
 }
 
 static void deadline_json(struct hf_json *json, const struct hf_hold_info *info)
@@ -65,7 +80,8 @@ static void deadline_json(struct hf_json *json, const struct hf_hold_info *info)
         hf_json_null(json, "deadline_in_ms");
 }
 
-/* The processes of a holder. Those of the exclusive one were read before. */
+/* Returns the processes of a holder. Those of the exclusive holder have been
+ * read already; those of a shared holder are read into `own`. */
 static const struct process_tree *tree_of(const struct shown *shown,
                                           const struct hf_hold_info *info,
                                           struct process_tree *own)
@@ -174,8 +190,9 @@ static void add_queue(const struct shown *shown)
                             shown->show.out.records.waiting - position);
 }
 
-/* Was this the program, or its script: "/usr/bin/python3 /srv/job.py"? */
-static bool runs(const struct hf_hold_info *info, const char *path)
+/* Whether `path` is the holder's program or its script. The record has both, as
+ * in "/usr/bin/python3 /srv/job.py". */
+static bool runs_program(const struct hf_hold_info *info, const char *path)
 {
     const char *program = info->who.program;
     size_t size = strcspn(program, " ");
@@ -185,7 +202,8 @@ static bool runs(const struct hf_hold_info *info, const char *path)
             (program[size] && strcmp(program + size + 1, path) == 0));
 }
 
-/* Is the last part of the command's name the same? */
+/* Whether `key` ends with the same path segment as `asked`. A segment that
+ * stands for a command's arguments is ignored. */
 static bool has_name(const char *key, const char *asked)
 {
     const char *name = strrchr(asked, '/');
@@ -196,8 +214,12 @@ static bool has_name(const char *key, const char *asked)
            memcmp(key + size - name_size, name, name_size) == 0;
 }
 
-/* Could the key of line i be meant? That of a job without --key names its
- * command, and has one more part for the rest of the line. */
+/*
+ * Whether the user may have meant the key of line `i` of the list of all keys.
+ * That is so if the key ends with the same name, if it lies below the requested
+ * key, or if its holder runs the requested path. The key of a command with
+ * arguments, for example, lies below the key of the bare command.
+ */
 static bool is_alike(const struct shown *shown, size_t i)
 {
     const struct list_line *lines = shown->list.lines;
@@ -205,15 +227,16 @@ static bool is_alike(const struct shown *shown, size_t i)
     const char *key = lines[i].info->key;
     size_t size = strlen(asked);
 
-    /* There is one line for each shared hold. */
+    /* A key with several shared holds has several lines; count it only once. */
     if (i > 0 && strcmp(key, lines[i - 1].info->key) == 0)
         return false;
     return has_name(key, asked) ||
            (strncmp(key, asked, size) == 0 && key[size] == '/') ||
-           runs(lines[i].info, shown->ctl->opts.operands[0]);
+           runs_program(lines[i].info, shown->ctl->opts.operands[0]);
 }
 
-/* Line i of `below`, if it is a slot of the key; or NULL. */
+/* Returns the record of line `i` of `below` if it occupies a slot of the key,
+ * otherwise NULL. */
 static const struct hf_hold_info *slot_of(const struct shown *shown, size_t i)
 {
     const struct hf_hold_info *info = shown->below.lines[i].info;
@@ -238,7 +261,7 @@ static void add_slots(const struct shown *shown)
     }
 }
 
-/* The member is there only if a slot is in use. */
+/* Adds the member "slots", but only if a slot is in use. */
 static void slots_json(const struct shown *shown, struct hf_json *json)
 {
     size_t count = 0;
@@ -259,8 +282,9 @@ static void slots_json(const struct shown *shown, struct hf_json *json)
         hf_json_array_end(json);
 }
 
-/* The "why" sentence of a key with slots. False: none is taken. */
-static bool judge_slots(struct shown *shown)
+/* Writes the "why" sentence for a key that has slots. Returns false if no slot
+ * is taken. */
+static bool explain_slots(struct shown *shown)
 {
     size_t size = strlen(shown->show.key);
     uint64_t waiting = 0;
@@ -303,7 +327,8 @@ static void alike_json(const struct shown *shown, struct hf_json *json)
     hf_json_array_end(json);
 }
 
-/* The last hold of a key that has no records now, or NULL. */
+/* Returns the last finished hold of the key, or NULL. The history is read only
+ * for a key that has no records now. */
 static const struct history_run *last_of(const struct shown *shown)
 {
     size_t i = shown->history.runs.count;
@@ -342,7 +367,8 @@ static void add_refused(const struct shown *shown)
             "refused", info->refused, time_print(info->who.since_wall_ms).text);
 }
 
-/* Line i of `all`, if another user holds a lock of this name; or NULL. */
+/* Returns the record of line `i` of `all` if it is another user's hold of this
+ * key, or of this command with any arguments. Otherwise returns NULL. */
 static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
 {
     const struct hf_hold_info *info = shown->all.lines[i].info;
@@ -429,7 +455,7 @@ static void processes_json(struct hf_json *json,
     hf_json_array_end(json);
 }
 
-static bool is_of(enum hf_hold_kind kind, const struct hf_hold_info *info)
+static bool is_of_kind(enum hf_hold_kind kind, const struct hf_hold_info *info)
 {
     return kind == info->kind || (kind == HF_HOLD && info->kind == HF_SHARE);
 }
@@ -444,7 +470,7 @@ static void infos_json(const struct shown *shown, struct hf_json *json,
     for (size_t i = 0; i < shown->show.out.records.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
-        if (!is_of(kind, info))
+        if (!is_of_kind(kind, info))
             continue;
         hf_json_object(json, NULL);
         hold_json(json, info, ++position);
@@ -477,14 +503,14 @@ static void print_json(const struct shown *shown)
         hf_json_null(&json, "last");
     slots_json(shown, &json);
     alike_json(shown, &json);
-    if (others_are_seen(shown->ctl))
+    if (others_are_included(shown->ctl))
         others_json(shown, &json);
     hf_json_end_line(&json);
 }
 
-/* What else to say about a key that has no records: keys with the same name,
- * and who held it last. */
-static enum hf_err look_around(struct shown *shown, struct hf_error *error)
+/* For a key that has no records, reads what else may help the user: similar
+ * keys, the key's slots, and who held it last. */
+static enum hf_err read_related(struct shown *shown, struct hf_error *error)
 {
     enum hf_err err = list_read(shown->ctl, "", &shown->list, error);
 
@@ -499,13 +525,15 @@ static enum hf_err look_around(struct shown *shown, struct hf_error *error)
         return HF_ERR_OK;
     if (!hf_supports(shown->ctl->transport, HF_FEATURE_TRAIL))
         return error->code;
-    /* The present must not depend on the arbiter's trail. */
+    /* The arbiter's trail, its file of past runs, may be unavailable. That must
+     * not keep us from showing the present state. */
     lockctl_note("the last run is not known: %s", error->text);
     return HF_ERR_OK;
 }
 
-/* Look at the holder's processes, and write the "why" sentence. */
-static void judge(struct shown *shown)
+/* Reads the holder's processes, and writes the sentence that says why the key
+ * is or is not stuck into shown->why. */
+static void explain_key(struct shown *shown)
 {
     const struct hf_request *show = &shown->show;
     struct why why = {
@@ -545,11 +573,13 @@ static void judge(struct shown *shown)
     }
     if (freeze_explain(shown->ctl, show->key, &shown->why))
         (void)hf_buf_add_str(&shown->why, "without the freeze: ");
-    if ((why.is_sealed || !judge_slots(shown)) && why_print(&why, &shown->why))
+    if ((why.is_sealed || !explain_slots(shown)) &&
+        why_print(&why, &shown->why))
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }
 
-/* The epoch of the cluster that has the key. */
+/* Reads the epoch of the cluster that serves the key, to learn whether it is
+ * sealed. */
 static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {
     memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));
@@ -566,22 +596,24 @@ int lockctl_show(struct lockctl *ctl)
 
     if (operand_key(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
         lockctl_open(ctl, true, &error) ||
-        list_find_line(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
+        list_find_command_line(ctl, ctl->opts.operands[0], shown.show.key,
+                               &error) ||
         fetch_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||
-        (others_are_seen(ctl) &&
+        (others_are_included(ctl) &&
          list_read_all(ctl, shown.show.key, &shown.all, &error)) ||
-        (shown.show.out.records.info_count == 0 && look_around(&shown, &error)))
+        (shown.show.out.records.info_count == 0 &&
+         read_related(&shown, &error)))
         return lockctl_fail(&error);
     shown.refused.key = shown.show.key;
     refused_read(ctl, &shown.refused);
     shown.wall = ctl->sys.wall(&ctl->sys);
-    judge(&shown);
-    if (ctl->out.failed)
-        ;
-    else if (ctl->options.is_json)
-        print_json(&shown);
-    else
-        print_text(&shown);
+    explain_key(&shown);
+    if (!ctl->out.failed) {
+        if (ctl->options.is_json)
+            print_json(&shown);
+        else
+            print_text(&shown);
+    }
     hf_buf_clear(&shown.why);
     hf_request_clear(&shown.show);
     hf_request_clear(&shown.epoch);

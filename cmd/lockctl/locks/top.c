@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl top [PREFIX]: shows what is held and keeps it up to date; or, for
- * programs and logs, prints it as plain text at intervals. */
+/*
+ * `lockctl top [PREFIX]` shows the held keys on a full screen and keeps them up
+ * to date. For programs and logs it can instead print the list as plain text at
+ * intervals.
+ */
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,8 +14,10 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/screen.h"
+#include "cmd/lockctl/operand.h"
 
-/* Rows above the list: two of ours, an empty one, and the column titles. */
+/* The number of rows above the list: two header lines, an empty line, and the
+ * column titles. */
 enum { HEAD_ROWS = 4 };
 enum { EVERY_MS = 1000 };
 
@@ -31,9 +36,11 @@ static int64_t every_ms(const struct top *top)
     return every->is_given ? hf_span_to_ms_up(every->span) : EVERY_MS;
 }
 
-static const char *no_color_bold(bool is_on)
+static const char *bold_sequence(bool is_on)
 {
-    return terminal_is_styled() ? (is_on ? "\033[1m" : "\033[0m") : "";
+    if (!terminal_is_styled())
+        return "";
+    return is_on ? "\033[1m" : "\033[0m";
 }
 
 static size_t count_held(const struct list *list)
@@ -47,7 +54,7 @@ static size_t count_held(const struct list *list)
                : held;
 }
 
-/* The two lines at the top. */
+/* Appends the two header lines and the empty line after them. */
 static void add_head(const struct top *top, const struct list *list,
                      struct hf_buf *to)
 {
@@ -56,9 +63,9 @@ static void add_head(const struct top *top, const struct list *list,
 
     (void)hf_buf_printf(to, "%s  %s%zu held, %" PRIu64 " waiting%s  ",
                         time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,
-                        no_color_bold(true), count_held(list),
+                        bold_sequence(true), count_held(list),
                         list->request.out.records.waiting,
-                        no_color_bold(false));
+                        bold_sequence(false));
     (void)hf_escape_add(to, store_name, strlen(store_name));
     (void)hf_buf_printf(to, "\nq quit  s sort (%s first)  arrows scroll",
                         list_order_names[top->order]);
@@ -68,7 +75,8 @@ static void add_head(const struct top *top, const struct list *list,
     (void)hf_buf_add_str(to, "\n\n");
 }
 
-/* Add the table without the lines that are scrolled away. */
+/* Appends the table's titles and rows, without the rows that are scrolled off
+ * the top. */
 static void add_rows(const struct top *top, const struct hf_buf *table,
                      struct hf_buf *to)
 {
@@ -102,7 +110,8 @@ static void make_picture(struct top *top, struct list *list, struct hf_buf *to)
         add_rows(top, &ctl->out, to);
 }
 
-/* Read the list and draw it. If the store cannot be read, draw the error. */
+/* Reads the list and draws it. If the store cannot be read, draws the error
+ * instead. */
 static void draw(struct top *top)
 {
     struct hf_error error;
@@ -123,7 +132,7 @@ static void draw(struct top *top)
     hf_buf_clear(&picture);
 }
 
-static int show(struct top *top)
+static int run_full_screen(struct top *top)
 {
     enum screen_event event = SCREEN_NOTHING;
     struct hf_error error;
@@ -150,7 +159,7 @@ static int show(struct top *top)
     return 0;
 }
 
-/* Print one list as plain text, or as a line of JSON. */
+/* Prints the list once, as plain text or as one line of JSON. */
 static int print_once(struct top *top, bool is_first)
 {
     struct lockctl *ctl = top->ctl;
@@ -174,7 +183,7 @@ static int print_once(struct top *top, bool is_first)
     return lockctl_flush(ctl) ? 0 : hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
-static int print(struct top *top)
+static int run_batch(struct top *top)
 {
     const struct lockctl_options *options = &top->ctl->options;
     struct lockctl *ctl = top->ctl;
@@ -190,7 +199,8 @@ static int print(struct top *top)
 
         if (status || round == count)
             return status;
-        /* `never` was not submitted, so this just waits for the timeout. */
+        /* `never` was not submitted, so this call only sleeps until the
+         * timeout. */
         (void)hf_call_wait(
             &ctl->sys, ctl->transport, &never,
             hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(every_ms(top))));
@@ -212,5 +222,5 @@ int lockctl_top(struct lockctl *ctl)
     if (operand_prefix(ctl, what, top.prefix, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);
-    return is_plain ? print(&top) : show(&top);
+    return is_plain ? run_batch(&top) : run_full_screen(&top);
 }

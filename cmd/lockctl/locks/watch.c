@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl watch [PREFIX|KEY]: prints each change, with its cause. */
+/*
+ * `lockctl watch [PREFIX|KEY]` prints each change to the keys as it happens,
+ * with its cause.
+ */
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -11,19 +14,22 @@
 #include "client/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/operand.h"
 
-/* Width of the longest cause. */
+/* The width of the column for the kind of change, which fits the longest
+ * name. */
 enum { CAUSE_WIDTH = 22 };
-/* How often to check that somebody still reads our output. */
-enum { LOOK_MS = 500 };
+/* The interval at which we check that somebody still reads our output. */
+enum { READER_CHECK_MS = 500 };
 
 struct watching {
     struct lockctl *ctl;
     struct hf_request request;
-    uint64_t told; /* changes printed so far, for --count */
+    uint64_t printed; /* changes printed so far, for --count */
 };
 
-/* The time of a change, or that of now if it is unknown. */
+/* Formats the time of a change, or the present time if `wall_ms` is 0
+ * (unknown). */
 static struct hf_utc_text time_text(const struct watching *watching,
                                     int64_t wall_ms)
 {
@@ -36,11 +42,13 @@ static struct hf_utc_text time_text(const struct watching *watching,
                                 : time_print(wall.ns / 1000000);
 }
 
-/* ---- as text --------------------------------------------------------------
- */
+/* ---- as text ------------------------------------------------------------- */
 
-/* Append "  NAME TEXT", unless the line would become too wide. The caller adds
- * the most important pieces first. */
+/*
+ * Appends `name` and `text` to the line, unless `text` is empty or the line
+ * would exceed `width` (0 means no limit). The caller adds the most important
+ * pieces first.
+ */
 static void add_piece(struct hf_buf *line, size_t width, const char *name,
                       const char *text)
 {
@@ -90,8 +98,7 @@ static void add_text(const struct watching *watching,
     hf_buf_clear(&line);
 }
 
-/* ---- as JSON lines --------------------------------------------------------
- */
+/* ---- as JSON lines ------------------------------------------------------- */
 
 static void add_json(const struct watching *watching,
                      const struct hf_event *event)
@@ -104,7 +111,8 @@ static void add_json(const struct watching *watching,
     hf_json_end_line(&json);
 }
 
-/* A line about the watch itself. */
+/* Appends a JSON line about the watch itself: that it has started, or that it
+ * has missed changes. */
 static void add_state_json(const struct watching *watching, const char *state)
 {
     struct hf_json json;
@@ -117,16 +125,17 @@ static void add_state_json(const struct watching *watching, const char *state)
     hf_json_end_line(&json);
 }
 
-/* ---- watching -------------------------------------------------------------
- */
+/* ---- watching ------------------------------------------------------------ */
 
-/* Start at the current revision. */
-static enum hf_err begin(struct watching *watching, struct hf_error *error)
+/* Makes the watch start at the store's current revision. */
+static enum hf_err start_at_current_revision(struct watching *watching,
+                                             struct hf_error *error)
 {
     struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
     enum hf_err err;
 
-    /* Each cluster has its own revisions. */
+    /* Each cluster has its own revisions, so ask the cluster that serves the
+     * watched keys. */
     memcpy(epoch.key, watching->request.key, sizeof(epoch.key));
     epoch.whole = watching->request.whole;
     lockctl_address(watching->ctl, &watching->request);
@@ -138,29 +147,31 @@ static enum hf_err begin(struct watching *watching, struct hf_error *error)
     return err;
 }
 
-/* Print the answer. False if --count is reached. */
-static bool tell(struct watching *watching)
+/* Prints the events of the answer. Returns false when the limit of --count is
+ * reached. */
+static bool print_events(struct watching *watching)
 {
     const struct hf_request *request = &watching->request;
     const struct hf_opt_number *count = &watching->ctl->options.count;
     uint64_t most = count->is_given ? (uint64_t)count->number : UINT64_MAX;
 
     for (size_t i = 0;
-         i < request->out.watch.event_count && watching->told < most; i++) {
+         i < request->out.watch.event_count && watching->printed < most; i++) {
         if (watching->ctl->options.is_json)
             add_json(watching, &request->out.watch.events[i]);
         else
             add_text(watching, &request->out.watch.events[i]);
-        watching->told++;
+        watching->printed++;
     }
-    return watching->told < most;
+    return watching->printed < most;
 }
 
-/* The store no longer knows all changes: say so, and start again. */
-static enum hf_err begin_again(struct watching *watching,
-                               struct hf_error *error)
+/* Called when the store no longer has the changes that we asked for. Tells the
+ * user, and continues from the current revision. */
+static enum hf_err restart_after_gap(struct watching *watching,
+                                     struct hf_error *error)
 {
-    enum hf_err err = begin(watching, error);
+    enum hf_err err = start_at_current_revision(watching, error);
 
     if (err)
         return err;
@@ -173,17 +184,18 @@ static enum hf_err begin_again(struct watching *watching,
     return HF_ERR_OK;
 }
 
-/* Has the reader of our output gone? A write would fail, but there may be
- * nothing to write for hours. */
-static bool is_unread(void)
+/* Whether the reader of our output has closed its end. A write would reveal
+ * that too, but there may be nothing to write for hours. */
+static bool is_reader_gone(void)
 {
     struct pollfd out = {.fd = STDOUT_FILENO};
 
     return poll(&out, 1, 0) == 1 && out.revents & (POLLERR | POLLHUP);
 }
 
-/* Wait for an answer. False if nobody reads our output any more. */
-static bool wait_for(struct watching *watching)
+/* Sends the watch request and waits for its answer. Returns false if nobody
+ * reads our output any more. */
+static bool wait_for_events(struct watching *watching)
 {
     struct lockctl *ctl = watching->ctl;
     struct hf_request *request = &watching->request;
@@ -191,8 +203,8 @@ static bool wait_for(struct watching *watching)
     hf_call_begin(&ctl->sys, ctl->transport, request);
     while (!hf_call_wait(
         &ctl->sys, ctl->transport, request,
-        hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(LOOK_MS)))) {
-        if (!is_unread())
+        hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(READER_CHECK_MS)))) {
+        if (!is_reader_gone())
             continue;
         hf_call_cancel(&ctl->sys, ctl->transport, request);
         return false;
@@ -204,21 +216,21 @@ static int watch(struct watching *watching)
 {
     struct hf_request *request = &watching->request;
     struct hf_error error;
-    bool goes_on = true;
+    bool wants_more = true;
 
-    while (goes_on) {
+    while (wants_more) {
         if (!lockctl_flush(watching->ctl))
             return hf_err_status(HF_ERR_UNAVAILABLE);
-        if (!wait_for(watching)) {
-            /* A write would have ended us the same way. */
+        if (!wait_for_events(watching)) {
+            /* Die of SIGPIPE, as we would have at the next write. */
             (void)raise(SIGPIPE);
             return hf_err_status(HF_ERR_UNAVAILABLE);
         }
         if (request->answer == HF_ANSWER_FAILED)
             return lockctl_fail(&request->error);
-        goes_on = tell(watching);
+        wants_more = print_events(watching);
         hf_call_next_page(request);
-        if (request->out.watch.missed && begin_again(watching, &error))
+        if (request->out.watch.missed && restart_after_gap(watching, &error))
             return lockctl_fail(&error);
         hf_request_clear(request);
     }
@@ -235,7 +247,8 @@ int lockctl_watch(struct lockctl *ctl)
     int status;
 
     if (operand_keys(ctl, what, request->key, &request->whole, &error) ||
-        lockctl_open(ctl, true, &error) || begin(&watching, &error))
+        lockctl_open(ctl, true, &error) ||
+        start_at_current_revision(&watching, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         add_state_json(&watching, "watching");

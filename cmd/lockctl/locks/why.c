@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Composes the "why" sentence of `lockctl show`; see why.h. */
 #include "cmd/lockctl/locks/why.h"
 
 #include <inttypes.h>
@@ -7,12 +8,16 @@
 
 /* Summary of the records of one key. */
 struct sum {
-    const struct hf_hold_info *holder; /* the exclusive one */
-    const struct hf_hold_info *first;  /* first waiter that can still get it */
-    const struct hf_hold_info *min_hold; /* --hold-min keeps the key */
+    const struct hf_hold_info *holder; /* the exclusive holder, or NULL */
+    /* The first waiter that can still get the key, or NULL. */
+    const struct hf_hold_info *first;
+    /* The minimum hold that is in force, or NULL. */
+    const struct hf_hold_info *min_hold;
     size_t shared;
     size_t shared_live;
-    int64_t longest_ms; /* longest lease of shared holds in state "lease" */
+    /* The longest remaining lease among the shared holds in the state
+     * HOLD_LEASE. */
+    int64_t longest_ms;
 };
 
 static void add_share(const struct hf_hold_info *info, struct sum *sum)
@@ -71,7 +76,7 @@ static void say_kept(const struct why *why, const struct sum *sum,
     say_waiting(why, to);
 }
 
-/* Who gets the key, now that its holder is gone? */
+/* Appends who gets the key next, given that its holder is gone. */
 static void say_next(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {

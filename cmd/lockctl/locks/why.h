@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The "why" sentence of `lockctl show`: why a key is stuck, or that it is not.
- * Pure: it uses only what the service answered.
+ * Composes the "why" sentence of `lockctl show`, which says why a key is stuck,
+ * or that it is not. This module only formats the facts that the caller passes
+ * in.
  */
 #ifndef LOCKCTL_LOCKS_WHY_H
 #define LOCKCTL_LOCKS_WHY_H
@@ -18,17 +19,20 @@ struct why {
     uint64_t waiting; /* all waiters, even if `infos` is incomplete */
     struct hf_wall wall;
     bool is_sealed;
-    /* PID of the exclusive holder's lockrun if it is stopped, or 0. */
+    /* The pid of the exclusive holder's lockrun if that process is stopped,
+     * otherwise 0. */
     uint32_t stopped_pid;
-    /* The same if it is gone, so that nobody renews the lease. */
+    /* The pid of that lockrun if it is gone, so that nobody renews the lease;
+     * otherwise 0. */
     uint32_t gone_pid;
-    /* If this key has no records: the number of held keys that end with the
-     * same name, and one of them. */
+    /* If this key has no records: the number of held keys that the user may
+     * have meant instead, and one of those keys. */
     size_t alike_count;
     const char *alike_key;
 };
 
-/* Append the sentence, without a newline. Errors: those of the buffer. */
+/* Appends the sentence, without a newline. Errors: those of appending to
+ * `to`. */
 enum hf_err why_print(const struct why *why, struct hf_buf *to);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl history [KEY|PREFIX]: shows who held a key in the past. */
+/*
+ * `lockctl history [KEY|PREFIX]` shows who held a key in the past, and how each
+ * run ended.
+ */
 #include <inttypes.h>
 #include <string.h>
 
@@ -7,9 +10,12 @@
 #include "cli/user.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/report/refused.h"
 
-/* On a narrow terminal, those with the highest `drop` are left out first. */
+/* On a narrow terminal, the columns with the highest `drop` are left out
+ * first. */
 static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},
     {.title = "SINCE"},
@@ -46,19 +52,22 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table, hf_mode_names[who->mode]);
         table_add(&table, hf_holder_where(who));
         table_addf(&table, "%" PRIu32, who->pid);
-        /* Most runs have the user of the one before. */
+        /* Look up the user's name only when the uid changes, because each
+         * lookup reads /etc/passwd. */
         if (i == 0 || who->uid != history->runs.list[i - 1].info.who.uid)
             user = hf_user_name(who->uid);
         table_add(&table, user.text);
         table_add(&table, who->program);
-        table_addf(&table, "%.0" PRIu64, run->info.token); /* 0: empty */
+        /* "%.0" prints nothing for 0 */
+        table_addf(&table, "%.0" PRIu64, run->info.token);
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);
     }
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-/* Refused runs have no rows, because they change nothing in the store. */
+/* Prints the number of refused runs for each key. They are only counted and
+ * have no rows in the table, because a refusal changes nothing in the store. */
 static void print_refused(struct lockctl *ctl, const struct history *refused)
 {
     for (size_t i = 0; i < refused->runs.count; i++) {
@@ -96,8 +105,8 @@ static void print_json(struct lockctl *ctl, const struct history *history,
     hf_json_end_line(&json);
 }
 
-/* Those of the keys that were asked for, and not of all that begin like them.
- */
+/* Reads the counts of refused runs. The store matches by prefix, so for a whole
+ * key we drop the other keys that merely begin with it. */
 static void read_refused(struct lockctl *ctl, bool is_whole,
                          struct history *refused)
 {
@@ -112,9 +121,9 @@ static void read_refused(struct lockctl *ctl, bool is_whole,
     runs->count = kept;
 }
 
-/* Keep the runs that --failed, --since and --count ask for. */
-static void choose(const struct lockctl_options *options, int64_t from_ms,
-                   struct history_runs *runs)
+/* Keeps only the runs that --failed, --since and --count ask for. */
+static void filter_runs(const struct lockctl_options *options, int64_t from_ms,
+                        struct history_runs *runs)
 {
     size_t kept = 0;
 
@@ -150,7 +159,7 @@ int lockctl_history(struct lockctl *ctl)
         history_clear(&history);
         return lockctl_fail(&error);
     }
-    choose(&ctl->options, history.from_ms, &history.runs);
+    filter_runs(&ctl->options, history.from_ms, &history.runs);
     if (!ctl->options.is_failed && !ctl->options.count.is_given)
         read_refused(ctl, history.is_whole, &refused);
     if (ctl->options.is_json) {

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reads and describes the past and present runs of keys; see history_reader.h.
+ */
 #include "cmd/lockctl/report/history_reader.h"
 
 #include <inttypes.h>
@@ -23,7 +26,10 @@ void history_add(struct history *history, const struct history_run *run)
         history->failed = true;
 }
 
-/* etcd does not know when a change was made. */
+/*
+ * Sets the run's result. etcd does not record when a change was made, so if the
+ * time of the end is unknown, it is computed from the run's start and duration.
+ */
 static void set_result(struct history_run *run, struct hf_result result)
 {
     if (!hf_result_is_valid(&result))
@@ -91,7 +97,11 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
                              ? !is_current
                              : strcmp(span->end, "unknown") == 0;
     run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
-    /* If it goes on and is not listed, it has just begun. */
+    /*
+     * If the run has not ended, assume that its lease is valid. add_current
+     * replaces this with the real state, unless the run began only after the
+     * holds were listed.
+     */
     run.info.lease_known = !run.has_ended;
     if (run.has_ended)
         run.end = end_of(span);
@@ -102,7 +112,11 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     history_add(history, &run);
 }
 
-/* `away`: why the store did not answer, or NULL. */
+/*
+ * Reads the runs from the store's changes or the arbiter's trail. `away` is
+ * the error with which the store failed to list its holds, or NULL if it
+ * answered.
+ */
 static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                              const struct hf_error *away,
                              struct hf_error *error)
@@ -150,8 +164,10 @@ void history_note_gaps(const struct history *history)
                      "all of this time; lockaudit timeline shows the gaps");
 }
 
-/* Add what exists now. Its start may be older than the changes, and only this
- * tells whether its holder is alive. The last run of a key may be older, too.
+/*
+ * Merges a present hold or waiter, or the record of a key's last run, into the
+ * history. Such a run may have begun before the oldest change that the history
+ * has. Also, only the present record shows whether a holder is alive.
  */
 static void add_current(struct history *history,
                         const struct hf_hold_info *info)
@@ -186,7 +202,7 @@ static void add_current(struct history *history,
     history_add(history, &run);
 }
 
-static enum hf_err sort(struct history *history, struct hf_error *error)
+static enum hf_err sort_runs(struct history *history, struct hf_error *error)
 {
     if (history->failed)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
@@ -206,10 +222,15 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
 
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
-    /* The trail may answer alone, but cannot tell what is overdue. */
+    /*
+     * If the store is down, an arbiter can still answer from its trail alone.
+     * That is not enough for `lockctl jobs` (wants_sums), because the trail
+     * cannot tell which jobs are overdue.
+     */
+    if (err && history->wants_sums)
+        return err;
     if (err)
-        return history->wants_sums ? err
-                                   : read_past(ctl, history, error, error);
+        return read_past(ctl, history, error, error);
     err = read_past(ctl, history, NULL, error);
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
@@ -221,7 +242,7 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
         add_current(history, &list.out.records.infos[i]);
     history->more = list.out.records.more;
     hf_request_clear(&list);
-    return err ? err : sort(history, error);
+    return err ? err : sort_runs(history, error);
 }
 
 enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
@@ -232,7 +253,7 @@ enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
     if (err)
         return err;
     others_read(ctl, history_read, history);
-    return sort(history, error);
+    return sort_runs(history, error);
 }
 
 void history_clear(struct history *history)
@@ -254,7 +275,8 @@ bool history_has_failed(const struct history_run *run)
            result->ending > HF_ENDING_EXIT;
 }
 
-/* How it ended, or its state now. The words for JSON never change. */
+/* Returns how the run ended, or its present state. With `is_json` the result is
+ * one of the stable names for programs. */
 static const char *history_state(const struct history_run *run, bool is_json)
 {
     enum hold_state state = hold_state_of(&run->info);
@@ -296,8 +318,11 @@ static struct phrase span_print(int64_t ms)
     return age_print(ms);
 }
 
-/* Without a result. Nobody knows when a job died, only when it was noticed. */
-static struct phrase lasted(const struct history_run *run)
+/*
+ * Formats the duration of a run that has no recorded result. The duration of a
+ * run that died is left empty, because we know only when its death was noticed.
+ */
+static struct phrase duration_of(const struct history_run *run)
 {
     int64_t since_ms = run->info.who.since_wall_ms;
 
@@ -313,7 +338,7 @@ struct phrase history_run_time(const struct history_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.ran_ms);
-    return hf_is_hold(&run->info) ? lasted(run) : (struct phrase){""};
+    return hf_is_hold(&run->info) ? duration_of(run) : (struct phrase){""};
 }
 
 struct phrase history_waited(const struct history_run *run)
@@ -322,7 +347,7 @@ struct phrase history_waited(const struct history_run *run)
         return span_print(run->info.result.waited_ms);
     if (hf_is_hold(&run->info))
         return (struct phrase){""};
-    return lasted(run);
+    return duration_of(run);
 }
 
 void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms)

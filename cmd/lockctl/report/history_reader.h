@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The holds that the store remembers, and the waits that did not lead to one.
- * They come from the same reader as the answers of lockaudit (audit/source.h).
+ * Reads the past and present *runs* of keys. A run is a hold, or a wait that
+ * did not lead to one. The data comes from the same reader as the answers of
+ * lockaudit (audit/source.h): from a local store's list of changes, or from an
+ * arbiter's *trail*, its file of who held what. A *gap* is a period that the
+ * trail does not cover.
  */
 #ifndef LOCKCTL_REPORT_HISTORY_READER_H
 #define LOCKCTL_REPORT_HISTORY_READER_H
@@ -11,22 +14,34 @@
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* As queued_ms: a last run whose changes the history does not have. */
+/* A special value of `queued_ms`. The run is known only from its key's record
+ * of the last run, because the history no longer has its changes. */
 enum { HISTORY_FORGOTTEN = -1 };
 
 struct history_run {
     struct hf_hold_info info;
-    struct hf_force_words force; /* if it was forced or revoked */
+    /* Who forced or revoked the hold, if anybody did. */
+    struct hf_force_words force;
     bool has_ended;
-    bool is_end_unknown;    /* it has ended in a gap; `end` says nothing */
+    /* The run ended during a gap, so `end` is meaningless. */
+    bool is_end_unknown;
     enum hf_event_kind end; /* the event that ended it */
-    int64_t ended_ms;       /* wall clock; 0: not yet, or unknown */
-    uint64_t ended_at; /* the epoch and revision of that, as a token; or 0 */
-    /* When a holder began to wait. 0: it is not known to have waited. */
+    /* When the run ended, in ms since 1970; 0 if it has not ended or the time
+     * is unknown. */
+    int64_t ended_ms;
+    /* The epoch and revision at which the run ended, encoded like a token; or
+     * 0. */
+    uint64_t ended_at;
+    /* When the holder began to wait, in ms since 1970; 0 if it is not known to
+     * have waited. */
     int64_t queued_ms;
-    bool is_expectation; /* no run: it has only a key, an owner and `due` */
+    /* This is not a run, but the record of a job's --expect-every. Only the
+     * key, `owner` and `due` are set. */
+    bool is_expectation;
     struct hf_due due;
-    uint32_t owner; /* of the store, if it is that of another user; else 0 */
+    /* The uid of the user from whose store the run was read (other_users.h), or
+     * 0 for our own store. */
+    uint32_t owner;
 };
 
 struct history_runs {
@@ -36,72 +51,75 @@ struct history_runs {
 };
 
 struct history {
-    /* The caller sets these two: a key, or the start of keys. */
+    /* The caller sets the members up to `wants_sums`. `key` is one key if
+     * `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
-    bool skips_former_clusters; /* see struct hf_source */
-    bool with_slots;            /* a whole key stands for its slots too */
-    /* Runs that ended before this may be left out; or 0. It is lowered if the
-     * arbiter's clock is or was behind. */
+    bool skips_former_clusters; /* ignore clusters that had the keys before */
+    /* With `is_whole`, also include the runs of the key's slots. */
+    bool with_slots;
+    /* Runs that ended before this time may be left out; 0 asks for all runs.
+     * Reading lowers the value if the arbiter's clock is or was behind. */
     int64_t from_ms;
-    /* An arbiter may leave out all but the last run of each key. It then counts
-     * the runs since from_ms in `sums`, which is ordered by key. */
+    /*
+     * Allows an arbiter to return only the last run of each key. The arbiter
+     * then counts the runs since `from_ms` in `sums`, which is sorted by key.
+     */
     bool wants_sums;
     struct hf_job_sum *sums;
     size_t sum_count;
     struct history_runs runs;
-    int64_t first_ms;   /* time of the first change, or 0 */
-    int64_t gap_ms;     /* runs before this time may be missing */
-    uint64_t gap_token; /* and those before this token, whatever clocks say */
-    bool lacks_store;   /* that of another user could not be read */
-    bool has_gaps;      /* since from_ms; or it does not reach to the present */
-    bool more;          /* there were too many keys to read all last runs */
-    bool failed;        /* out of memory */
+    int64_t first_ms; /* when the history begins, or 0 if it is empty */
+    /* Runs before this time may be missing because of a gap. */
+    int64_t gap_ms;
+    /* The same boundary as an epoch and revision, encoded like a token, which
+     * does not depend on any clock. */
+    uint64_t gap_token;
+    bool lacks_store; /* The store of another user could not be read. */
+    /* The history has a gap since `from_ms`, or does not reach the present. */
+    bool has_gaps;
+    bool more;   /* There were too many keys to read the last run of each. */
+    bool failed; /* out of memory */
 };
 
-/* Read all changes that the store still has, and what exists now, and sort the
- * runs by their start. Call history_clear afterwards. */
+/*
+ * Reads the changes that the open store still has, and the present holds and
+ * waiters, into history->runs, sorted by their start. Call history_clear
+ * afterwards, even after an error. Errors: NOMEM, and those of lockctl_call and
+ * hf_source_read.
+ */
 enum hf_err history_read(struct lockctl *ctl, struct history *history,
                          struct hf_error *error);
-/* The same, and for root the runs of all other users (other_users.h). */
+/* Like history_read, but for root it also reads the stores of all other users
+ * (other_users.h). */
 enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
                              struct hf_error *error);
-/* Say on standard error if runs may be missing. */
+/* Prints a note on standard error if runs may be missing because of gaps. */
 void history_note_gaps(const struct history *history);
-/* Add a copy to past->runs, or set past->failed. */
+/* Appends a copy of `run` to history->runs, or sets history->failed if memory
+ * runs out. */
 void history_add(struct history *history, const struct history_run *run);
+/* Frees the history and sets it to all zero. */
 void history_clear(struct history *history);
 
-/* Is it a hold whose job is known to have failed, died or lost its lease? */
+/* Whether the run is a hold whose job is known to have failed, died or lost its
+ * lease. */
 bool history_has_failed(const struct history_run *run);
-/* "ok", "exit 3", "SIGKILL" and so on; its state if no outcome is known. */
+/* Returns the outcome for people, such as "ok", "exit 3" or "SIGKILL". If no
+ * outcome is known, returns the state of the run. */
 struct phrase history_outcome(const struct history_run *run);
-/* How long it has held the key, and how long it waited; "" if unknown. */
+/* Formats how long the run held the key, or "" if that is unknown. */
 struct phrase history_run_time(const struct history_run *run);
+/* Formats how long the run waited for the key, or "" if that is unknown. */
 struct phrase history_waited(const struct history_run *run);
-/* Its program, and who started it where and when; not escaped. */
+/* Describes the run's program, and who started it where and when. The text is
+ * not escaped. */
 struct phrase history_describe(const struct history_run *run);
-/* Add a member with all fields of the run; and a time, or null for 0. */
+/* Adds an object with all details of the run. `name` is its member name, or
+ * NULL inside an array. */
 void history_json(struct hf_json *json, const char *name,
                   const struct history_run *run);
+/* Adds a member with a time in UTC, or with null if `wall_ms` is 0. */
 void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms);
-
-/* refused.c: the tries that were refused without a wait. They change nothing in
- * the store, so each arbiter only counts those that it has refused itself. */
-
-/*
- * Add a run for each key that begins with to->key. Only the key, the owner,
- * info.refused and the time of the last refusal are set. If an arbiter does not
- * answer, a note says that the counts are incomplete. Call history_clear
- * afterwards.
- */
-void refused_read(struct lockctl *ctl, struct history *to);
-/* The same, and for root those of all other users (other_users.h). */
-void refused_read_all(struct lockctl *ctl, struct history *to);
-/* That of a key in the store of `owner`; all zero if there is none. */
-const struct hf_hold_info *refused_find(const struct history *in,
-                                        const char *key, uint32_t owner);
-/* Add the members "refused" and "last_refused". */
-void refused_json(struct hf_json *json, const struct hf_hold_info *info);
 
 #endif

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A report as one web page. Text from outside goes only through add_text, and
- * never into an attribute. The page also forbids all scripts and downloads.
+ * Prints a report as one self-contained web page. To prevent HTML injection,
+ * text from the store passes only through add_text, and never goes into an
+ * attribute. The page's Content-Security-Policy also forbids all scripts and
+ * downloads.
  */
 #include <string.h>
 
@@ -49,7 +51,11 @@ static const char *const advice[] = {
         "row locks of the database, or move these keys to the entity tier.",
 };
 
-/* `text` has been through base/escape.h, as the cells of a table have. */
+/*
+ * Appends `text` with HTML's special characters escaped. Control characters
+ * must already have been escaped with base/escape.h, as they are in the cells
+ * of a table.
+ */
 static void add_text(struct hf_buf *to, const char *text)
 {
     for (; *text; text++) {
@@ -77,7 +83,8 @@ enum {
     HEIGHT = 100
 };
 
-/* A round number that no value exceeds, and whose half is round too. */
+/* Returns the top of the vertical axis: a round number that no value exceeds,
+ * and whose half is a round number too. */
 static double axis_top(const double *values)
 {
     static const double rounds[] = {1, 2, 4, 6};
@@ -121,7 +128,7 @@ static void add_plot(struct hf_buf *to, const struct report *report,
                             time_print(report->from_ms + step * step_ms).text);
     }
     for (int i = 0; i < REPORT_STEPS; i++) {
-        /* Rounded up, so that a small value still shows. */
+        /* Round up, so that a small value is still visible. */
         int height = (int)(values[i] / top * HEIGHT + 0.999);
 
         (void)hf_buf_printf(
@@ -209,7 +216,8 @@ static void add_part(struct hf_buf *to, const struct report *report,
     struct table table;
 
     (void)hf_buf_printf(to, "<section>\n<h2>%s</h2>\n<p>", report_titles[part]);
-    report_finding(report, part, to); /* only numbers, and words of our own */
+    /* This needs no escaping: it contains only numbers and our own words. */
+    report_finding(report, part, to);
     (void)hf_buf_add_str(to, "</p>\n");
     if (part == REPORT_CONTENTION && report->total.waited_ms)
         plot_waiters(to, report);

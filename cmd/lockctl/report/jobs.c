@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl jobs: the last run of each job, trouble first. And forget. */
+/*
+ * `lockctl jobs` shows the last run of each job, with overdue and failed jobs
+ * first. `lockctl forget` retires a job from that list. A job here is a key in
+ * one user's store.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +13,12 @@
 #include "cli/table.h"
 #include "cli/user.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/report/refused.h"
 
 static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},
@@ -29,12 +36,19 @@ static const struct table_column columns[] = {
     {.title = NULL}};
 
 struct job {
-    const struct history_run *last;    /* an expectation, if no run is known */
-    const struct history_run *running; /* or NULL */
-    struct hf_due due;                 /* all zero without --expect-every */
-    struct hf_due forgotten;           /* all zero unless it was */
-    bool is_unknown; /* the last run was fine, but a later one may be missing */
-    char why[1024];  /* it is overdue, or fails --check; not escaped */
+    /* The job's last run. If no run is known, this is the record of its
+     * --expect-every. */
+    const struct history_run *last;
+    /* A run that is in progress, or NULL. */
+    const struct history_run *running;
+    struct hf_due due;       /* all zero without --expect-every */
+    struct hf_due forgotten; /* all zero unless the job was forgotten */
+    /* The last known run succeeded, but a later run may be missing because of a
+     * gap in the trail. */
+    bool is_unknown;
+    /* Why the job is overdue or fails --check, or "". The text is not
+     * escaped. */
+    char why[1024];
     size_t runs;
     size_t failures;
     size_t gave_up;
@@ -48,8 +62,11 @@ static int by_job(const struct history_run *a, const struct history_run *b)
     return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
 }
 
-/* Tokens give the order of runs, whatever the clocks did. A job that was not
- * started has none, so use the one that it would have got. */
+/*
+ * Returns the token by which a run is ordered; unlike times, tokens do not
+ * depend on clocks. A run that could not start has no token, so we use the one
+ * that it would have got.
+ */
 static uint64_t token_of(const struct history_run *run)
 {
     uint64_t token = run->info.token;
@@ -80,7 +97,8 @@ static int failures_first(const void *left, const void *right)
     return order ? order : by_job(a->last, b->last);
 }
 
-/* Shares do not end in the order of their tokens. */
+/* Whether `run` and `by` are both shared holds, and `by` ended later. Shared
+ * holds need not end in the order of their tokens. */
 static bool is_outlasted(const struct history_run *run,
                          const struct history_run *by)
 {
@@ -95,7 +113,8 @@ static void add_run(struct job *job, const struct history_run *run,
     bool counts = !run->has_ended || run->ended_ms >= from_ms ||
                   run->info.who.since_wall_ms >= from_ms;
 
-    /* A key that has moved has a record in two clusters. The newer counts. */
+    /* A key that has moved between clusters has an --expect-every record in
+     * each. The newer record counts. */
     if (run->due.is_forgotten)
         job->forgotten = run->due;
     else if (run->is_expectation &&
@@ -121,7 +140,8 @@ static int by_key(const void *key, const void *sum)
     return strcmp(key, ((const struct hf_job_sum *)sum)->key);
 }
 
-/* An arbiter sends only the last runs, and counts the others. */
+/* Applies the counts that an arbiter has sent. An arbiter returns only the last
+ * run of each key, and merely counts the earlier ones. */
 static void add_sum(struct job *job, const struct history *history)
 {
     const struct hf_job_sum *sum =
@@ -136,7 +156,11 @@ static void add_sum(struct job *job, const struct history *history)
     job->gave_up = MAX(job->gave_up, sum->gave_up);
 }
 
-/* No clock decides about a failure: only the one that forget saw is hidden. */
+/*
+ * Whether `lockctl forget` has retired the job, and nothing has happened since.
+ * A failed run is hidden only if it is the very run that forget saw. That is
+ * decided by its token, so that a wrong clock cannot hide a new failure.
+ */
 static bool is_retired(const struct job *job)
 {
     if (!job->forgotten.is_forgotten || job->running || job->due.every_ms ||
@@ -147,8 +171,9 @@ static bool is_retired(const struct job *job)
                : job->last->info.who.since_wall_ms <= job->forgotten.since_ms;
 }
 
-/* `jobs` has room for one for each run. Returns how many there are. */
-static size_t gather(struct history *history, struct job *jobs)
+/* Groups the runs into jobs, drops the retired jobs, and sorts the rest. `jobs`
+ * must have room for one job per run. Returns the number of jobs. */
+static size_t group_into_jobs(struct history *history, struct job *jobs)
 {
     struct history_runs *runs = &history->runs;
     size_t count = 0, kept = 0;
@@ -218,9 +243,13 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
                              "the store; look at its crontab line or timer");
 }
 
-/* Set job->why. A job that ran once must not fail --check for ever. */
-static void explain(struct lockctl *ctl, const struct history *history,
-                    struct job *job)
+/*
+ * Sets job->why if the job is overdue, or if --check must report its failed
+ * last run. Without --expect-every, only a failure since --since counts, so
+ * that a job that ran once does not fail --check forever.
+ */
+static void explain_job(struct lockctl *ctl, const struct history *history,
+                        struct job *job)
 {
     const struct history_run *last = job->last;
     const struct hf_due *due = &job->due;
@@ -250,7 +279,8 @@ static void explain(struct lockctl *ctl, const struct history *history,
     hf_buf_clear(&why);
 }
 
-/* Zero is left blank, so that trouble stands out. */
+/* Adds a cell with a count. Zero is left blank, so that the other counts stand
+ * out. */
 static void add_count(struct table *table, size_t count)
 {
     table_addf(table, "%.0zu", count);
@@ -267,15 +297,16 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
         int64_t since_ms = last->info.who.since_wall_ms;
 
         table_add(&table, last->info.key);
-        table_add(&table, jobs[i].due.is_overdue ? "overdue"
-                          : jobs[i].is_unknown || last->is_expectation
-                              ? "unknown"
-                              : history_outcome(last).text);
-        table_add(
-            &table,
-            since_ms > 0
-                ? age_print(since_ms < now_ms ? now_ms - since_ms : 0).text
-                : "");
+        if (jobs[i].due.is_overdue)
+            table_add(&table, "overdue");
+        else if (jobs[i].is_unknown || last->is_expectation)
+            table_add(&table, "unknown");
+        else
+            table_add(&table, history_outcome(last).text);
+        if (since_ms > 0)
+            table_add(&table, age_print(MAX(now_ms - since_ms, 0)).text);
+        else
+            table_add(&table, "");
         table_add(&table,
                   last->is_expectation ? "" : history_run_time(last).text);
         add_count(&table, jobs[i].runs);
@@ -329,32 +360,39 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
 
 static int fail_no_job(struct lockctl *ctl, const struct history *history)
 {
+    const char *advice = "is that the right store?";
+
+    if (history->more && !history->first_ms)
+        advice = "a new cluster needs lockctl cluster init";
+    else if (*history->key)
+        advice = "lockctl jobs lists them";
     lockctl_note("no job is known%s%s in %s; %s", *history->key ? " as " : "",
-                 history->key, ctl->transport->name,
-                 history->more && !history->first_ms
-                     ? "a new cluster needs lockctl cluster init"
-                 : *history->key ? "lockctl jobs lists them"
-                                 : "is that the right store?");
+                 history->key, ctl->transport->name, advice);
     return 1;
 }
 
-/* Returns the exit status. */
-static int print(struct lockctl *ctl, struct history *history, struct job *jobs,
-                 size_t all)
+/* Prints the jobs that the options ask for, out of the `all` jobs in `jobs`.
+ * Returns the exit status. */
+static int print_jobs(struct lockctl *ctl, struct history *history,
+                      struct job *jobs, size_t all)
 {
     struct history refused = {.key = history->key};
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
-    bool is_check = ctl->options.is_check, is_well = true;
+    bool is_check = ctl->options.is_check, is_all_ok = true;
     size_t count = 0;
-    /* A retired job shows that the store is right, but not that a name is. */
+    /*
+     * Whether we have found anything, which shows that the user named the right
+     * store and key. Without an operand even a retired job is enough; an
+     * operand must match a job that is not retired.
+     */
     bool is_known = *history->key ? all : history->runs.count;
 
     refused_read_all(ctl, &refused);
     for (struct job *job = jobs; job < jobs + all; job++) {
         job->refusals =
             refused_find(&refused, job->last->info.key, job->last->owner);
-        explain(ctl, history, job);
-        is_well = is_well && !job->why[0];
+        explain_job(ctl, history, job);
+        is_all_ok = is_all_ok && !job->why[0];
         if (job->why[0] || (!is_check && (!ctl->options.is_failed ||
                                           history_has_failed(job->last))))
             jobs[count++] = *job;
@@ -380,7 +418,7 @@ static int print(struct lockctl *ctl, struct history *history, struct job *jobs,
     history_clear(&refused);
     if (!is_check)
         return history->is_whole && !is_known;
-    return !is_well || !is_known || history->more || history->has_gaps ||
+    return !is_all_ok || !is_known || history->more || history->has_gaps ||
            history->lacks_store;
 }
 
@@ -448,10 +486,11 @@ int lockctl_jobs(struct lockctl *ctl)
     bool forgets = ctl->opts.command->id == LOCKCTL_FORGET;
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
+    /* forget retires a job in one cluster only, so it does not read the
+     * clusters that had the key before a move. */
     struct history history = {.key = key,
                               .is_whole = true,
                               .with_slots = true,
-                              /* A job is retired where it is recorded. */
                               .skips_former_clusters = forgets,
                               .wants_sums = true,
                               .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
@@ -471,11 +510,11 @@ int lockctl_jobs(struct lockctl *ctl)
     if (!forgets)
         others_read(ctl, read_jobs, &history);
     jobs = calloc(history.runs.count + 1, sizeof(*jobs));
-    count = jobs ? gather(&history, jobs) : 0;
+    count = jobs ? group_into_jobs(&history, jobs) : 0;
     if (!jobs || history.failed)
         status = lockctl_failf(HF_ERR_NOMEM, "out of memory for the list");
     else if (!forgets)
-        status = print(ctl, &history, jobs, count);
+        status = print_jobs(ctl, &history, jobs, count);
     else if (count == 0)
         status = fail_no_job(ctl, &history);
     for (size_t i = 0; forgets && !status && i < count; i++)
@@ -485,7 +524,8 @@ int lockctl_jobs(struct lockctl *ctl)
     return status;
 }
 
-/* It retires the jobs that jobs would list. */
+/* forget retires exactly the jobs that `lockctl jobs` would list, so the two
+ * commands share their code. */
 int lockctl_forget(struct lockctl *ctl)
 {
     return lockctl_jobs(ctl);

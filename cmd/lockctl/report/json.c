@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A report as JSON. Its members are listed in holdfast-reports(7). */
+/* Prints a report as JSON. holdfast-reports(7) lists its members. */
 #include "cmd/lockctl/report/report.h"
 
 static void add_risks(struct hf_json *json, const struct report *report)

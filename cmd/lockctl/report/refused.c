@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockctl/report/history_reader.h"
+/* Reads the counts of refused requests; see refused.h. */
+#include "cmd/lockctl/report/refused.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -8,7 +9,8 @@
 #include "client/refusals.h"
 #include "cmd/lockctl/locks/other_users.h"
 
-/* Other arbiters may have refused the same key. */
+/* Adds one arbiter's count for a key. If another arbiter has reported the same
+ * key, in an entry from index `first` on, the two counts are added up. */
 static void add_count(struct history *to, size_t first,
                       const struct hf_hold_info *info)
 {
@@ -25,7 +27,10 @@ static void add_count(struct history *to, size_t first,
     history_add(to, &(struct history_run){.info = *info});
 }
 
-/* The runs of `to` before `first` are of other stores. */
+/*
+ * Reads the counts from one store or arbiter. The entries of `to` before index
+ * `first` come from other users' stores, and are not merged with the new ones.
+ */
 static enum hf_err read_counts(struct lockctl *ctl,
                                struct hf_transport *transport,
                                struct history *to, size_t first,
@@ -88,7 +93,8 @@ void refused_read_all(struct lockctl *ctl, struct history *to)
 {
     bool was_quiet = ctl->is_quiet;
 
-    /* The caller has already said which stores are left out. */
+    /* Suppress the notes about stores that cannot be read, because the caller
+     * has already printed them when it read the history. */
     ctl->is_quiet = true;
     others_read(ctl, read_store, to);
     ctl->is_quiet = was_quiet;

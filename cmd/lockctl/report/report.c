@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The commands `lockctl risk` and `lockctl report`; see report.h. */
 #include "cmd/lockctl/report/report.h"
 
 #include <stdlib.h>
 
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/operand.h"
 
 static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
                              struct hf_error *error)

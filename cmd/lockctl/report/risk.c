@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the risk register. */
+/*
+ * Reads the risk register: the classes that should have a fence, but have a
+ * waiver with an expiry date instead.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +23,8 @@ static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
     return err;
 }
 
-/* A bad file is an error: a register without it would look complete. */
+/* Reads the risks from the class files. An invalid file is an error, because a
+ * register without that class would wrongly look complete. */
 static enum hf_err read_files(struct lockctl *ctl, struct report *report,
                               struct hf_error *error)
 {
@@ -66,11 +70,12 @@ int64_t report_days_left(const struct report *report,
 enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
                               struct hf_error *error)
 {
-    enum hf_err err =
-        ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES)
-            ? fetch_risks(ctl, report, error)
-            : read_files(ctl, report, error);
+    enum hf_err err;
 
+    if (ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES))
+        err = fetch_risks(ctl, report, error);
+    else
+        err = read_files(ctl, report, error);
     if (err || !report->risks)
         return err;
     qsort(report->risks, report->risk_count, sizeof(*report->risks), by_expiry);

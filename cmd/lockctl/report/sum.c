@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Adds up past runs. They are sorted by namespace and key, so each of
- * these is a stretch of the list.
+ * Computes the figures of a report from past runs. The runs are sorted by
+ * namespace and key, so that the runs of each namespace and of each key are
+ * adjacent.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,19 +11,23 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/report/report.h"
 
-/* The wait is from `asked` to `granted`, and the hold from there to `ended`. */
+/* The times of a run: it waited from `asked` to `granted`, and held the key
+ * from `granted` to `ended`. */
 struct times {
     int64_t asked;
     int64_t granted;
     int64_t ended;
 };
 
-static bool is_going_on(const struct history_run *run)
+static bool is_in_progress(const struct history_run *run)
 {
     return !run->has_ended && hold_is_valid(hold_state_of(&run->info));
 }
 
-/* The holder of KEY/next-slot does not run: it is the first in line. */
+/*
+ * Whether the run holds the key KEY/next-slot. The holder of that key is not
+ * running a job; it is the first in line for a slot, and so counts as waiting.
+ */
 static bool is_turn(const struct history_run *run)
 {
     const char *last = strrchr(run->info.key, '/');
@@ -36,11 +41,12 @@ static bool has_held(const struct history_run *run)
     return hf_is_hold(&run->info) && !is_turn(run);
 }
 
-/* 0: unknown. The store knows only when a death was noticed. */
+/* Returns when the run ended, or 0 if that is unknown. It is unknown for a
+ * waiter that died, because the store knows only when the death was noticed. */
 static int64_t end_of(const struct report *report,
                       const struct history_run *run)
 {
-    if (is_going_on(run))
+    if (is_in_progress(run))
         return report->now_ms;
     return run->end == HF_EVENT_WAIT_ENDED ? 0 : run->ended_ms;
 }
@@ -50,7 +56,8 @@ static int64_t clamp(int64_t ms, int64_t least, int64_t most)
     return MIN(MAX(ms, least), most);
 }
 
-/* In order and within the period, whatever clocks and clients have said. */
+/* Returns the times of a run. They are forced into ascending order and into the
+ * report's period, because clocks and clients can be wrong. */
 static struct times times_of(const struct report *report,
                              const struct history_run *run)
 {
@@ -100,7 +107,8 @@ static int compare(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
-/* Equal names in the stores of two users have nothing to do with each other. */
+/* Compares two runs by namespace. Namespaces of the same name in the stores of
+ * two users count as different. */
 static int by_namespace(const void *left, const void *right)
 {
     const struct history_run *a = left, *b = right;
@@ -139,9 +147,10 @@ static int by_key_count(const void *left, const void *right)
     return order ? order : by_key(a->first, b->first);
 }
 
-/* How many runs are equal to the first one? `count` is at least 1. */
-static size_t stretch(const struct history_run *runs, size_t count,
-                      order_fn *order)
+/* Returns how many runs at the start of the list are equal to the first in
+ * `order`. `count` must be at least 1. */
+static size_t count_equal(const struct history_run *runs, size_t count,
+                          order_fn *order)
 {
     size_t size = 1;
 
@@ -162,7 +171,8 @@ static struct report_sum sum_of(const struct report *report,
         struct times times = times_of(report, run);
 
         sum.keys += i == 0 || by_key(run - 1, run) != 0;
-        /* The release of the last holder is also the grant of a waiter. */
+        /* A run costs one commit to begin and one to end. A waiter's grant
+         * costs none, because it is part of the previous holder's release. */
         sum.commits += run->has_ended ? 2 : 1;
         sum.held_ms = hf_sum_ns(sum.held_ms, times.ended - times.granted);
         sum.waited_ms = hf_sum_ns(sum.waited_ms, times.granted - times.asked);
@@ -174,8 +184,8 @@ static struct report_sum sum_of(const struct report *report,
             continue;
         }
         sum.waits++;
-        sum.waiting += is_going_on(run);
-        sum.gave_up += !is_going_on(run) && !is_turn(run);
+        sum.waiting += is_in_progress(run);
+        sum.gave_up += !is_in_progress(run) && !is_turn(run);
         sum.untimed += !end_of(report, run);
     }
     return sum;
@@ -205,11 +215,12 @@ static void plot_key(struct report *report, const struct history_run *runs,
     report->new_keys[first]++;
 }
 
-/* The hold that covers most of a wait; NULL if none is known. */
-static const struct hf_holder *in_the_way(const struct report *report,
-                                          const struct history_run *runs,
-                                          size_t count,
-                                          const struct history_run *waiter)
+/* Returns the holder whose hold overlaps most with the wait of `waiter`, or
+ * NULL if none is known. */
+static const struct hf_holder *
+find_blocking_holder(const struct report *report,
+                     const struct history_run *runs, size_t count,
+                     const struct history_run *waiter)
 {
     struct times wait = times_of(report, waiter);
     const struct hf_holder *holder = NULL;
@@ -239,7 +250,7 @@ static void add_key(struct report *report, const struct history_run *runs,
         if (!one.waits || one.longest_ms < row.sum.longest_ms)
             continue;
         row.waiter = &runs[i].info.who;
-        row.holder = in_the_way(report, runs, count, &runs[i]);
+        row.holder = find_blocking_holder(report, runs, count, &runs[i]);
         report->keys.list[report->keys.count++] = row;
         return;
     }
@@ -267,14 +278,14 @@ bool report_add_up(struct report *report)
     qsort(runs, count, sizeof(*runs), by_key);
     report->total = sum_of(report, runs, count);
     for (size_t i = 0, size; i < count; i += size) {
-        size = stretch(runs + i, count - i, by_key);
+        size = count_equal(runs + i, count - i, by_key);
         add_key(report, runs + i, size);
         plot_key(report, runs + i, size);
     }
     for (size_t i = 0, size; i < count; i += size) {
         struct report_row row = {.first = runs + i};
 
-        size = stretch(runs + i, count - i, by_namespace);
+        size = count_equal(runs + i, count - i, by_namespace);
         row.sum = sum_of(report, runs + i, size);
         if (row.sum.keys >= report->keys_least)
             report->namespaces.list[report->namespaces.count++] = row;

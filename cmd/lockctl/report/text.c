@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The sentences and tables of a report. The web page has the same ones. */
+/*
+ * Produces the sentences and tables of a report, and prints them as plain text.
+ * html.c uses the same sentences and tables.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,8 +75,8 @@ static int64_t percent(const struct report *report, int64_t commits)
 
 /* ---- sentences ----------------------------------------------------------- */
 
-static void tell_cost(const struct report *report,
-                      const struct report_rows *rows, struct hf_buf *to)
+static void describe_cost(const struct report *report,
+                          const struct report_rows *rows, struct hf_buf *to)
 {
     int64_t commits = 0;
 
@@ -90,7 +93,7 @@ static void tell_cost(const struct report *report,
                             rows->shown, rows->count);
 }
 
-static void tell_risk(const struct report *report, struct hf_buf *to)
+static void describe_risk(const struct report *report, struct hf_buf *to)
 {
     if (report->risk_count)
         (void)hf_buf_printf(
@@ -105,7 +108,7 @@ static void tell_risk(const struct report *report, struct hf_buf *to)
                                  "you (allow, operators).\n");
 }
 
-static void tell_contention(const struct report *report, struct hf_buf *to)
+static void describe_contention(const struct report *report, struct hf_buf *to)
 {
     const struct report_sum *sum = &report->total;
 
@@ -124,10 +127,10 @@ static void tell_contention(const struct report *report, struct hf_buf *to)
         (void)hf_buf_printf(
             to, "The times leave out %" PRId64 " wait%s of unknown length.\n",
             sum->untimed, plural(sum->untimed));
-    tell_cost(report, &report->keys, to);
+    describe_cost(report, &report->keys, to);
 }
 
-static void tell_per_record(const struct report *report, struct hf_buf *to)
+static void describe_per_record(const struct report *report, struct hf_buf *to)
 {
     int64_t count = (int64_t)report->namespaces.count;
 
@@ -136,7 +139,7 @@ static void tell_per_record(const struct report *report, struct hf_buf *to)
                         " or more different keys.\n",
                         count, plural(count), report->keys_least);
     if (count)
-        tell_cost(report, &report->namespaces, to);
+        describe_cost(report, &report->namespaces, to);
 }
 
 void report_finding(const struct report *report, enum report_part part,
@@ -144,13 +147,13 @@ void report_finding(const struct report *report, enum report_part part,
 {
     switch (part) {
     case REPORT_RISK:
-        tell_risk(report, to);
+        describe_risk(report, to);
         break;
     case REPORT_CONTENTION:
-        tell_contention(report, to);
+        describe_contention(report, to);
         break;
     case REPORT_PER_RECORD:
-        tell_per_record(report, to);
+        describe_per_record(report, to);
         break;
     }
     if (part != REPORT_RISK && report->is_partial)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Completion for `lockctl shell`; see completion.h. */
 #include "cmd/lockctl/shell/completion.h"
 
 #include <string.h>

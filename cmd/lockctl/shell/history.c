@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The history file of `lockctl shell`; see history.h. */
 #include "cmd/lockctl/shell/history.h"
 
 #include <errno.h>
@@ -11,7 +12,7 @@
 #define FOLDER "holdfast"
 #define NAME "lockctl_history"
 
-/* Does it belong to us, and can nobody else write to it? */
+/* Whether the file belongs to us, and nobody else can write to it. */
 static bool is_ours(const struct stat *about)
 {
     return about->st_uid == geteuid() &&
@@ -19,11 +20,12 @@ static bool is_ours(const struct stat *about)
 }
 
 /*
- * Replace directory *at by its subdirectory `name`, which is created if needed.
- * Nothing is created in another user's directory: under sudo, HOME may still be
- * that of the user, who would then find files owned by root there.
+ * Replaces the open directory *at with its subdirectory `name`, which is
+ * created if necessary. Returns 0 or an errno. We create nothing in another
+ * user's directory: under sudo, HOME may still be that of the calling user, who
+ * would then find files owned by root there.
  */
-static int enter(int *at, const char *name, bool is_last)
+static int enter_folder(int *at, const char *name, bool is_last)
 {
     struct stat about;
     int next = -1;
@@ -44,8 +46,8 @@ static int enter(int *at, const char *name, bool is_last)
     return errnum;
 }
 
-/* Open the directory of the history file. Returns -1 if there is none; *errnum
- * is then 0 if HOME is not set. */
+/* Opens the directory of the history file. Returns -1 on failure, with the
+ * reason in *errnum; that is 0 if the environment names no home directory. */
 static int open_folder(struct shell_history *history, int *errnum)
 {
     static const char *const below_home[] = {".local", "state", NULL};
@@ -64,9 +66,9 @@ static int open_folder(struct shell_history *history, int *errnum)
     if (folder < 0)
         *errnum = errno;
     for (name = below_home; folder >= 0 && !has_state && *name; name++)
-        *errnum = enter(&folder, *name, false);
+        *errnum = enter_folder(&folder, *name, false);
     if (folder >= 0)
-        *errnum = enter(&folder, FOLDER, true);
+        *errnum = enter_folder(&folder, FOLDER, true);
     return folder;
 }
 
@@ -85,7 +87,7 @@ enum hf_err shell_history_open(struct shell_history *history,
     if (folder < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                   "no history is kept: %.300s", history->path);
-    /* Do not block on a FIFO of that name, and do not follow a symlink. */
+    /* Do not block if the file is a FIFO, and do not follow a symbolic link. */
     fd = openat(folder, NAME,
                 O_RDWR | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK |
                     O_CLOEXEC,
@@ -129,9 +131,12 @@ bool shell_history_next(struct shell_history *history, char **buffer,
     return true;
 }
 
-/* Drop the older half. The file is rewritten in place because other shells may
- * have it open; lines that they add meanwhile may be lost. */
-static void halve(struct shell_history *history)
+/*
+ * Drops the older half of the history. The file is rewritten in place, because
+ * other shells may have it open. Lines that they add in the meantime may be
+ * lost.
+ */
+static void drop_older_half(struct shell_history *history)
 {
     size_t skip = history->lines - HISTORY_LINES_MAX / 2;
     char *line = NULL;
@@ -162,7 +167,7 @@ void shell_history_add(struct shell_history *history, const char *line)
     if (fprintf(history->file, "%s\n", line) > 0)
         history->lines++;
     if (history->lines > HISTORY_LINES_MAX)
-        halve(history);
+        drop_older_half(history);
     (void)fflush(history->file);
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The history file of `lockctl shell`, readable only by its owner. There is
- * none if HOME is not set, or if others could write to the file.
+ * The history file of `lockctl shell`, which only its owner can read. No
+ * history is kept if neither XDG_STATE_HOME nor HOME is set, or if other users
+ * could write to the file.
  */
 #ifndef LOCKCTL_SHELL_HISTORY_H
 #define LOCKCTL_SHELL_HISTORY_H
@@ -14,25 +15,31 @@
 enum { HISTORY_LINES_MAX = 1000 };
 
 struct shell_history {
-    FILE *file; /* NULL: no history is kept */
+    FILE *file; /* NULL if no history is kept */
     char path[4096];
     size_t lines;
 };
 
 /*
- * Open the history; create the directory (0700) and file (0600) if needed.
- * Errors: UNAVAILABLE if it cannot be opened (no HOME is no error), DENIED if
- * it is not a regular file that only we can write. `history` can be used even
- * then, but keeps nothing.
+ * Opens the history file, and creates its directory (0700) and the file (0600)
+ * if necessary. Errors: UNAVAILABLE if the file cannot be opened, although a
+ * missing HOME is not an error; DENIED if it is not a regular file that only we
+ * can write; NOMEM. After an error `history` can still be used, but keeps
+ * nothing.
  */
 enum hf_err shell_history_open(struct shell_history *history,
                                struct hf_error *error);
-/* Read the next line, without its newline; false at the end. The next call
- * reuses *buffer; the caller frees it. */
+/*
+ * Reads the next line into *buffer, without its newline. Returns false at the
+ * end. As with getline(3), the next call reuses *buffer, and the caller frees
+ * it.
+ */
 bool shell_history_next(struct shell_history *history, char **buffer,
                         size_t *size);
-/* Add a line, and drop the oldest ones if there are too many. */
+/* Appends a line, and drops the oldest lines if there are more than
+ * HISTORY_LINES_MAX. */
 void shell_history_add(struct shell_history *history, const char *line);
+/* Closes the file, if it is open. */
 void shell_history_close(struct shell_history *history);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the lines of `lockctl shell`. With a line editor library, which is
- * chosen by configure, there is editing, completion and history (line_edit.c);
- * without one there is none of these (line_none.c).
+ * Reads the input lines of `lockctl shell`. If configure found a line editor
+ * library, line_edit.c implements this header, with editing, completion and
+ * history. Otherwise line_none.c implements it without those features.
  */
 #ifndef LOCKCTL_SHELL_LINE_H
 #define LOCKCTL_SHELL_LINE_H
@@ -13,20 +13,24 @@
 #include "base/buf.h"
 
 /*
- * Append the completions of `text` to `to`, one per line. `text` follows the
- * first `size` bytes of `line`. False: complete file names instead.
+ * The callback for completion. `text` is the incomplete word, which follows the
+ * first `size` bytes of `line`. The callback appends the candidates to `to`,
+ * one per line. It returns false to have the editor complete file names
+ * instead.
  */
 typedef bool line_offer_fn(void *with, const char *line, size_t size,
                            const char *text, struct hf_buf *to);
 
-/* Call this before the first line_read. False: there is no history. */
+/* Sets up the line editor; call this before the first line_read. `with` is
+ * passed to `offer`. Returns false if there is no editor, and so no history. */
 bool line_begin(line_offer_fn *offer, void *with);
-/* NULL at the end of input. The caller frees the line. */
+/* Prints the prompt and reads a line, which the caller frees. Returns NULL at
+ * the end of input. */
 char *line_read(const char *prompt);
-/* Add a line to the history of the editor. */
+/* Adds a line to the editor's history in memory. */
 void line_remember(const char *line);
 
-/* The same as line_read, without a line editor. */
+/* Like line_read, but never uses a line editor. */
 char *line_plain(const char *prompt);
 
 #endif

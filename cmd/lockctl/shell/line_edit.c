@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The line editor: GNU readline, or libedit with the same interface. Its
- * callbacks take no context argument, hence the static variables.
+ * Implements line.h with GNU readline, or with libedit, which has the same
+ * interface. The library's callbacks take no context argument, so this file
+ * needs static variables.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,8 +24,9 @@ static void *offer_with;
 static struct hf_buf offered;
 static const char *next_offer;
 
-/* The next completion. The library frees it. */
-static char *next(const char *text, int state)
+/* Returns the next candidate for completion, or NULL after the last. The
+ * library frees the string. */
+static char *next_candidate(const char *text, int state)
 {
     size_t size;
     char *word;
@@ -52,8 +54,9 @@ static char **complete(const char *text, int start, int end)
     rl_attempted_completion_over = is_known;
     rl_completion_append_character = ' ';
     if (is_known && !offered.failed)
-        found = rl_completion_matches(text, next);
-    /* No space after "--name=": its value follows. */
+        found = rl_completion_matches(text, next_candidate);
+    /* Append no space after "--name=", because the option's value follows
+     * directly. */
     if (found && found[0] && found[0][0] &&
         found[0][strlen(found[0]) - 1] == '=')
         rl_completion_append_character = '\0';
@@ -62,7 +65,7 @@ static char **complete(const char *text, int start, int end)
 }
 
 #ifndef HF_LIBEDIT
-/* On ^C, drop the line and start a new one. */
+/* Called after ^C: discards the current line and starts a new one. */
 static int drop_line(void)
 {
     (void)rl_crlf();

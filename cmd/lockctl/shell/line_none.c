@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Built if Holdfast is configured --without-readline. */
+/*
+ * Implements line.h without a line editor. This file is built if configure
+ * found no editor library, or was given --without-readline.
+ */
 #include "cmd/lockctl/shell/line.h"
 
 bool line_begin(line_offer_fn *offer, void *with)

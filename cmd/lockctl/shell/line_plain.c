@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads a line without a line editor; see line.h. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,7 +15,8 @@ char *line_plain(const char *prompt)
     (void)fflush(stdout);
     got = getline(&line, &size, stdin);
     if (got < 0) {
-        /* An interrupted read is not the end of input. */
+        /* Clear the error flag, so that the caller can read again if a signal
+         * interrupted this read. */
         clearerr(stdin);
         free(line);
         return NULL;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockctl shell: reads commands from a prompt. Each runs in a child process, so
- * that ^C ends only the command, and nothing that it opens stays open here.
+ * `lockctl shell` reads commands from a prompt. Each command runs in a child
+ * process, so that ^C ends only that command, and so that nothing the command
+ * opens stays open in the shell.
  */
 #include <errno.h>
 #include <signal.h>
@@ -11,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cmd/lockctl/complete.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/shell/completion.h"
 #include "cmd/lockctl/shell/history.h"
@@ -21,12 +23,14 @@
 struct shell {
     struct lockctl *ctl;
     struct shell_history history;
-    char *last; /* last line, so that a repeated one is not kept twice */
+    /* The previous line, so that a repeated line is added to the history only
+     * once. */
+    char *last;
     int status; /* exit status of the last command */
     bool is_over;
 };
 
-/* ^C was pressed. */
+/* Set by the handler of SIGINT when the user presses ^C. */
 static volatile sig_atomic_t interrupted;
 
 static void on_interrupt(int signal)
@@ -43,8 +47,7 @@ static void set_interrupt(void (*how)(int signal))
     (void)sigaction(SIGINT, &action, NULL);
 }
 
-/* ---- completion -----------------------------------------------------------
- */
+/* ---- completion ---------------------------------------------------------- */
 
 static bool offer(void *with, const char *line, size_t size, const char *text,
                   struct hf_buf *to)
@@ -72,12 +75,12 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
     hf_buf_clear(&due);
     hf_buf_clear(&found.list);
     shell_words_clear(&words);
-    /* The library cannot complete a file name after "--store=". */
+    /* Let the editor complete a file name, but only as a whole word: it cannot
+     * do so after a prefix such as "--store=". */
     return found.due != HF_OFFER_FILE || found.before > 0;
 }
 
-/* ---- one line -------------------------------------------------------------
- */
+/* ---- one line ------------------------------------------------------------ */
 
 static int wait_for(pid_t child)
 {
@@ -94,7 +97,7 @@ static int wait_for(pid_t child)
     return WEXITSTATUS(how);
 }
 
-static int run(struct shell *shell, int argc, char **argv)
+static int run_in_child(struct shell *shell, int argc, char **argv)
 {
     pid_t child;
 
@@ -105,7 +108,8 @@ static int run(struct shell *shell, int argc, char **argv)
                              strerror(errno));
     if (child == 0) {
         set_interrupt(SIG_DFL);
-        /* Not exit(): the parent's exit handlers must not run here. */
+        /* Use _exit(), because the parent's exit handlers must not run in the
+         * child. */
         _exit(lockctl_run(argc, argv, &shell->ctl->options));
     }
     return wait_for(child);
@@ -132,10 +136,10 @@ static void run_words(struct shell *shell, struct shell_words *words)
         argv[argc++] = words->words[i];
     if (strcmp(first, "help") == 0)
         argv[argc++] = help;
-    shell->status = run(shell, argc, argv);
+    shell->status = run_in_child(shell, argc, argv);
 }
 
-static void keep(struct shell *shell, const char *line)
+static void add_to_history(struct shell *shell, const char *line)
 {
     if (line[0] == ' ' || (shell->last && strcmp(shell->last, line) == 0))
         return;
@@ -145,7 +149,7 @@ static void keep(struct shell *shell, const char *line)
     shell_history_add(&shell->history, line);
 }
 
-static void take_line(struct shell *shell, const char *line, bool is_kept)
+static void run_line(struct shell *shell, const char *line, bool is_kept)
 {
     struct shell_words words;
     struct hf_error error;
@@ -154,16 +158,15 @@ static void take_line(struct shell *shell, const char *line, bool is_kept)
         shell->status = lockctl_fail(&error);
     } else if (words.count > 0 && words.words[0][0] != '#') {
         if (is_kept)
-            keep(shell, line);
+            add_to_history(shell, line);
         run_words(shell, &words);
     }
     shell_words_clear(&words);
 }
 
-/* ---- the prompt -----------------------------------------------------------
- */
+/* ---- the prompt ---------------------------------------------------------- */
 
-static void remember(struct shell *shell)
+static void load_history(struct shell *shell)
 {
     struct hf_error error;
     char *line = NULL;
@@ -185,19 +188,20 @@ int lockctl_shell(struct lockctl *ctl)
     if (is_prompt) {
         set_interrupt(on_interrupt);
         if (line_begin(offer, &shell))
-            remember(&shell);
+            load_history(&shell);
     }
     while (!shell.is_over) {
         interrupted = 0;
         line = is_prompt ? line_read(PROMPT) : line_plain("");
-        /* Some editors return at ^C as they do at ^D; continue. */
+        /* Some line editors return NULL at ^C, as they do at ^D. ^C must not
+         * end the shell. */
         if (!line && interrupted) {
             (void)fputs("\n", stdout);
             continue;
         }
         if (!line)
             break;
-        take_line(&shell, line, is_prompt);
+        run_line(&shell, line, is_prompt);
         free(line);
     }
     /* After ^D the cursor is still on the line of the prompt. */

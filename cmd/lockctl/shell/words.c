@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Splits a line into words; see words.h. */
 #include "cmd/lockctl/shell/words.h"
 
 #include <stdbool.h>
@@ -10,8 +11,11 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* Copy one word from `from` to *to, without its quotes. Returns what follows
- * the word, or NULL if a quote or backslash is not terminated. */
+/*
+ * Copies one word from `from` to *to, without its quotes, and advances *to.
+ * Returns the text after the word, or NULL if a quote or backslash is not
+ * terminated.
+ */
 static const char *copy_word(const char *from, const char *end, char **to)
 {
     char quote = '\0';
@@ -38,7 +42,8 @@ enum hf_err shell_words_split(struct shell_words *words, const char *line,
     char *to;
 
     memset(words, 0, sizeof(*words));
-    /* The terminator of a word takes the place of the blank after it. */
+    /* The words fit into the size of the line, because the NUL after each word
+     * takes the place of a blank. */
     words->text = to = malloc(size + 2);
     if (!to)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Looks up keys and classes for completion, in a shell and in `lockctl
+ * shell`. */
+#ifndef LOCKCTL_COMPLETE_H
+#define LOCKCTL_COMPLETE_H
+
+#include "cmd/lockctl/lockctl.h"
+
+/*
+ * Appends the keys in use or the classes that start with `prefix`, one per
+ * line. Keys in local/default/ are listed by their name alone. Opens and closes
+ * the store, and ignores all errors.
+ */
+void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
+                   const char *prefix, struct hf_buf *to);
+
+#endif

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Queries about freezes for other commands of lockctl. A freeze keeps new jobs
+ * below a key prefix from starting for a while. The store must be open for
+ * these functions.
+ */
+#ifndef LOCKCTL_FREEZE_H
+#define LOCKCTL_FREEZE_H
+
+#include <stdbool.h>
+
+#include "cmd/lockctl/lockctl.h"
+
+/*
+ * If `key` is frozen, appends "frozen until TIME by WHO (WHY); " and returns
+ * true. The text is not escaped. If the store cannot be asked, the key counts
+ * as not frozen.
+ */
+bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to);
+/* Checks that all clusters of the arbiter have the same freezes. Errors: USAGE
+ * if a freeze is missing in some cluster; those of lockctl_call. */
+enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error);
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Turns the operands of lockctl's commands into keys and key prefixes. A name
+ * without a slash is a key in local/default/. An absolute path, as in a
+ * crontab, means the key that `lockrun` without --key gives to the command at
+ * that path. With an arbiter, that is the key of this user on this host, and
+ * the functions ask the arbiter for it; they can then also fail as lockctl_call
+ * does. Call them while the store is closed.
+ */
+#ifndef LOCKCTL_OPERAND_H
+#define LOCKCTL_OPERAND_H
+
+#include <stdbool.h>
+
+#include "cmd/lockctl/lockctl.h"
+
+/* Converts an operand of the form KEY to a full key. Errors: USAGE. */
+enum hf_err operand_key(struct lockctl *ctl, const char *operand,
+                        char key[HF_KEY_SIZE], struct hf_error *error);
+/*
+ * Converts an operand of the form PREFIX to a key prefix. A text with which no
+ * valid key can start is an error, because an empty result would look as if
+ * nothing were held. Errors: USAGE.
+ */
+enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
+                           char prefix[HF_KEY_SIZE], struct hf_error *error);
+/*
+ * Converts an operand of the form KEY|PREFIX. It is a prefix if it is empty or
+ * ends with a slash; otherwise it is a key, and *is_whole is set. Errors:
+ * USAGE.
+ */
+enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
+                         char key[HF_KEY_SIZE], bool *is_whole,
+                         struct hf_error *error);
+
+#endif
