@@ -210,7 +210,7 @@ static int report_busy(struct run *run)
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     bool is_duplicate = busy->out.acquire.is_duplicate;
     /*
-     * A duplicate means that another host is running this scheduled job or has
+     * A duplicate means that another host or user is running this job or has
      * just run it. Report that only on a terminal: under cron, every host but
      * one would send a mail.
      */

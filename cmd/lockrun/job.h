@@ -65,7 +65,7 @@ struct job {
      * job_kill. */
     struct hf_time kill_at;
     struct hf_time retry_at; /* when to repeat SIGKILL */
-    /* when to report processes that survived SIGKILL */
+    /* When to report processes that survived SIGKILL. */
     struct hf_time stuck_at;
     /* When to stop waiting for such processes; HF_TIME_NEVER to wait
      * forever. */

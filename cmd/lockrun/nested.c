@@ -14,7 +14,6 @@
 #include "cmd/lockrun/environment.h"
 #include "cmd/lockrun/run.h"
 
-/* Only a limit for the loop: no process has this many ancestors. */
 /* This only bounds the loop; no real process has this many ancestors. */
 enum { ANCESTORS_MAX = 4096 };
 

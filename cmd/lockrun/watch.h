@@ -19,7 +19,8 @@ struct watch {
     struct hf_transport *transport; /* NULL if --watch is off */
     struct hf_time next_at;         /* when to poll the store again */
     struct hf_time report_at; /* when to report an unchanged holder again */
-    uint8_t grant[HF_GRANT_ID_SIZE]; /* of the last holder that was reported */
+    /* The grant id of the holder that was reported last. */
+    uint8_t grant[HF_GRANT_ID_SIZE];
 };
 
 /* Opens the connection to the store. Errors: those of hf_open. */
