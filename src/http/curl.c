@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Sets the common options of libcurl handles; see curl.h. */
 #include "http/curl.h"
 
 #if !CURL_AT_LEAST_VERSION(7, 87, 0)
 #error "Holdfast needs libcurl 7.87 or later, or ./configure --without-curl"
 #endif
 
-static size_t take_bytes(char *from, size_t size, size_t count, void *to)
+static size_t append_bytes(char *from, size_t size, size_t count, void *to)
 {
     return hf_buf_add(to, from, size * count) ? 0 : size * count;
 }
@@ -24,16 +25,18 @@ bool hf_curl_set_up(CURL *easy, const struct hf_curl_options *options)
     bad |= curl_easy_setopt(easy, CURLOPT_HTTP_VERSION,
                             (long)CURL_HTTP_VERSION_1_1);
     bad |= curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    /* Otherwise the end of a transfer waits for the thread that looks up its
-     * name, whatever the time limit. That thread cleans up after itself. */
+    /* Without this option, ending a transfer waits for its DNS resolver thread,
+     * regardless of the time limit. The abandoned thread frees its own
+     * resources. */
     bad |= curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
-    /* Each new connection looks up the name, and reads the CA file. */
+    /* Turn off the caches, so that each new connection resolves the name and
+     * reads the CA file again. */
     bad |= curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     (void)curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
     if (options->ca_file && *options->ca_file)
         bad |= curl_easy_setopt(easy, CURLOPT_CAINFO, options->ca_file);
     if (options->answer) {
-        bad |= curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_bytes);
+        bad |= curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, append_bytes);
         bad |= curl_easy_setopt(easy, CURLOPT_WRITEDATA, options->answer);
     }
     return bad == CURLE_OK;

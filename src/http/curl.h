@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The options of libcurl that all its users here share. */
+/* The libcurl options that all users of libcurl in this project share. */
 #ifndef HF_HTTP_CURL_H
 #define HF_HTTP_CURL_H
 
@@ -9,17 +9,24 @@
 
 struct hf_curl_options {
     const char *url;
-    bool allows_http;    /* besides https */
-    const char *ca_file; /* NULL or "": the certificates of the system */
-    /* These two must outlive the transfers. */
-    struct hf_buf *answer; /* gets the body; NULL: the caller sets a callback */
-    char *why;             /* CURL_ERROR_SIZE bytes, for hf_curl_why */
+    bool allows_http;    /* allow plain http as well as https */
+    const char *ca_file; /* NULL or "" selects the system's CAs */
+    /* These two buffers must outlive the transfers. */
+    /* Receives the body. If NULL, the caller must set its own write
+     * callback. */
+    struct hf_buf *answer;
+    char *why; /* an error buffer of CURL_ERROR_SIZE bytes */
 };
 
-/* HTTP/1.1, verified certificates, no redirections, no signals, and no wait for
- * a name look-up that was given up. False: `easy` is NULL, or out of memory. */
+/*
+ * Configure `easy` with these options. It then uses HTTP/1.1, verifies
+ * certificates, follows no redirects, uses no signals, and does not wait for a
+ * DNS lookup that has timed out. Returns false if `easy` is NULL, or if out of
+ * memory.
+ */
 bool hf_curl_set_up(CURL *easy, const struct hf_curl_options *options);
-/* The best text for a transfer that failed. */
+/* Return the most specific message for a failed transfer: the text in the error
+ * buffer `why`, or else libcurl's text for `result`. */
 const char *hf_curl_why(CURLcode result, const char *why);
 
 #endif

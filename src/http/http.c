@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The incremental parser for HTTP messages; see http.h. It finds the head and
+ * the body of each message, and leaves the contents of the head to http_head.c.
+ */
 #include "http/http.h"
 
 #include <stdlib.h>
@@ -41,7 +45,7 @@ enum phase {
     IN_CHUNK,
     AFTER_CHUNK,
     AFTER_LAST_CHUNK,
-    COMPLETE, /* and returned to the caller */
+    COMPLETE, /* the whole message has been returned to the caller */
     BROKEN
 };
 
@@ -78,8 +82,8 @@ bool hf_http_reader_must_continue(struct hf_http_reader *reader)
     return is_waiting;
 }
 
-static enum hf_http_got broken(struct hf_http_reader *reader, int status,
-                               const char *why)
+static enum hf_http_got reject_message(struct hf_http_reader *reader,
+                                       int status, const char *why)
 {
     reader->phase = BROKEN;
     reader->status = status;
@@ -88,7 +92,7 @@ static enum hf_http_got broken(struct hf_http_reader *reader, int status,
 }
 
 /* Remove the bytes in [from, to). */
-static void cut(struct hf_buf *bytes, size_t from, size_t to)
+static void remove_bytes(struct hf_buf *bytes, size_t from, size_t to)
 {
     if (from == to)
         return;
@@ -97,12 +101,12 @@ static void cut(struct hf_buf *bytes, size_t from, size_t to)
     bytes->data[bytes->size] = '\0';
 }
 
-/* Forget the message or part that the caller has seen. */
-static void forget(struct hf_http_reader *reader)
+/* Remove the message or part that was returned last from the buffer. */
+static void discard_returned(struct hf_http_reader *reader)
 {
     size_t from = reader->phase == COMPLETE ? 0 : reader->head_size;
 
-    cut(&reader->bytes, from, reader->head_size + reader->body_size);
+    remove_bytes(&reader->bytes, from, reader->head_size + reader->body_size);
     reader->body_size = 0;
     if (reader->phase != COMPLETE)
         return;
@@ -112,10 +116,8 @@ static void forget(struct hf_http_reader *reader)
         hf_buf_clear(&reader->bytes);
 }
 
-/*
- * Look for the end of the head. The answer must not depend on how the bytes
- * were split, so the lines are judged one after the other.
- */
+/* Search for the empty line that ends the head. The lines are checked in order,
+ * so that the result does not depend on how the input was split into reads. */
 static enum hf_http_got find_head(struct hf_http_reader *reader)
 {
     const char *data = reader->bytes.data;
@@ -128,17 +130,20 @@ static enum hf_http_got find_head(struct hf_http_reader *reader)
 
         reader->seen = end ? (size_t)(end - data) + 1 : size;
         if (reader->seen > reader->limits.head_bytes_max)
-            return line == 0 ? broken(reader, 414, "the first line is too long")
-                             : broken(reader, 431, "the headers are too long");
+            return line == 0 ? reject_message(reader, 414,
+                                              "the first line is too long")
+                             : reject_message(reader, 431,
+                                              "the headers are too long");
         if (!end)
             return HF_HTTP_MORE;
         if (end == data + line || end[-1] != '\r')
-            return broken(reader, 400, "a line does not end with CR LF");
+            return reject_message(reader, 400,
+                                  "a line does not end with CR LF");
         reader->line = reader->seen;
         if (reader->seen - line > 2)
             continue;
         if (line == 0)
-            return broken(reader, 400, "the first line is empty");
+            return reject_message(reader, 400, "the first line is empty");
         reader->head_size = reader->seen;
         return HF_HTTP_WHOLE;
     }
@@ -156,17 +161,18 @@ static enum hf_http_got read_head(struct hf_http_reader *reader)
     status = hf_http_head_read(&reader->head, reader->kind, reader->bytes.data,
                                reader->head_size, &why);
     if (status)
-        return broken(reader, status, why);
+        return reject_message(reader, status, why);
     if (reader->head.body_size > reader->limits.body_bytes_max)
-        return broken(reader, 413, "the body is too large");
+        return reject_message(reader, 413, "the body is too large");
     reader->phase = reader->head.is_chunked ? IN_CHUNK_SIZE : IN_BODY;
     return HF_HTTP_WHOLE;
 }
 
 /* ---- chunks ------------------------------------------------------------- */
 
-/* Read "HEX CR LF", without extensions. Returns its size, 0 if it is
- * incomplete, or -1. */
+/* Parse the line with the size of a chunk, "HEX CR LF". Chunk extensions are
+ * refused. Returns the length of the line, 0 if it is incomplete, or -1 if it
+ * is invalid. */
 static int read_chunk_size(const char *from, size_t size, size_t *chunk)
 {
     static const char digits[] = "0123456789abcdef0123456789ABCDEF";
@@ -185,7 +191,8 @@ static int read_chunk_size(const char *from, size_t size, size_t *chunk)
     return at > 0 && from[at + 1] == '\n' ? (int)at + 2 : -1;
 }
 
-/* Read CR LF. Returns 2, 0 if it is incomplete, or -1. */
+/* Parse CR LF. Returns 2, or 0 if the input is incomplete, or -1 if it is
+ * invalid. */
 static int read_line_end(const char *from, size_t size)
 {
     if (size < 2)
@@ -193,10 +200,9 @@ static int read_line_end(const char *from, size_t size)
     return from[0] == '\r' && from[1] == '\n' ? 2 : -1;
 }
 
-/*
- * One step through the bytes after `*from`; what belongs to the body moves to
- * `*to`. Returns the number of bytes used, 0 if there are too few, or -1.
- */
+/* Parse the next element of a chunked body at the offset `from`. Payload bytes
+ * are moved down to the offset *to, which is advanced. Returns the number of
+ * bytes consumed, 0 if more input is needed, or -1 if the input is invalid. */
 static int read_chunk_step(struct hf_http_reader *reader, size_t from,
                            size_t *to)
 {
@@ -246,16 +252,16 @@ static enum hf_http_got read_chunks(struct hf_http_reader *reader)
         if (used > 0)
             from += (size_t)used;
     }
-    cut(&reader->bytes, to, from);
+    remove_bytes(&reader->bytes, to, from);
     reader->body_size = to - reader->head_size;
     if (used < 0)
-        return broken(reader, 400, "a chunk is invalid");
+        return reject_message(reader, 400, "a chunk is invalid");
     if (reader->phase == COMPLETE)
         return HF_HTTP_WHOLE;
     return reader->body_size > 0 ? HF_HTTP_PART : HF_HTTP_MORE;
 }
 
-/* ---- all together ------------------------------------------------------- */
+/* ---- whole messages ------------------------------------------------------ */
 
 static void set_message(struct hf_http_reader *reader)
 {
@@ -281,7 +287,8 @@ void hf_http_reader_drop_body(struct hf_http_reader *reader)
     char *data;
 
     hf_assert(reader->phase == COMPLETE);
-    cut(bytes, reader->head_size, reader->head_size + reader->body_size);
+    remove_bytes(bytes, reader->head_size,
+                 reader->head_size + reader->body_size);
     reader->body_size = 0;
     data = realloc(bytes->data, bytes->size + 1);
     if (data) {
@@ -298,7 +305,7 @@ enum hf_http_got hf_http_read(struct hf_http_reader *reader,
 
     if (reader->phase == BROKEN)
         return HF_HTTP_BAD;
-    forget(reader);
+    discard_returned(reader);
     if (reader->phase == IN_HEAD) {
         got = read_head(reader);
         if (got != HF_HTTP_WHOLE)

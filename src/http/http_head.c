@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Parses and validates the first line and the headers; see http_head.h. */
 #include "http/http_head.h"
 
 #include <string.h>
@@ -6,13 +7,13 @@
 
 #include "base/hex.h"
 
-/*
- * Each pair is compared with all before it, so there must not be many. Browsers
- * and proxies together send about 30 headers.
- */
+/* The numbers are limited because the check for duplicates takes quadratic
+ * time. A browser and proxies together send about 30 headers. */
 enum { HEADERS_MAX = 64, PARAMETERS_MAX = 16, METHOD_MAX = 16 };
 
-/* RFC 9110: "token"; RFC 3986: "pchar", '/' and '%'; and text with blanks. */
+/* Is the character allowed in that part of a message? TOKEN is "token" in RFC
+ * 9110. PATH is "pchar" in RFC 3986, plus '/' and '%'. VALUE is anything but
+ * control characters, and includes tabs. */
 static bool is_in(char c, enum hf_http_in where)
 {
     unsigned char byte = (unsigned char)c;
@@ -43,12 +44,11 @@ static int fail(const char **why, int status, const char *text)
 
 /* ---- the target of a request -------------------------------------------- */
 
-/*
- * Copy [from, end) to `to`, which may be the same place, without %XX. Returns
- * the end of the copy, or NULL if a %XX is invalid or stands for a control
- * character or `refused`.
- */
-static char *decode(char *to, const char *from, const char *end, char refused)
+/* Percent-decode [from, end) into `to`, which may equal `from`. Returns the end
+ * of the output, or NULL if an escape is malformed, or encodes a control
+ * character or the character `refused`. */
+static char *percent_decode(char *to, const char *from, const char *end,
+                            char refused)
 {
     while (from < end) {
         char c = *from++;
@@ -70,8 +70,10 @@ static char *decode(char *to, const char *from, const char *end, char refused)
     return to;
 }
 
-/* Proxies resolve such paths, and then apply their rules to the result. */
-static bool has_odd_segment(const char *path)
+/* Does the path contain an empty segment, "." or ".."? We refuse such paths
+ * because a proxy normalizes them before it applies its access rules, and so
+ * would see a different path than we do. */
+static bool has_unnormalized_segment(const char *path)
 {
     while (*path) {
         size_t size = strcspn(++path, "/");
@@ -84,7 +86,7 @@ static bool has_odd_segment(const char *path)
     return false;
 }
 
-/* Does any pair before `name` have this name? */
+/* Does a pair between `first` and `name` have the same name as `name`? */
 static bool is_repeated(const char *first, const char *name)
 {
     while (first < name) {
@@ -96,7 +98,8 @@ static bool is_repeated(const char *first, const char *name)
     return false;
 }
 
-/* Turn "a=1&b=2", which ends at `end`, into pairs. */
+/* Convert a query such as "a=1&b=2", which ends at `end`, to a list of pairs in
+ * place. */
 static int read_query(char *query, char *end, const char **why)
 {
     char *to = query;
@@ -115,10 +118,10 @@ static int read_query(char *query, char *end, const char **why)
             return fail(why, 400, "the query is not NAME=VALUE&NAME=VALUE");
         if (++count > PARAMETERS_MAX)
             return fail(why, 400, "the query has too many parameters");
-        to = decode(to, from, equal, '\0');
+        to = percent_decode(to, from, equal, '\0');
         if (to) {
             *to++ = '\0';
-            to = decode(to, equal + 1, stop, '\0');
+            to = percent_decode(to, equal + 1, stop, '\0');
         }
         if (!to)
             return fail(why, 400, "a %XX in the query is invalid");
@@ -127,8 +130,10 @@ static int read_query(char *query, char *end, const char **why)
             return fail(why, 400, "a parameter occurs twice in the query");
         from = stop + 1;
     }
-    /* Each '=' and '&' became a NUL, and so does what ended the query: there is
-     * room for one more, since " HTTP/1.1" follows. */
+    /*
+     * End the list with a second NUL. The pairs take at most one byte more than
+     * the query did, and there is room because " HTTP/1.1" follows the query.
+     */
     *to = '\0';
     return 0;
 }
@@ -144,18 +149,19 @@ static int read_target(struct hf_http_head *head, char *data, char *target,
         return fail(why, 400, "the target must be a path that begins with '/'");
     if (!hf_http_is_in(target, (size_t)(path_end - target), HF_HTTP_IN_PATH))
         return fail(why, 400, "a character in the path must be encoded as %XX");
-    decoded = decode(target, target, path_end, '/');
+    decoded = percent_decode(target, target, path_end, '/');
     if (!decoded)
         return fail(why, 400, "a %XX in the path is invalid");
     *decoded = '\0';
-    if (has_odd_segment(target))
+    if (has_unnormalized_segment(target))
         return fail(why, 400, "the path has an empty segment, '.' or '..'");
     head->path = (size_t)(target - data);
     head->query = (size_t)(decoded - data);
     if (!query)
         return 0;
     query++;
-    /* '+' is a blank to some programs and a plus to others. */
+    /* Refuse a literal '+', which some programs decode as a space and others as
+     * a plus sign. */
     for (const char *c = query; c < end; c++)
         if (*c == '+' || (*c != '?' && !is_in(*c, HF_HTTP_IN_PATH)))
             return fail(why, 400,
@@ -228,7 +234,8 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t';
 }
 
-/* Turn the lines in [from, end) into pairs at `first`. */
+/* Convert the header lines in [from, end) to a list of pairs that starts at
+ * `first`. */
 static int read_headers(char *first, const char *from, const char *end,
                         enum hf_http_kind kind, const char **why)
 {
@@ -291,7 +298,8 @@ static bool read_length(const char *text, uint64_t *length)
 {
     size_t size = strlen(text);
 
-    /* 18 digits cannot overflow. A leading zero means octal to some. */
+    /* A number of up to 18 digits cannot overflow. A leading zero is refused
+     * because some parsers would read the number as octal. */
     if (size == 0 || size > 18 || strspn(text, "0123456789") != size ||
         (text[0] == '0' && size > 1))
         return false;
@@ -310,7 +318,7 @@ static bool is_host(const char *host)
                         "0123456789-._:[]") == size;
 }
 
-/* What the headers say about the body and the connection. */
+/* The values of the headers that the parser itself must interpret. */
 struct framing {
     const char *host;
     const char *length;

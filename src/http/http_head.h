@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the head of an HTTP message: its first line and its headers. Only for
- * http.c, which finds where the head ends.
+ * Parses the head of an HTTP message, that is, its first line and its headers.
+ * This module is private to src/http; http.c finds where the head ends.
  */
 #ifndef HF_HTTP_HTTP_HEAD_H
 #define HF_HTTP_HTTP_HEAD_H
@@ -9,19 +9,17 @@
 #include "http/http.h"
 
 enum hf_http_in {
-    HF_HTTP_IN_TOKEN, /* the name of a header, and a method */
-    HF_HTTP_IN_PATH,  /* and a query, except for its '?' */
+    HF_HTTP_IN_TOKEN, /* the name of a header, or a method */
+    HF_HTTP_IN_PATH,  /* a path, or a query without its '?' */
     HF_HTTP_IN_VALUE  /* the value of a header */
 };
 
-/* Can all these bytes occur there? */
+/* Are all these bytes allowed in that part of a message? */
 bool hf_http_is_in(const char *text, size_t size, enum hf_http_in where);
 
-/*
- * Read the head, which is `size` bytes and ends with an empty line, and put
- * NULs and decoded text in the place of what was there. Returns 0, or the
- * status for an answer and the reason.
- */
+/* Parse a head of `size` bytes that ends with an empty line. `data` is
+ * overwritten with NUL-terminated, decoded strings. Returns 0 on success, or
+ * else the HTTP status for the refusal, and then sets *why to the reason. */
 int hf_http_head_read(struct hf_http_head *head, enum hf_http_kind kind,
                       char *data, size_t size, const char **why);
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Formats HTTP requests and responses; see http.h. */
 #include <string.h>
 
 #include "http/http.h"
 #include "http/http_head.h"
 
-/* The phrase is only for people; clients look at the number. */
+/* Return the reason phrase for a status. It is only informative, since clients
+ * use the number. */
 static const char *phrase(int status)
 {
     switch (status) {
@@ -61,7 +63,8 @@ static const char *phrase(int status)
     }
 }
 
-/* A line end in a value would let it add headers, or a whole message. */
+/* Append the headers after validating them. A line break in a value would allow
+ * the injection of other headers, or of a whole message. */
 static enum hf_err add_headers(struct hf_buf *to,
                                const struct hf_http_header *headers)
 {
