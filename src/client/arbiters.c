@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Splits a list of arbiter addresses into single transports; see arbiters.h. */
 #include "client/arbiters.h"
 
 #include <stdio.h>

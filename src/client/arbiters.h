@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The single arbiters behind a transport. Any of them can answer a question
- * about locks, but each has a trail and a count of refused tries of its own.
+ * Gives access to the individual arbiters behind a transport. Any arbiter can
+ * answer a request about locks. But each keeps its own trail (history) and its
+ * own count of refused attempts, so some tools must ask all of them.
  */
 #ifndef HF_CLIENT_ARBITERS_H
 #define HF_CLIENT_ARBITERS_H
@@ -9,10 +10,13 @@
 #include "base/sys.h"
 #include "client/transport.h"
 
-/* How many addresses the transport has; 1 for an embedded store. */
+/* Return how many arbiter addresses the transport has. This is 1 for a Unix
+ * socket and for a local SQLite store. */
 size_t hf_arbiters_count(const struct hf_transport *transport);
-/* Open a transport to only one of several addresses. `index` is below their
- * count. The caller closes *one. Errors: those of hf_open. */
+/*
+ * Open a transport to only the arbiter with this index, which must be less than
+ * hf_arbiters_count. The caller closes *one. The errors are those of hf_open.
+ */
 enum hf_err hf_arbiters_open(struct hf_sys *sys,
                              const struct hf_transport *transport, size_t index,
                              struct hf_transport **one, struct hf_error *error);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Blocking requests, and the paging of long lists; see call.h. */
 #include "client/call.h"
 
 #include <poll.h>
@@ -6,8 +7,8 @@
 
 #include "api/page.h"
 
-/* Longer than any store may take for an answer: the embedded one waits 10 s for
- * other processes, and a cluster as long for a new leader. */
+/* This is longer than any store takes to answer. The SQLite store waits up to
+ * 10 s for other processes, and an etcd cluster as long for a new leader. */
 #define ANSWER_LIMIT hf_span_ms(30000)
 
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
@@ -62,7 +63,7 @@ static enum hf_err call_once(struct hf_sys *sys, struct hf_transport *transport,
     return request->error.code;
 }
 
-/* Add all further pages to the answer of a LIST. */
+/* Fetch the remaining pages of a LIST, and merge them into its answer. */
 static enum hf_err follow_pages(struct hf_sys *sys,
                                 struct hf_transport *transport,
                                 struct hf_request *list, struct hf_error *error)
@@ -90,7 +91,10 @@ static enum hf_err follow_pages(struct hf_sys *sys,
     return err;
 }
 
-/* A key with more records than fit into the answer of a SHOW. */
+/*
+ * Handle a SHOW of a key that has too many records for one answer: fetch them
+ * with a paged LIST, and drop the records of other keys with the same prefix.
+ */
 static enum hf_err show_by_pages(struct hf_sys *sys,
                                  struct hf_transport *transport,
                                  struct hf_request *show,

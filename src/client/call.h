@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One request outside of a session, and the wait for its answer. For tools that
- * have nothing else to do meanwhile, on a transport that no session uses.
+ * Blocking calls: send one request outside of a session, and wait for its
+ * answer. This is for tools that have nothing else to do meanwhile. No session
+ * may be using the same transport.
  */
 #ifndef HF_CLIENT_CALL_H
 #define HF_CLIENT_CALL_H
@@ -12,32 +13,39 @@
 #include "base/sys.h"
 #include "client/transport.h"
 
-/* The limit for the later pages of a LIST. An arbiter decodes a page in one
- * turn, while renewals wait. */
+/* The page size for the second and later pages of a LIST. It is small because
+ * an arbiter decodes a whole page in one step, during which renewals wait. */
 enum { HF_CALL_FURTHER_PAGE = 200 };
 
 /*
- * Submits the request and waits for its answer, which the caller clears, also
- * after an error. Only the answer FAILED is an error; the caller checks the
- * others. Errors: that of the answer, or UNAVAILABLE if there was none within
- * 30 s. `error` may be NULL. A LIST with `all`, and a SHOW without a limit, get
- * all their pages.
+ * Submit the request and wait for its answer. The caller clears the request
+ * afterwards, even after an error. Only the answer FAILED counts as an error;
+ * the caller must check for the other answers. Errors: the error in the answer,
+ * or UNAVAILABLE if no answer came within 30 s. `error` may be NULL.
+ *
+ * For a LIST with `all` set, and for a SHOW without a limit, this fetches all
+ * pages and merges them.
  */
 enum hf_err hf_call(struct hf_sys *sys, struct hf_transport *transport,
                     struct hf_request *request, struct hf_error *error);
 
-/* The parts of hf_call, for requests that may take longer. */
+/* Submit a request without waiting. Use this and the next two functions instead
+ * of hf_call for a request that may take longer than 30 s. */
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
                    struct hf_request *request);
-/* False: there is no answer by `until`. */
+/* Wait for the answer to the request. Returns false if there is none by
+ * `until`; the request is then still in progress. */
 bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
                   const struct hf_request *request, struct hf_time until);
+/* Cancel a request that has not been answered. */
 void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
                     struct hf_request *request);
 
-/* `most` for a WATCH: an arbiter cannot send answers of any size. */
+/* Return the value for `most` in a WATCH on this transport. An arbiter needs a
+ * limit, because the size of its answers is bounded. */
 uint32_t hf_call_page_size(const struct hf_transport *transport);
-/* Set `after` and `skip` of an answered WATCH to go on behind its answer. */
+/* Update `after` and `skip` in an answered WATCH, so that submitting it again
+ * returns the events that follow. */
 void hf_call_next_page(struct hf_request *watch);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Gives lockctl access to class files and their fields; see class_review.h. */
 #include "client/class_review.h"
 
 #include "service/class_file.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For lockctl's class commands: the rules in a class file, and whether the file
- * would be trusted.
+ * Reads a class file for the class commands of lockctl, which show its rules
+ * and whether the file would be trusted.
  */
 #ifndef HF_CLIENT_CLASS_REVIEW_H
 #define HF_CLIENT_CLASS_REVIEW_H
@@ -17,18 +17,18 @@
 /* The compiled-in directory of class files. */
 extern const char hf_class_folder[];
 
-/*
- * Read the class `name` from `folder`, even if its file would not be trusted.
- * Errors: USAGE (bad name), CONFIG, NOMEM.
- */
+/* Read the class `name` from `folder`, even if its file would not be trusted.
+ * Errors: USAGE (the name is invalid), CONFIG, NOMEM. */
 enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
                                  const char *name,
                                  struct hf_class_reading *review,
                                  struct hf_error *error);
 
-/* Get name and meaning of the nth field of a class; false after the last. */
+/* Get the name and the description of the class field with the index `n`. Count
+ * `n` up from 0, and stop when this returns false. */
 bool hf_class_review_field(size_t n, const char **name, const char **meaning);
-/* Append the value of the nth field. Errors: those of the buffer. */
+/* Append the value that the field with the index `n` has in `class`. Returns
+ * the buffer's error, if any. */
 enum hf_err hf_class_review_value(const struct hf_class *class, size_t n,
                                   struct hf_buf *to);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Expands the default key template for a command; see command_key.h. */
 #include "client/command_key.h"
 
 #include <stdio.h>

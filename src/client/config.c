@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the client's configuration file and credentials; see config.h. */
 #include "client/config.h"
 
 #include <errno.h>
@@ -17,7 +18,7 @@
 static const struct {
     const char *name;
     size_t offset;
-    const char *words; /* that it may be; NULL: any text */
+    const char *words; /* the allowed values, or NULL for any text */
 } members[] = {
     {"store", offsetof(struct hf_config, store), NULL},
     {"ca", offsetof(struct hf_config, ca), NULL},
@@ -54,7 +55,8 @@ void hf_config_clear(struct hf_config *config)
     *config = (struct hf_config){.store = NULL};
 }
 
-/* A list of strings, with commas in between. NULL: it is none, or too long. */
+/* Join a YAML list of strings with commas. The caller frees the result. Returns
+ * NULL if an item is not a string or is empty, or if the result is too long. */
 static char *join_list(const struct hf_yaml_node *list)
 {
     struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
@@ -70,8 +72,9 @@ static char *join_list(const struct hf_yaml_node *list)
     return hf_buf_take(&text);
 }
 
-static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
-                        struct hf_error *error)
+static enum hf_err read_settings(const struct hf_yaml *yaml,
+                                 struct hf_config *config,
+                                 struct hf_error *error)
 {
     if (yaml->root->kind != HF_YAML_MAP)
         return hf_yaml_error(yaml, yaml->root->mark, error,
@@ -125,7 +128,8 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
     return HF_ERR_OK;
 }
 
-/* The key is last, so a file that is still being copied is refused. */
+/* Split a credentials file into certificate, CAs and key. The key comes last,
+ * so a file that is still being copied lacks it and is refused. */
 static enum hf_err split_pem(const char *file, const char *text,
                              struct hf_config *config, struct hf_error *error)
 {
@@ -157,8 +161,11 @@ void hf_config_credentials_path(const char *path, const char *credentials,
                    credentials);
 }
 
-/* Never advise a store of one's own: the job would not exclude other hosts. */
-static enum hf_err refuse_credentials(const char *file, struct hf_error *error)
+/* Explain how to get access to the credentials. The message must not suggest
+ * using a local store instead, because its locks would not exclude jobs on
+ * other hosts. */
+static enum hf_err explain_unreadable_credentials(const char *file,
+                                                  struct hf_error *error)
 {
     char names[HF_NAMES_SIZE];
     struct stat about;
@@ -170,7 +177,8 @@ static enum hf_err refuse_credentials(const char *file, struct hf_error *error)
             "give it to the group " HF_CREDENTIALS_GROUP " with mode 640, and "
             "to run usermod -aG " HF_CREDENTIALS_GROUP " USER",
             file);
-    /* The last of these is the name of the group, or else its number. */
+    /* The last entry of `names` is then the name of the file's group, or its
+     * number if it has no name. */
     hf_names_of(geteuid(), &about.st_gid, 1, names);
     return hf_error_set(error, HF_ERR_CONFIG,
                         "you may not read %s, which lets this host take locks: "
@@ -192,7 +200,7 @@ enum hf_err hf_config_read_credentials(const char *path,
     hf_config_credentials_path(path, config->credentials, file);
     errnum = hf_file_read(AT_FDCWD, file, &text);
     if (errnum == EACCES)
-        err = refuse_credentials(file, error);
+        err = explain_unreadable_credentials(file, error);
     else if (errnum)
         err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
                                  "cannot read the credentials %s", file);
@@ -202,8 +210,9 @@ enum hf_err hf_config_read_credentials(const char *path,
     return err;
 }
 
-/* Nothing is at `path`. That is in order only if nobody meant a file to be
- * there: without it, jobs take locks that other hosts do not see. */
+/* Decide whether a missing configuration file is an error. It is if there are
+ * signs that a file was intended, because without the file, jobs would take
+ * local locks that other hosts do not see. */
 static enum hf_err check_missing(struct hf_sys *sys, const char *path,
                                  struct hf_error *error)
 {
@@ -260,7 +269,7 @@ enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
     free(bytes);
     if (err)
         return err;
-    err = take(&yaml, config, error);
+    err = read_settings(&yaml, config, error);
     hf_yaml_clear(&yaml);
     if (err)
         hf_config_clear(config);

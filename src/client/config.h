@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * /etc/holdfast/holdfast.yaml: which arbiter the tools of this machine use, and
- * how they prove who they are. `arbiter enroll` writes it. client/open decides
- * whether it counts.
+ * Reads /etc/holdfast/holdfast.yaml, which says which arbiter the tools on this
+ * machine use, and how they authenticate. `arbiter enroll` creates that file.
+ * client/open.h decides whether its store is used, since the command line and
+ * the environment take precedence.
  */
 #ifndef HF_CLIENT_CONFIG_H
 #define HF_CLIENT_CONFIG_H
@@ -13,56 +14,66 @@
 #include "base/sys.h"
 
 #define HF_CONFIG_FILE "/etc/holdfast/holdfast.yaml"
-/* Its members may read the credentials of the host. The package creates it. */
+/* The Unix group whose members may read the host's credentials. The package
+ * creates this group. */
 #define HF_CREDENTIALS_GROUP "holdfast"
 
 enum { HF_CREDENTIALS_PATH_SIZE = 2 * PATH_MAX };
 
-/* Each text is NULL if the file does not have it. */
+/* The settings. A member is NULL if the file does not set it. */
 struct hf_config {
-    char *store; /* as for --store */
-    /* PEM text, or the path of a file with it: who signs the certificates of
-     * arbiters; the certificate of this machine, and its key. */
+    char *store; /* in the same format as --store */
+    /* The CA that signs the certificates of arbiters, this machine's
+     * certificate, and its private key. Each is either PEM text or the path of
+     * a PEM file. */
     char *ca;
     char *certificate;
     char *key;
-    /* Instead of those three: the path of one PEM file with the certificate,
-     * the CAs and the key, in this order. See hf_config_read_credentials. */
+    /* An alternative to the three settings above: the path of one PEM file that
+     * contains the certificate, the CAs and the key, in this order. See
+     * hf_config_read_credentials. */
     char *credentials;
-    /* Instead of a certificate: the path of a file with the service-account
-     * token of a pod. */
+    /* An alternative to a certificate: the path of the file that contains the
+     * service-account token of a Kubernetes pod. */
     char *token_file;
-    /* The SPIFFE IDs that an arbiter may have, with commas in between. They are
-     * checked instead of the host name in `store`. */
+    /*
+     * A comma-separated list of SPIFFE IDs. If it is set, an arbiter's
+     * certificate must have one of these IDs, and its host name is not checked.
+     */
     char *arbiter_id;
-    char *proxy; /* a URL: the forward proxy that leads to the arbiters */
-    /* Defaults for the options of lockrun with these names. */
+    char *proxy; /* the URL of a forward proxy for reaching the arbiters */
+    /* Defaults for the lockrun options of the same names. */
     char *on_failure;
     char *output_on_failure; /* "true" or "false" */
     char *log;               /* "journal", "syslog" or "none" */
 };
 
-/* HF_CONFIG_FILE, or the value of HOLDFAST_CONFIG. */
+/* Return the path of the configuration file: the value of HOLDFAST_CONFIG if
+ * that is set, and otherwise HF_CONFIG_FILE. */
 const char *hf_config_file(void);
 /*
- * Read `path`. Only HF_CONFIG_FILE may be absent, and then sets nothing.
- * Errors: CONFIG (with line and column; also if the file is missing or cannot
- * be read, since a job that falls back to locks of its own machine may run
- * twice), NOMEM. After an error *config is empty.
+ * Read the configuration file `path`. A missing HF_CONFIG_FILE counts as empty.
+ * Any other file that is missing or unreadable is an error, because a job that
+ * fell back to the locks of its own machine could run on two machines at once.
+ * Errors: CONFIG (with line and column where they apply), NOMEM. After an error
+ * *config is empty.
  */
 enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
                            struct hf_config *config, struct hf_error *error);
 /*
  * If `credentials` is set, fill in `ca`, `certificate` and `key` from that
- * file. A relative path begins at the folder of `path`, the configuration file.
- * Errors: CONFIG, NOMEM; the caller still clears *config.
+ * file. `path` is the configuration file, and a relative `credentials` is
+ * resolved against its folder. Errors: CONFIG, NOMEM. The caller must clear
+ * *config even after an error.
  */
 enum hf_err hf_config_read_credentials(const char *path,
                                        struct hf_config *config,
                                        struct hf_error *error);
-/* The file that the setting `credentials` names in the file at `path`. */
+/* Resolve the setting `credentials` against the folder of the configuration
+ * file `path`, and write the result to `to`. */
 void hf_config_credentials_path(const char *path, const char *credentials,
                                 char to[HF_CREDENTIALS_PATH_SIZE]);
+/* Free all settings, and leave *config empty. */
 void hf_config_clear(struct hf_config *config);
 
 #endif

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The arithmetic of a lease's deadline; see deadline.h. */
 #include "client/deadline.h"
 
-/*
- * The part of the TTL that is sacrificed to clocks that run at different rates.
- * 1/128 covers a relative error of 7,812 ppm; even a bad quartz is only off by
- * a few hundred.
- */
+/* The deadline is earlier than the TTL by 1/RATE_SHARE of the TTL, to allow for
+ * clocks that run at different rates. 1/128 covers an error of 7,812 ppm, and
+ * even a bad quartz crystal is off by only a few hundred ppm. */
 #define RATE_SHARE 128
-/* Keepalives per TTL. Two may be lost, and the third still comes in time. */
+/* A lease is renewed this many times per TTL, so there is time to retry a
+ * renewal that fails. */
 #define RENEWALS 3
-/* Retries in the time between two keepalives, once one has failed. */
+/* After a failed renewal, this many retries fit into the usual interval between
+ * two renewals. */
 #define RETRIES 4
 
 static const struct hf_span retry_least = {INT64_C(20000000)};
@@ -61,7 +62,7 @@ bool hf_deadline_grace_fits(struct hf_span ttl, struct hf_span grace)
 {
     int64_t needed = ttl.ns / RENEWALS + 2 * retry_span(ttl).ns;
 
-    /* Written so that nothing can overflow. */
+    /* The comparisons are arranged so that no operation can overflow. */
     return grace.ns >= 0 && needed <= ttl.ns - ttl.ns / RATE_SHARE &&
            grace.ns <= ttl.ns - ttl.ns / RATE_SHARE - needed;
 }

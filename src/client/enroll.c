@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Enrolls this host and renews its certificate. See enroll.h and
+ * docs/internals/enrollment.md.
+ */
 #include "client/enroll.h"
 
 #include <errno.h>
@@ -23,7 +27,8 @@
 
 enum { FILE_MAX = HF_YAML_BYTES_MAX };
 
-/* Who owns a file, and who may read it. An id of -1 is left to the kernel. */
+/* The owner and permissions of a file. An id of -1 leaves that id unchanged, as
+ * in chown(2). */
 struct access {
     uid_t uid;
     gid_t gid;
@@ -32,7 +37,7 @@ struct access {
 
 /* ---- keys and certificates ----------------------------------------------- */
 
-/* NULL if the text has none. */
+/* Return the first certificate in the PEM text, or NULL if there is none. */
 static X509 *read_certificate(const char *pem)
 {
     BIO *bio = BIO_new_mem_buf(pem, -1);
@@ -43,7 +48,8 @@ static X509 *read_certificate(const char *pem)
     return certificate;
 }
 
-/* False: the text has no private key on the curve P-256. */
+/* Extract the public key from a private key in PEM. Returns false if the text
+ * has no P-256 private key. */
 static bool read_public_key(const char *pem, uint8_t to[HF_PUBLIC_KEY_SIZE])
 {
     BIO *bio = BIO_new_mem_buf(pem, -1);
@@ -61,7 +67,8 @@ static bool read_public_key(const char *pem, uint8_t to[HF_PUBLIC_KEY_SIZE])
     return size == HF_PUBLIC_KEY_SIZE;
 }
 
-/* Append a new private key as PEM. False: out of memory. */
+/* Generate a private key, and append it as PEM. Returns false if out of
+ * memory. */
 static bool make_key(struct hf_buf *to)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
@@ -90,7 +97,8 @@ static void clear_secret(struct hf_buf *text)
 
 /* ---- files --------------------------------------------------------------- */
 
-/* The file appears whole, and with its final owner and mode. */
+/* Replace a file atomically. The new file already has its final owner and mode
+ * when it appears. */
 static enum hf_err replace_file(const char *path, const struct hf_buf *text,
                                 struct access access, struct hf_error *error)
 {
@@ -118,7 +126,8 @@ static enum hf_err replace_file(const char *path, const struct hf_buf *text,
                               errnum, "cannot write %s", path);
 }
 
-/* That of the file, or `otherwise` if there is none. */
+/* Return the owner and permissions of the file, or `otherwise` if it does not
+ * exist. */
 static struct access access_of(const char *path, struct access otherwise)
 {
     struct stat about;
@@ -152,7 +161,9 @@ static enum hf_err write_credentials(const struct hf_enrollment_out *answer,
     return err;
 }
 
-/* Two runs at once would make two keys. Returns a descriptor, or -1. */
+/* Take an exclusive flock on the configuration folder, because two concurrent
+ * enrollments would generate two different keys. Returns a descriptor, or -1
+ * after setting `error`. */
 static int lock_folder(struct hf_error *error)
 {
     char folder[HF_CREDENTIALS_PATH_SIZE];
@@ -162,7 +173,7 @@ static int lock_folder(struct hf_error *error)
     if (strchr(folder, '/'))
         folder[strlen(folder) - 1] = '\0';
     if (mkdir(folder, 0755) == 0)
-        (void)chmod(folder, 0755); /* whatever the umask is */
+        (void)chmod(folder, 0755); /* undo the effect of the umask */
     fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd >= 0 && flock(fd, LOCK_EX) == 0)
         return fd;
@@ -180,19 +191,23 @@ struct enrolling {
     const struct hf_join_line *token;
     const char *name;
     gid_t group;
-    struct hf_config config; /* as it was before */
-    struct hf_buf store;     /* the addresses of the token, as a setting */
+    struct hf_config config; /* the settings before the enrollment */
+    struct hf_buf store;     /* the token's addresses, as a value for "store" */
     struct hf_buf key;
-    /* The key is kept here until the credentials have it. If an answer is lost,
-     * the name belongs to this key, and only it can ask again. */
+    /* The file that holds the new key until the credentials are written. If the
+     * arbiter's answer is lost, the host name may already be bound to this key,
+     * and a retry must present the same key. */
     char key_path[HF_CREDENTIALS_PATH_SIZE + sizeof(".key")];
     struct hf_request request;
 };
 
-/* *is_enrolled stays false for a new host, and for one whose certificate has
- * expired. */
-static enum hf_err check_former(struct enrolling *enrolling, bool *is_enrolled,
-                                struct hf_error *error)
+/*
+ * Check that the existing settings allow this enrollment. Sets *is_enrolled if
+ * the host already has a certificate for this name and CA that has not expired.
+ */
+static enum hf_err check_existing_settings(struct enrolling *enrolling,
+                                           bool *is_enrolled,
+                                           struct hf_error *error)
 {
     struct hf_config *config = &enrolling->config;
     char name[HF_HOST_NAME_SIZE] = "";
@@ -225,7 +240,8 @@ static enum hf_err check_former(struct enrolling *enrolling, bool *is_enrolled,
     return HF_ERR_OK;
 }
 
-static enum hf_err need_key(struct enrolling *enrolling, struct hf_error *error)
+static enum hf_err ensure_key(struct enrolling *enrolling,
+                              struct hf_error *error)
 {
     const struct access private = {(uid_t)-1, (gid_t)-1, 0600};
     const char *path = enrolling->key_path;
@@ -248,9 +264,12 @@ static enum hf_err need_key(struct enrolling *enrolling, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* The secret goes only to a server that the token's CA has certified. */
-static enum hf_err ask_arbiter(struct enrolling *enrolling,
-                               struct hf_error *error)
+/*
+ * Send the enrollment request. The token's CA is fetched first and is the only
+ * one trusted, so the secret goes only to a server that this CA has certified.
+ */
+static enum hf_err request_certificate(struct enrolling *enrolling,
+                                       struct hf_error *error)
 {
     static const struct hf_remote_files no_files;
     struct hf_enrollment_in *in = &enrolling->request.in.enrollment;
@@ -275,7 +294,8 @@ static enum hf_err ask_arbiter(struct enrolling *enrolling,
     return err;
 }
 
-/* The two settings go after those that the file has. Nothing is written yet. */
+/* Compose the new configuration file in `text`: the existing contents, followed
+ * by the settings "store" and "credentials". Nothing is written yet. */
 static enum hf_err compose_settings(const struct enrolling *enrolling,
                                     struct hf_buf *text, struct hf_error *error)
 {
@@ -314,7 +334,7 @@ static enum hf_err enroll_anew(struct enrolling *enrolling,
     if (enrolling->store.failed)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     if ((!has_settings && compose_settings(enrolling, &settings, error)) ||
-        need_key(enrolling, error) || ask_arbiter(enrolling, error) ||
+        ensure_key(enrolling, error) || request_certificate(enrolling, error) ||
         write_credentials(&enrolling->request.out.enrollment,
                           enrolling->key.data, secret, result, error) ||
         (!has_settings &&
@@ -352,7 +372,7 @@ enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *token,
     if (lstat(hf_config_file(), &about) == 0 || errno != ENOENT)
         err = hf_config_read(sys, hf_config_file(), &enrolling.config, error);
     if (!err)
-        err = check_former(&enrolling, &is_enrolled, error);
+        err = check_existing_settings(&enrolling, &is_enrolled, error);
     *result = (struct hf_enrolled){.has_changed = false};
     hf_config_credentials_path(
         hf_config_file(),
@@ -370,8 +390,10 @@ enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *token,
 
 /* ---- renewing ------------------------------------------------------------ */
 
-static enum hf_err renew(struct hf_sys *sys, const struct hf_config *config,
-                         struct hf_enrolled *result, struct hf_error *error)
+static enum hf_err renew_certificate(struct hf_sys *sys,
+                                     const struct hf_config *config,
+                                     struct hf_enrolled *result,
+                                     struct hf_error *error)
 {
     const struct access private = {(uid_t)-1, (gid_t)-1, 0600};
     const struct hf_open_options options = {.store = config->store};
@@ -380,10 +402,12 @@ static enum hf_err renew(struct hf_sys *sys, const struct hf_config *config,
     struct hf_transport *transport;
     enum hf_err err;
 
-    /* The arbiter's CA certifies no other kind of key. */
+    /* A key that is not P-256 was not certified by the arbiter's CA, so there
+     * is nothing to renew. */
     if (!read_public_key(config->key, request.in.enrollment.host.public_key))
         return HF_ERR_OK;
-    /* A link stays a link. */
+    /* Resolve symbolic links, so that we replace the file and not a link to
+     * it. */
     hf_config_credentials_path(hf_config_file(), config->credentials, path);
     if (!realpath(path, result->path))
         return hf_error_set_errno(error, HF_ERR_CONFIG, errno, "%s", path);
@@ -410,7 +434,7 @@ enum hf_err hf_renew_credentials(struct hf_sys *sys, struct hf_enrolled *result,
         err = hf_config_read_credentials(hf_config_file(), &config, error);
     if (!err && config.credentials && config.store &&
         strncmp(config.store, "https:", strlen("https:")) == 0)
-        err = renew(sys, &config, result, error);
+        err = renew_certificate(sys, &config, result, error);
     hf_config_clear(&config);
     return err;
 }

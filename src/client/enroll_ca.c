@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Takes a CA certificate from a server's TLS handshake; see enroll_ca.h. */
 #include "client/enroll_ca.h"
 
 #include <stdio.h>
@@ -11,7 +12,7 @@
 
 enum { CONNECT_LIMIT_MS = 10000 };
 
-/* The certificate in `pem` that has the token's fingerprint, or NULL. */
+/* Return the certificate in `pem` that has the token's fingerprint, or NULL. */
 static X509 *find_ca(const char *pem, const struct hf_join_line *token)
 {
     BIO *bio = BIO_new_mem_buf(pem, -1);
@@ -38,8 +39,9 @@ bool hf_pem_has_ca(const char *pem, const struct hf_join_line *token)
     return is_found;
 }
 
-/* Write the certificate anew, so that nothing else of a server that is not
- * trusted yet can come with it. Takes over `ca`. NULL: out of memory. */
+/* Convert the certificate to PEM, and free `ca`. We encode it again instead of
+ * copying the server's text, so that no other data from the untrusted server
+ * can get into the result. Returns NULL if out of memory. */
 static char *print_ca(X509 *ca)
 {
     BIO *bio = BIO_new(BIO_s_mem());
@@ -56,7 +58,8 @@ static char *print_ca(X509 *ca)
     return pem;
 }
 
-/* An arbiter sends its CA as the end of its chain. */
+/* Search the server's certificate chain for the token's CA. An arbiter sends
+ * its CA as the last certificate of its chain. */
 static X509 *find_in_chain(CURL *easy, const struct hf_join_line *token)
 {
     static const char label[] = "Cert:";
@@ -91,7 +94,8 @@ static enum hf_err fetch_from(const char *url, const struct hf_join_line *token,
         curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, 1L);
         curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)CONNECT_LIMIT_MS);
         curl_easy_setopt(easy, CURLOPT_CERTINFO, 1L);
-        /* The fingerprint takes the place of these checks. */
+        /* We have no CA to verify the server with yet. The certificate that we
+         * take from it is verified by its fingerprint instead. */
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
         result = curl_easy_perform(easy);

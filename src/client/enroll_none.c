@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client/enroll.h, for programs without libcurl. */
+/*
+ * The implementation of client/enroll.h for programs without libcurl. Both
+ * functions always fail.
+ */
 #include "client/enroll.h"
 
 enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *token,

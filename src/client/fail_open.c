@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The rules for running a job without a lock; see fail_open.h. */
 #include "client/fail_open.h"
 
 enum hf_failure hf_failure_of(enum hf_err code)
 {
-    /* No default, so that the compiler asks about each new error. */
+    /* The switch has no default, so that the compiler warns when a new error
+     * code is not classified. */
     switch (code) {
     case HF_ERR_UNAVAILABLE:
         return HF_FAILURE_NOBODY_DECIDES;
-    /* The class is gone, or no longer for us. And a freeze should outlast the
-     * arbiter. */
+    /* The class no longer exists, we may no longer use it, or the key is
+     * frozen. These refusals must stay in effect even if the arbiters then
+     * become unreachable. */
     case HF_ERR_CONFIG:
     case HF_ERR_DENIED:
     case HF_ERR_FROZEN:
-        return HF_FAILURE_NO_FOR_GOOD;
+        return HF_FAILURE_REFUSED_PERMANENTLY;
     case HF_ERR_SEALED:
     case HF_ERR_SUSPENDED:
     case HF_ERR_OVERLOADED:
@@ -26,7 +29,7 @@ enum hf_failure hf_failure_of(enum hf_err code)
     case HF_ERR_BUSY:
     case HF_ERR_LOST:
     case HF_ERR_NOT_HELD:
-    /* No arbiter gives the rest. */
+    /* An arbiter never returns the remaining codes. */
     case HF_ERR_OK:
     case HF_ERR_REJECTED:
     case HF_ERR_STALE:
@@ -47,7 +50,8 @@ static enum hf_failure failure_of(const struct hf_session *session)
     return hf_failure_of(hf_session_error(session)->code);
 }
 
-/* A holder that we have seen goes on running, since its class is open. */
+/* If we have seen a holder, we must not start. Its class is open too, so its
+ * job keeps running during the outage. */
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder)
 {
@@ -56,7 +60,7 @@ bool hf_fail_open_may_start(const struct hf_session *session,
 
 bool hf_fail_open_is_withdrawn(const struct hf_session *session)
 {
-    return failure_of(session) == HF_FAILURE_NO_FOR_GOOD;
+    return failure_of(session) == HF_FAILURE_REFUSED_PERMANENTLY;
 }
 
 bool hf_fail_open_may_go_on(const struct hf_session *session)

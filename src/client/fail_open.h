@@ -1,30 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When may a job of a class with `quorum_loss: open` run without a lock? Only
- * while nobody can decide. Pure; lockrun and the simulator both ask here.
+ * Decides when a job may run without a lock. That is allowed only for an "open"
+ * class, one with `quorum_loss: open`, and only while no arbiter with a quorum
+ * answers. The module does no I/O, and lockrun and the simulator both use it.
  */
 #ifndef HF_CLIENT_FAIL_OPEN_H
 #define HF_CLIENT_FAIL_OPEN_H
 
 #include "client/session.h"
 
-/* What an error means for such a class. Each refusal that an arbiter has chosen
- * is a "no"; only the absence of an answer from a quorum opens the class. */
+/* What an error means for a job of an open class. The job may run without a
+ * lock only after HF_FAILURE_NOBODY_DECIDES, which means that no arbiter with a
+ * quorum has answered. Every deliberate refusal by an arbiter is HF_FAILURE_NO.
+ */
 enum hf_failure {
     HF_FAILURE_NOBODY_DECIDES,
     HF_FAILURE_NO,
-    HF_FAILURE_NO_FOR_GOOD /* and the host forgets that the class is open */
+    /* A refusal after which the host must forget that the class is open. */
+    HF_FAILURE_REFUSED_PERMANENTLY
 };
+/* Classify an error code. */
 enum hf_failure hf_failure_of(enum hf_err code);
 
-/* The session has failed before it had the key. May the job of an open class
- * start all the same? `has_seen_holder`: the session was told of somebody who
- * holds the key or waits for it. */
+/* The session has failed before it got the key. May the job of an open class
+ * start anyway? `has_seen_holder` says whether the session has learned of
+ * another client that holds the key or waits for it. */
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder);
-/* After that failure: must the host forget that the class is open? */
+/* After the session has failed, must the host forget that the class is open
+ * (see client/remote_rules.h)? */
 bool hf_fail_open_is_withdrawn(const struct hf_session *session);
-/* May a running job of an open class go on beyond its deadline? */
+/* May the running job of an open class continue past the deadline of its
+ * lease? */
 bool hf_fail_open_may_go_on(const struct hf_session *session);
 
 #endif

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Retries and hedges one request across the arbiters; see failover.h. */
 #include "client/failover.h"
 
 #include "api/wire.h"
 
-/* An arbiter asks its provider for keys at most every 10 s. */
+/* How long to retry while an arbiter fetches a new signing key of the login
+ * provider. It fetches the keys at most once in 10 s. */
 #define NEW_KEY_LIMIT hf_span_ms(15000)
 
-/* A request that cannot be hedged must not go to a dead address. So this one,
- * which can, goes first, unless an arbiter has just answered. */
+/* A request that must not be hedged would wait for its whole timeout at a dead
+ * address. So we first find a live address with this health check, which can be
+ * hedged. The check is skipped if an arbiter has just answered. */
 static const struct hf_http_request probe = {.method = "GET",
                                              .target = "/healthz"};
 
@@ -16,7 +19,8 @@ static void drop_call(struct hf_failover *failover, size_t slot)
     struct hf_http_call *call = &failover->calls[slot];
 
     if (call->conn) {
-        failover->stray_copies += call->is_sent && call->request != &probe;
+        if (call->is_sent && call->request != &probe)
+            failover->stray_copies++;
         failover->http->ops->cancel(failover->http, call);
     }
     hf_buf_clear(&call->answer);
@@ -70,33 +74,39 @@ static void send_attempt(struct hf_failover *failover, size_t slot,
 
 enum outcome { ANSWERED, NOT_DONE, PERHAPS_DONE };
 
-/* Sets the error of a call that is not ANSWERED. */
-static enum outcome judge(const struct hf_http_client *http,
-                          struct hf_http_call *call)
+/* Classify the result of a finished call. Unless the result is ANSWERED,
+ * call->error is set. */
+static enum outcome classify_call(const struct hf_http_client *http,
+                                  struct hf_http_call *call)
 {
     const char *address = http->addresses[call->address];
     bool is_unsettled;
 
     if (!call->status) {
-        (void)hf_error_wrap(&call->error,
-                            call->error.code == HF_ERR_UNAVAILABLE
-                                ? "cannot reach the arbiter at %s"
-                                : "%s",
-                            address);
+        if (call->error.code == HF_ERR_UNAVAILABLE)
+            (void)hf_error_wrap(&call->error, "cannot reach the arbiter at %s",
+                                address);
+        else
+            (void)hf_error_wrap(&call->error, "%s", address);
         return call->is_sent ? PERHAPS_DONE : NOT_DONE;
     }
-    /* 409 and 412 are no errors. A proxy need not know the probe's path. */
+    /* 409 (the key is busy) and 412 (it is not held) are regular answers. The
+     * health check accepts any status below 500, since a proxy may not forward
+     * its path. */
     if (call->status < 300 || call->status == 409 || call->status == 412 ||
         (call->status < 500 && (http->is_local || call->request == &probe)))
         return ANSWERED;
     is_unsettled = hf_wire_read_problem(call->status, call->answer.data,
                                         call->answer.size, &call->error);
-    /* An arbiter said no. Only a person opens a seal, or mends a bug. */
+    /* An arbiter has refused the request, and a retry would not help. That
+     * includes a sealed store and an internal error, both of which need an
+     * operator. */
     if (call->error.code == HF_ERR_SEALED ||
         (call->status <= 500 && call->error.code != HF_ERR_UNAVAILABLE))
         return ANSWERED;
-    /* A proxy refuses this host, and others may get locks. That is no outage,
-     * so it opens no class; but it is worth another try. */
+    /* A proxy has refused this host, while other hosts may still get locks. So
+     * retry, but do not report UNAVAILABLE, which would let the jobs of a
+     * "quorum_loss: open" class run without a lock. */
     if (call->status == 401 || call->status == 403 || call->status == 429)
         call->error.code = HF_ERR_OVERLOADED;
     if (!http->is_local)
@@ -109,16 +119,18 @@ static bool is_refusal(const struct hf_error *error)
     return error->code && error->code != HF_ERR_UNAVAILABLE;
 }
 
-/* The call in this slot is done. True: so is the request. */
-static bool take_call(struct hf_failover *failover, size_t slot,
-                      struct hf_time now)
+/* Handle the finished call in this slot. Returns true if that finishes the
+ * whole request. */
+static bool handle_finished_call(struct hf_failover *failover, size_t slot,
+                                 struct hf_time now)
 {
     struct hf_http_call *call = &failover->calls[slot];
     struct hf_error *cause = &failover->causes[call->address];
     enum outcome outcome;
 
-    /* The connection may be older than our certificate. A request that gets 401
-     * was not carried out, so it can be sent again in any case. */
+    /* After a 401, retry once on a new connection, because the old connection
+     * may have been opened with an earlier certificate. The request was not
+     * carried out, so even an at_most_once request can be repeated. */
     if (call->status == 401 && !failover->http->is_local &&
         !failover->has_reauthenticated) {
         failover->has_reauthenticated = true;
@@ -127,9 +139,10 @@ static bool take_call(struct hf_failover *failover, size_t slot,
         if (call->conn)
             return false;
     }
-    outcome = judge(failover->http, call);
-    /* A name or a load balancer may lead to another arbiter next time. One
-     * that is overloaded is spared the handshakes. */
+    outcome = classify_call(failover->http, call);
+    /* After an error, use a new connection next time, since DNS or a load
+     * balancer may then lead to another arbiter. The exception is an overloaded
+     * arbiter, for which new TLS handshakes would add load. */
     if (call->status)
         failover->http->reconnects[call->address] =
             outcome != ANSWERED &&
@@ -144,11 +157,14 @@ static bool take_call(struct hf_failover *failover, size_t slot,
         failover->sent_at = failover->retry.attempts[slot].sent_at;
         return true;
     }
-    failover->stray_copies += outcome == PERHAPS_DONE && !failover->is_probing;
-    /* An overloaded arbiter may also drop connections. */
+    if (outcome == PERHAPS_DONE && !failover->is_probing)
+        failover->stray_copies++;
+    /* Do not replace an earlier refusal with a connection error. An overloaded
+     * arbiter may also drop connections, and must not then look unreachable. */
     if (call->status || !is_refusal(cause))
         *cause = call->error;
-    /* The provider has a new key, which the arbiter is fetching. */
+    /* Our login token is signed with a new key, which the arbiter is still
+     * fetching. Keep retrying until it has had time for that. */
     if (call->request->as_person && call->status == 503 &&
         outcome == NOT_DONE && call->error.code == HF_ERR_SUSPENDED) {
         failover->retry.plan.retry_for = NEW_KEY_LIMIT;
@@ -168,7 +184,7 @@ bool hf_failover_step(struct hf_failover *failover, struct hf_time now)
         for (slot = 0; slot < HF_RETRY_SLOTS; slot++) {
             if (!failover->calls[slot].conn &&
                 failover->retry.attempts[slot].is_open &&
-                take_call(failover, slot, now))
+                handle_finished_call(failover, slot, now))
                 return true;
         }
         switch (hf_retry_next(&failover->retry, now, &slot)) {
@@ -189,7 +205,8 @@ bool hf_failover_step(struct hf_failover *failover, struct hf_time now)
     }
 }
 
-/* Its code is OK if the address was not tried. */
+/* Return why this address has not answered. The code is OK if the address has
+ * not been tried. */
 static struct hf_error cause_at(const struct hf_failover *failover,
                                 size_t address)
 {

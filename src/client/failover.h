@@ -1,50 +1,63 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One HTTP request to whichever arbiter answers it: the policy of base/retry.h,
- * carried out with a client of client/http.h. No answer, the status 503, and a
- * proxy's own errors are failures. See docs/internals/failover.md.
+ * Sends one HTTP request to whichever arbiter answers it. base/retry.h decides
+ * when and where each attempt is sent, and a client from client/http.h sends
+ * it. An attempt counts as failed if it gets no answer, the status 503, or an
+ * error that a proxy has generated. See docs/internals/failover.md.
  */
 #ifndef HF_CLIENT_FAILOVER_H
 #define HF_CLIENT_FAILOVER_H
 
 #include "client/http.h"
 
-/* How long to wait for an answer if no lease says so. It is enough for a TLS
- * handshake and an answer of 10 s each. */
+/* How long to wait for an answer, unless a lease sets the limit. It allows 10 s
+ * for a TLS handshake and 10 s for the answer. */
 #define HF_FAILOVER_TIMEOUT hf_span_ms(25000)
-/* When a request that only reads also goes to the next address. */
+/* If a read-only request has no answer after this time, it is also sent to the
+ * next address (a hedged request). */
 #define HF_FAILOVER_HEDGE hf_span_ms(1000)
 
-/* The caller sets the first four and zeroes the rest. It must not move. */
+/* The state of one request. The caller sets the first four members and zeroes
+ * the rest. The struct must not be moved while it is in use. */
 struct hf_failover {
     struct hf_http_client *http;
-    struct hf_http_request request; /* may change between two steps */
+    struct hf_http_request request; /* the caller may change it between steps */
     struct hf_retry_plan plan;
-    bool at_most_once; /* not again if it may have been carried out */
+    /* Never repeat the request if an attempt may have been carried out. */
+    bool at_most_once;
 
-    /* The result: an answer, valid until the next begin or clear; or NULL. */
+    /* The result: the call that was answered, or NULL. It is valid until the
+     * next hf_failover_begin or hf_failover_clear. */
     const struct hf_http_call *answer;
-    struct hf_time sent_at; /* of the attempt that was answered */
-    /* Attempts that were sent, and may still take effect. hf_failover_clear
-     * adds those that it cancels; nothing resets it. */
+    struct hf_time sent_at; /* when the answered attempt was sent */
+    /* The number of attempts that were sent without a definite result, and so
+     * may still take effect. hf_failover_clear adds the attempts that it
+     * cancels. The count is never reset. */
     unsigned int stray_copies;
-    bool is_unsettled; /* with at_most_once: it may have been done */
-    bool is_timed_out; /* the timeout of `plan` has passed */
+    /* An at_most_once request has failed, but may have been carried out. */
+    bool is_unsettled;
+    bool is_timed_out; /* the timeout in `plan` has passed */
 
     bool is_probing;
-    bool has_reauthenticated; /* once for each request; see take_call */
+    /* The request has been repeated after a 401, which is done only once. */
+    bool has_reauthenticated;
     struct hf_retry retry;
     struct hf_http_call calls[HF_RETRY_SLOTS];
-    struct hf_error causes[HF_ADDRESSES_MAX]; /* the last of each address */
+    /* The last error of each address. */
+    struct hf_error causes[HF_ADDRESSES_MAX];
 };
 
-/* Also begins it anew. Nothing is sent before the first step. */
+/* Start the request, or restart it. Nothing is sent until the first
+ * hf_failover_step. */
 void hf_failover_begin(struct hf_failover *failover, struct hf_time now);
-/* Call this after each `run` of the client, and at hf_retry_wake_at. True: it
- * is over. */
+/* Handle finished attempts, and send new attempts that are due. Call this after
+ * each `run` of the HTTP client, and at hf_retry_wake_at. Returns true when the
+ * request has been answered or has finally failed. */
 bool hf_failover_step(struct hf_failover *failover, struct hf_time now);
-/* Why there is no answer, or none yet: each address with its cause. The code is
- * UNAVAILABLE only if no arbiter has chosen to refuse. */
+/*
+ * Describe why there is no answer (yet), with the cause for each address. The
+ * code is UNAVAILABLE only if no arbiter has deliberately refused the request.
+ */
 enum hf_err hf_failover_error(const struct hf_failover *failover,
                               struct hf_error *error);
 /* Cancel all attempts, and free the answer. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The JSON members of holds and waiters; see hold_json.h. */
 #include "client/hold_json.h"
 
 #include "api/token.h"

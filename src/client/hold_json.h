@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Holds and waiters as JSON, for lockctl and lockrun: the members that all
- * tools have in common, so that their names and formats agree. The functions
- * add members to the open object.
+ * Writes the JSON members that describe a hold or a waiter. lockctl and lockrun
+ * both use this module, so that their names and formats agree. The
+ * hf_hold_json_* functions add members to the JSON object that is currently
+ * open.
  */
 #ifndef HF_CLIENT_HOLD_JSON_H
 #define HF_CLIENT_HOLD_JSON_H
@@ -11,14 +12,17 @@
 #include "base/json.h"
 #include "base/utc.h"
 
-/* The start of the hold or wait, as in RFC 3339; "" if it was not recorded. */
+/* Return when the hold or wait began, in the format of RFC 3339, or "" if the
+ * time was not recorded. */
 struct hf_utc_text hf_hold_since(const struct hf_hold_info *info);
 
-/* token, epoch, revision; only for holds and shares. */
+/* Add "token", "epoch" and "revision". Only exclusive and shared holds have a
+ * token. */
 void hf_hold_json_token(struct hf_json *json, uint64_t token);
-/* class, host, pid, uid, program, note, since. */
+/* Add "class", "identity" (if known), "host", "pid", "uid", "program", "note"
+ * and "since". */
 void hf_hold_json_who(struct hf_json *json, const struct hf_hold_info *info);
-/* session, grant. */
+/* Add "session" and "grant". */
 void hf_hold_json_ids(struct hf_json *json, const struct hf_hold_info *info);
 
 #endif

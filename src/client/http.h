@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Single HTTP requests to an arbiter, over a Unix socket (socket.c) or, in
- * programs that link libcurl, over https (https.c). Time limits and retries are
- * in failover.h. Nothing is repeated here, except a request that an idle
- * connection did not take because the arbiter had closed it.
+ * The interface of an HTTP client that sends single requests to an arbiter.
+ * socket.c implements it for a Unix socket, and https.c for https in programs
+ * that link libcurl. Time limits and retries are in failover.h. A client
+ * repeats a request only if it was sent on an idle connection that the arbiter
+ * had already closed.
  */
 #ifndef HF_CLIENT_HTTP_H
 #define HF_CLIENT_HTTP_H
@@ -18,59 +19,66 @@ struct hf_http_request {
     const char *method;
     const char *target;
     const char *body; /* JSON, or NULL */
-    /* https: send the token of lockctl login, if there is one. `submit` then
-     * blocks while that is refreshed. */
+    /* Over https, send the token from "lockctl login" if the user has one.
+     * `submit` then blocks while it refreshes that token. */
     bool as_person;
 };
 
-/* One attempt. It and its request belong to the caller, and must not move until
- * it is done or cancelled. */
+/* One attempt to send a request. The caller owns the call and its request, and
+ * must not move or free them until the call is done or cancelled. */
 struct hf_http_call {
     const struct hf_http_request *request;
-    size_t address; /* index in `addresses` of the client */
+    size_t address; /* an index into the client's `addresses` */
 
-    void *conn;        /* the client's; NULL when the call is done */
-    bool is_sent;      /* the arbiter may have got it */
-    const char *stage; /* until then, for people: "the TLS handshake" */
+    void *conn;   /* private to the client; NULL when the call is done */
+    bool is_sent; /* the arbiter may have received the request */
+    /* Until the request is sent, what the call is waiting for, such as "the TLS
+     * handshake". It is used in error messages. */
+    const char *stage;
 
-    /* The answer: a status, or 0 and the cause in `error`. */
+    /* The result. If `status` is 0, no answer has arrived and `error` says
+     * why. */
     int status;
     struct hf_buf answer;
-    struct hf_span retry_after; /* 0 if there is no such header */
+    struct hf_span retry_after; /* from Retry-After; 0 without that header */
     struct hf_error error;
 };
 
 struct hf_http_client;
 
 struct hf_http_client_ops {
-    /* The call may be done at once. */
+    /* Start a call. It may already be done when this returns. */
     void (*submit)(struct hf_http_client *client, struct hf_http_call *call,
                    struct hf_time now);
-    /* For a call that is not done. The arbiter sees its connection close. */
+    /* Cancel a call that is not done, by closing its connection. */
     void (*cancel)(struct hf_http_client *client, struct hf_http_call *call);
-    /* Do the I/O of all calls: when `fd` is readable, and at `wake_at`. */
+    /* Do the I/O of all calls. Call this when `fd` is readable, and at
+     * `wake_at`. */
     void (*run)(struct hf_http_client *client, struct hf_time now);
-    /* Send a request to this address, and wait up to HF_HTTP_TELL_MS for the
-     * answer: an arbiter drops a request whose client has gone before its turn.
-     * False: another address should be told. */
-    bool (*tell)(struct hf_http_client *client, size_t address,
-                 const struct hf_http_request *request);
+    /*
+     * Send a request to this address, and block for up to HF_HTTP_TELL_MS until
+     * it is answered. The answer is discarded. We wait only because an arbiter
+     * drops a queued request whose client has disconnected. Returns false if
+     * the caller should try another address.
+     */
+    bool (*send_and_wait)(struct hf_http_client *client, size_t address,
+                          const struct hf_http_request *request);
+    /* Close all connections and free the client. */
     void (*close)(struct hf_http_client *client);
 };
 
 struct hf_http_client {
     const struct hf_http_client_ops *ops;
-    int fd; /* of epoll(7) */
+    int fd; /* an epoll(7) descriptor */
     struct hf_time wake_at;
     const char *addresses[HF_ADDRESSES_MAX];
-    /* Set by the caller: the next call there needs a new connection, and the
-     * credentials as they are now. */
+    /* The caller sets an entry to make the next call to that address read the
+     * credentials again and open a new connection. */
     bool reconnects[HF_ADDRESSES_MAX];
     struct hf_endpoints endpoints;
-    bool is_local; /* no connection is ever lost in silence */
+    /* The client uses a Unix socket, where a lost connection is always
+     * reported. */
+    bool is_local;
 };
-
-/* `path` is copied. NULL: out of memory or descriptors. */
-struct hf_http_client *hf_socket_client_new(const char *path);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* HTTP over TLS, with libcurl. https.h says which programs link this file. */
+/*
+ * The HTTP client for https, implemented with libcurl's multi interface.
+ * https.h says which programs link this file.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -20,40 +23,44 @@
 
 enum { READ_MS = 1000, PEM_MAX = 65536 };
 
-/* What is known about one address. While its name cannot be looked up, the IP
- * address that answered last is used, so that a job outlives its name servers.
- * The certificate is checked against the name all the same. */
+/* The state of one arbiter address. While DNS fails for its name, we connect to
+ * the IP address that answered last, so that a job survives an outage of the
+ * name servers. The certificate is still checked against the name. */
 struct host {
-    char last_ip[64];  /* as for CURLOPT_CONNECT_TO; "": none */
-    bool uses_last_ip; /* for the next call */
+    char last_ip[64];  /* in the format of CURLOPT_CONNECT_TO, or "" */
+    bool uses_last_ip; /* the next call skips DNS and uses last_ip */
 };
 
 struct https_client {
-    struct hf_http_client client; /* first */
+    struct hf_http_client client; /* must be first */
     CURLM *multi;
     struct hf_time now;
     char *store;
     char *addresses; /* "https://a:1", NUL, "https://b:2", NUL */
     struct host hosts[HF_ADDRESSES_MAX];
     struct hf_config config;
-    struct hf_time read_at; /* when to read that again */
-    char *arbiter_id;       /* as it was at first: connections point to it */
+    struct hf_time read_at; /* when to read the configuration again */
+    /* The setting arbiter_id as it was at the start. It is never reloaded,
+     * because open connections point to it. */
+    char *arbiter_id;
     struct hf_error provider_trouble; /* see hf_login_token */
 };
 
-/* One request of libcurl. */
+/* The libcurl state of one call. */
 struct transfer {
     struct hf_http_call *call;
     struct host *host;
     CURL *easy;
     struct curl_slist *headers;
-    struct curl_slist *connect_to; /* NULL: by name */
-    char *arbiter_id; /* borrowed; NULL: the host name is checked */
+    struct curl_slist *connect_to; /* the IP address to use, or NULL for DNS */
+    /* The SPIFFE IDs to accept, borrowed from the client. If NULL, the host
+     * name is checked instead. */
+    char *arbiter_id;
     bool has_proxy;
     char why[CURL_ERROR_SIZE];
 };
 
-static struct https_client *own(struct hf_http_client *client)
+static struct https_client *https_client_of(struct hf_http_client *client)
 {
     return (struct https_client *)client;
 }
@@ -78,7 +85,8 @@ static int before_connect(void *context, curl_socket_t fd, curlsocktype type)
     struct transfer *transfer = context;
 
     (void)type;
-    (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* or the job would inherit it */
+    /* Keep the job from inheriting the socket. */
+    (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
     transfer->call->stage = transfer->has_proxy
                                 ? "the connection through the proxy"
                                 : "the connection";
@@ -144,7 +152,8 @@ static int set_timer(CURLM *multi, long ms, void *context)
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* A setting is PEM text, or the path of a file. */
+/* Pass a setting to libcurl, with the option `as_text` if the value is PEM
+ * text, and with `as_file` if it is a path. */
 static void set_pem(CURL *easy, CURLoption as_file, CURLoption as_text,
                     const char *value)
 {
@@ -163,9 +172,9 @@ static void set_pem(CURL *easy, CURLoption as_file, CURLoption as_text,
 
 /*
  * If a setting is a path, replace it with the PEM text in that file. libcurl
- * keeps a connection while its settings are the same, so with a path it would
- * go on showing a certificate that has long been replaced. False: the file has
- * no PEM text at the moment.
+ * reuses a connection as long as its options are the same, so with a path it
+ * would keep using a certificate that has been replaced in the file. Returns
+ * false if the file does not contain PEM text at the moment.
  */
 static bool load_pem(char **setting)
 {
@@ -185,12 +194,13 @@ static bool load_pem(char **setting)
         free(*setting);
         *setting = pem;
     }
-    /* A bundle as large as that of the system stays a path. */
+    /* A file that is too large, such as the system's CA bundle, is passed to
+     * libcurl by its path. */
     return pem || errnum == EFBIG;
 }
 
-/* The certificate and its key are two files, which change one after the other.
- */
+/* Do the newly read certificate and key belong together? They may not, because
+ * their two files are replaced one after the other. */
 static bool has_usable_pair(const struct hf_config *fresh,
                             const struct hf_config *used)
 {
@@ -202,8 +212,9 @@ static bool has_usable_pair(const struct hf_config *fresh,
            hf_is_key_of(fresh->certificate, fresh->key);
 }
 
-/* A job may outlive the certificate that it began with. A file that is being
- * replaced, is broken, or names another store changes nothing. */
+/* Read the credentials again, since a job may run for longer than its
+ * certificate is valid. The old credentials stay in use if the files are
+ * incomplete or invalid, or if the configuration now names another store. */
 static void read_credentials(struct https_client *client)
 {
     struct hf_config config;
@@ -235,7 +246,8 @@ static void transfer_free(struct transfer *transfer)
     free(transfer);
 }
 
-/* How the arbiter is reached. False: out of memory. */
+/* Set the options for reaching the arbiter: IP address, certificates and proxy.
+ * Returns false if out of memory. */
 static bool set_route(const struct hf_config *config, struct transfer *transfer)
 {
     struct host *host = transfer->host;
@@ -245,22 +257,25 @@ static bool set_route(const struct hf_config *config, struct transfer *transfer)
         transfer->connect_to = curl_slist_append(NULL, host->last_ip);
     host->uses_last_ip = false;
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, transfer->connect_to);
-    /* Or all attempts would wait for the same silent address of the name. */
+    /* If the name has several IP addresses, try them in random order. Otherwise
+     * every attempt would wait for the same unresponsive address. */
     curl_easy_setopt(easy, CURLOPT_DNS_SHUFFLE_ADDRESSES, 1L);
-    /* Otherwise libcurl trusts the CAs of the system as well. */
+    /* Clear the CA directory, or else libcurl would also trust the system's
+     * CAs. */
     if (config->ca)
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     set_pem(easy, CURLOPT_CAINFO, CURLOPT_CAINFO_BLOB, config->ca);
     set_pem(easy, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB, config->certificate);
     set_pem(easy, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB, config->key);
-    /* https_proxy and no_proxy are meant for the job. */
+    /* Ignore the variables https_proxy and no_proxy, which are meant for the
+     * job and not for us. */
     transfer->has_proxy = config->proxy != NULL;
     return !curl_easy_setopt(easy, CURLOPT_PROXY,
                              config->proxy ? config->proxy : "") &&
            !curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
 }
 
-static void follow_stages(struct transfer *transfer)
+static void set_stage_callbacks(struct transfer *transfer)
 {
     CURL *easy = transfer->easy;
 
@@ -269,7 +284,8 @@ static void follow_stages(struct transfer *transfer)
     curl_easy_setopt(easy, CURLOPT_RESOLVER_START_DATA, transfer);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, before_connect);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, transfer);
-    /* The host name may go unchecked only if before_handshake is called. */
+    /* Turn off the host name check only if libcurl has accepted the callback
+     * before_handshake, which checks the SPIFFE ID instead. */
     if (!curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, before_handshake) &&
         !curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, transfer) &&
         transfer->arbiter_id)
@@ -278,7 +294,8 @@ static void follow_stages(struct transfer *transfer)
     curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer->call);
 }
 
-static bool set_up(const struct https_client *client, struct transfer *transfer)
+static bool set_up_transfer(const struct https_client *client,
+                            struct transfer *transfer)
 {
     struct hf_http_call *call = transfer->call;
     const struct hf_http_request *request = call->request;
@@ -297,7 +314,7 @@ static bool set_up(const struct https_client *client, struct transfer *transfer)
     if (!is_set || !set_route(&client->config, transfer) ||
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method))
         return false;
-    follow_stages(transfer);
+    set_stage_callbacks(transfer);
     curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT,
                      (long)client->client.reconnects[call->address]);
     curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
@@ -310,7 +327,7 @@ static bool set_up(const struct https_client *client, struct transfer *transfer)
            !curl_easy_setopt(easy, CURLOPT_COPYPOSTFIELDS, request->body);
 }
 
-/* NULL: out of memory. */
+/* Create the transfer for a call. Returns NULL if out of memory. */
 static struct transfer *transfer_new(struct https_client *client,
                                      struct hf_http_call *call)
 {
@@ -323,13 +340,14 @@ static struct transfer *transfer_new(struct https_client *client,
     transfer->host = &client->hosts[call->address];
     transfer->arbiter_id = client->arbiter_id;
     transfer->easy = curl_easy_init();
-    if (set_up(client, transfer))
+    if (set_up_transfer(client, transfer))
         return transfer;
     transfer_free(transfer);
     return NULL;
 }
 
-/* Kubernetes replaces the file long before the token in it expires. */
+/* Read the pod's token. It is read for every request, because Kubernetes
+ * replaces the file well before the token expires. */
 static enum hf_err read_pod_token(const char *path,
                                   char token[HF_LOGIN_TOKEN_SIZE],
                                   struct hf_error *error)
@@ -348,8 +366,8 @@ static enum hf_err read_pod_token(const char *path,
                   : HF_ERR_OK;
 }
 
-/* Send the token of this pod, or of the user's login if the request needs it.
- */
+/* Add a bearer token to the request: the pod's token if one is configured, or
+ * else the user's login token if the request needs it. */
 static enum hf_err add_token(struct https_client *client,
                              struct transfer *transfer)
 {
@@ -372,7 +390,7 @@ static enum hf_err add_token(struct https_client *client,
 static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
                          struct hf_time now)
 {
-    struct https_client *client = own(self);
+    struct https_client *client = https_client_of(self);
     struct transfer *transfer;
 
     client->now = now;
@@ -392,22 +410,22 @@ static void https_cancel(struct hf_http_client *self, struct hf_http_call *call)
 {
     struct transfer *transfer = call->conn;
 
-    curl_multi_remove_handle(own(self)->multi, transfer->easy);
+    curl_multi_remove_handle(https_client_of(self)->multi, transfer->easy);
     transfer_free(transfer);
 }
 
-static bool https_tell(struct hf_http_client *self, size_t address,
-                       const struct hf_http_request *request)
+static bool https_send_and_wait(struct hf_http_client *self, size_t address,
+                                const struct hf_http_request *request)
 {
     struct hf_http_call call = {.request = request, .address = address};
-    struct transfer *transfer = transfer_new(own(self), &call);
+    struct transfer *transfer = transfer_new(https_client_of(self), &call);
     long status = 0;
 
     if (!transfer)
         return false;
     hf_buf_init(&call.answer, 1 << 16);
     curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)HF_HTTP_TELL_MS);
-    if (!add_token(own(self), transfer) &&
+    if (!add_token(https_client_of(self), transfer) &&
         curl_easy_perform(transfer->easy) == CURLE_OK)
         curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     hf_buf_clear(&call.answer);
@@ -417,7 +435,7 @@ static bool https_tell(struct hf_http_client *self, size_t address,
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void take_answer(struct transfer *transfer)
+static void handle_answer(struct transfer *transfer)
 {
     struct host *host = transfer->host;
     curl_off_t after = 0;
@@ -430,18 +448,21 @@ static void take_answer(struct transfer *transfer)
     transfer->call->status = (int)status;
     if (after > 0 && after <= UINT16_MAX)
         transfer->call->retry_after = hf_span_ms(1000 * after);
-    /* Keep a connection that works. */
+    /* If the remembered IP address has worked, keep using it, so that its
+     * connection is reused. */
     host->uses_last_ip = transfer->connect_to && status < 500;
     if (ip && *ip && !transfer->has_proxy)
         snprintf(host->last_ip, sizeof(host->last_ip),
                  strchr(ip, ':') ? "::[%s]:" : "::%s:", ip);
 }
 
-static void take_failure(struct transfer *transfer, CURLcode result)
+static void handle_failure(struct transfer *transfer, CURLcode result)
 {
     struct hf_http_call *call = transfer->call;
     const char *why = hf_curl_why(result, transfer->why);
-    /* With TLS 1.3 it comes after the handshake, and has no code of its own. */
+    /* Detect that the server has rejected our certificate. With TLS 1.3 its
+     * alert arrives after the handshake, and libcurl has no error code for it,
+     * so we match the message. */
     const char *alert = strstr(why, " alert ");
 
     if (alert && (strstr(alert, "certificate") || strstr(alert, "unknown ca") ||
@@ -463,9 +484,10 @@ static void take_failure(struct transfer *transfer, CURLcode result)
                        call->stage, why);
 }
 
-/* A thread that looks up a name inherits our signal mask, and may outlive its
- * request. It must not take the signal that a job has ended. */
-static void pump(struct https_client *client)
+/* Let libcurl do its I/O, with all signals blocked. libcurl's resolver threads
+ * inherit the signal mask and can outlive their requests. They must not receive
+ * signals such as the SIGCHLD of the job. */
+static void run_curl(struct https_client *client)
 {
     struct epoll_event event;
     sigset_t all, before;
@@ -489,12 +511,12 @@ static void pump(struct https_client *client)
 
 static void https_run(struct hf_http_client *self, struct hf_time now)
 {
-    struct https_client *client = own(self);
+    struct https_client *client = https_client_of(self);
     CURLMsg *message;
     int left;
 
     client->now = now;
-    pump(client);
+    run_curl(client);
     while ((message = curl_multi_info_read(client->multi, &left))) {
         struct transfer *transfer;
         char *private;
@@ -502,16 +524,16 @@ static void https_run(struct hf_http_client *self, struct hf_time now)
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &private);
         transfer = (struct transfer *)(void *)private;
         if (message->data.result == CURLE_OK)
-            take_answer(transfer);
+            handle_answer(transfer);
         else
-            take_failure(transfer, message->data.result);
+            handle_failure(transfer, message->data.result);
         https_cancel(self, transfer->call);
     }
 }
 
 static void https_close(struct hf_http_client *self)
 {
-    struct https_client *client = own(self);
+    struct https_client *client = https_client_of(self);
 
     if (client->multi)
         curl_multi_cleanup(client->multi);
@@ -528,14 +550,14 @@ static const struct hf_http_client_ops https_ops = {
     .submit = https_submit,
     .cancel = https_cancel,
     .run = https_run,
-    .tell = https_tell,
+    .send_and_wait = https_send_and_wait,
     .close = https_close,
 };
 
 /* ---- opening ------------------------------------------------------------- */
 
-static enum hf_err split(struct https_client *client, const char *store,
-                         struct hf_error *error)
+static enum hf_err split_addresses(struct https_client *client,
+                                   const char *store, struct hf_error *error)
 {
     char *save = NULL;
 
@@ -561,7 +583,7 @@ static enum hf_err split(struct https_client *client, const char *store,
     return HF_ERR_OK;
 }
 
-static enum hf_err take_arbiter_id(struct https_client *client, const char *id,
+static enum hf_err copy_arbiter_id(struct https_client *client, const char *id,
                                    struct hf_error *error)
 {
     if (!hf_can_check_spiffe_id())
@@ -586,14 +608,14 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
     client->client.ops = &https_ops;
     client->client.wake_at = HF_TIME_NEVER;
     client->client.fd = epoll_create1(EPOLL_CLOEXEC);
-    err = split(client, store, error);
+    err = split_addresses(client, store, error);
     if (!err && client->client.fd >= 0 &&
         curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK)
         client->multi = curl_multi_init();
     if (!err && !client->multi)
         err = hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot start libcurl");
     if (!err && config->arbiter_id)
-        err = take_arbiter_id(client, config->arbiter_id, error);
+        err = copy_arbiter_id(client, config->arbiter_id, error);
     if (err) {
         https_close(&client->client);
         return err;
@@ -610,5 +632,5 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
 
 void hf_https_prepare(void)
 {
-    /* This program has libcurl already. */
+    /* This program links libcurl, so it does not need to replace itself. */
 }

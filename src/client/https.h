@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * HTTP clients for https. libcurl would double the time that lockrun needs to
- * start, so lockrun links https_other.c instead of https.c. There, this
- * function replaces the process with lockrun-https.
+ * Creates an HTTP client for https. Loading libcurl would double the start-up
+ * time of lockrun, so lockrun links https_other.c instead of https.c. In that
+ * implementation, hf_https_client_new replaces the process with the program
+ * lockrun-https, which does link libcurl.
  */
 #ifndef HF_CLIENT_HTTPS_H
 #define HF_CLIENT_HTTPS_H
@@ -11,14 +12,15 @@
 #include "client/http.h"
 
 /*
- * `store` is a list of "https://HOST:PORT" with commas. Takes over the texts of
- * `config` if it succeeds. Errors: USAGE, CONFIG, NOMEM, UNAVAILABLE (the other
- * program is not installed).
+ * Create a client for `store`, a comma-separated list of "https://HOST:PORT".
+ * On success it takes over the strings of `config`, and leaves *config empty.
+ * Errors: USAGE, CONFIG, NOMEM, UNAVAILABLE (lockrun-https is not installed).
  */
 enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error);
-/* Replace the process now, if the function above would. Reports no error. */
+/* If hf_https_client_new would replace the process, do that now. If that fails,
+ * this returns without reporting the error. */
 void hf_https_prepare(void);
 
 #endif

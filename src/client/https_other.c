@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* https, for programs without libcurl: become NAME-https, which has it. */
+/*
+ * The implementation of https.h for programs that do not link libcurl. It
+ * replaces the process with the program NAME-https, which does.
+ */
 #include "client/https.h"
 
 #include <errno.h>
@@ -15,9 +18,9 @@
 
 enum { WORDS_BYTES_MAX = 8 << 20 };
 
-/* The command line as it was given. The caller's argv may be in another order
- * by now. NULL if it cannot be read. */
-static char **read_words(void)
+/* Read the original command line from /proc, because option parsing may have
+ * reordered the caller's argv. Returns NULL if it cannot be read. */
+static char **read_command_line(void)
 {
     struct hf_buf text = HF_BUF_INIT(WORDS_BYTES_MAX);
     char **words = NULL;
@@ -31,9 +34,9 @@ static char **read_words(void)
     return words;
 }
 
-/* Returns only if it fails, with an errno. argv[0] may be the name of a link.
- */
-static int become(char **words, char path[PATH_MAX])
+/* Execute NAME-https. NAME comes from /proc/self/exe, because argv[0] may be
+ * the name of a link. This returns only on failure, with an errno. */
+static int exec_https_helper(char **words, char path[PATH_MAX])
 {
     char name[NAME_MAX + 1];
 
@@ -48,7 +51,7 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error)
 {
-    char **words = read_words();
+    char **words = read_command_line();
     char path[PATH_MAX] = "";
     int errnum;
 
@@ -59,7 +62,7 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                             "store \"%.200s\": cannot read /proc/self/cmdline, "
                             "which https needs",
                             store);
-    errnum = become(words, path);
+    errnum = exec_https_helper(words, path);
     if (errnum == ENOENT)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Checks key pairs and SPIFFE IDs with OpenSSL; see https_trust.h. */
 #include "client/https_trust.h"
 
 #include <stdio.h>
@@ -43,8 +44,8 @@ bool hf_can_check_spiffe_id(void)
     return library && hf_begins_with(library, ours);
 }
 
-/* By the X509-SVID specification, a workload has exactly one URI and is no CA.
- */
+/* Does the certificate have one of these SPIFFE IDs? The X509-SVID
+ * specification also requires that it has exactly one URI and is not a CA. */
 static bool has_spiffe_id(X509 *certificate, const char *ids)
 {
     GENERAL_NAMES *names =

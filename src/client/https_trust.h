@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a client of https checks with OpenSSL itself. For programs with libcurl.
+/*
+ * The certificate checks that the https client makes with OpenSSL directly,
+ * because libcurl does not offer them. Only programs with libcurl link this
+ * module.
  */
 #ifndef HF_CLIENT_HTTPS_TRUST_H
 #define HF_CLIENT_HTTPS_TRUST_H
 
 #include <stdbool.h>
 
-/* Does the private key belong to the first certificate? Both are PEM text. */
+/* Does the private key match the first certificate? Both arguments are PEM
+ * text. */
 bool hf_is_key_of(const char *certificate, const char *key);
 
-/* Does libcurl use the OpenSSL that the next function needs? */
+/* Does libcurl use the same major version of OpenSSL as this program?
+ * hf_require_spiffe_id works only if it does. */
 bool hf_can_check_spiffe_id(void);
-/* Let the SSL_CTX `context` accept only a server whose chain is valid and whose
- * SPIFFE ID is among `ids`, which have commas in between and are borrowed. */
+/* Make the SSL_CTX `context` accept only a server whose certificate chain is
+ * valid and whose SPIFFE ID is in the comma-separated list `ids`. `ids` must
+ * outlive the context. */
 void hf_require_spiffe_id(void *context, char *ids);
 
 #endif

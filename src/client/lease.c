@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tracks the renewals and the deadline of a lease; see lease.h. */
 #include "client/lease.h"
 
-/* If we wake this long after a deadline, the process was stalled. */
+/* If we wake up this long after a deadline, we assume that the process was
+ * stalled. */
 #define LATE hf_span_ms(20)
-/* How long a renewal may block: less than the guardian tolerates, and not for
- * long, because signals are not handled meanwhile. */
-#define STAND_LEAST hf_span_ms(50)
-#define STAND_MOST hf_span_ms(1000)
-/* So many slow answers are no accident. */
+/* The bounds for how long a renewal may block. The minimum is less than the
+ * delay that the guardian (the process that kills the job at its deadline)
+ * tolerates. The maximum is short because signals are not handled meanwhile. */
+#define BLOCK_MIN hf_span_ms(50)
+#define BLOCK_MAX hf_span_ms(1000)
+/* After this many slow renewals we conclude that the TTL is too short for this
+ * arbiter. */
 enum { SLOW_RENEWALS_MAX = 5 };
 
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
@@ -50,7 +54,7 @@ void hf_lease_sent(struct hf_lease *lease)
     lease->renew_at = HF_TIME_NEVER;
 }
 
-void hf_lease_unsent(struct hf_lease *lease)
+void hf_lease_cancelled(struct hf_lease *lease)
 {
     lease->renew_at = hf_deadline_renew_at(&lease->deadline);
 }
@@ -59,17 +63,17 @@ bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
                       struct hf_span ttl, struct hf_time now)
 {
     bool is_late = hf_time_reached(hf_deadline_term_at(&lease->deadline), now);
-    bool is_news =
+    bool must_notify =
         (lease->in_doubt || is_late) && lease->verdict == HF_VERDICT_RUN;
 
     lease->deadline.sent_at = sent_at;
     lease->deadline.ttl = ttl;
     lease->renew_at = hf_deadline_renew_at(&lease->deadline);
     lease->in_doubt = false;
-    if (is_news)
-        lease->stood =
+    if (must_notify)
+        lease->stall =
             is_late ? hf_time_since(now, lease->was_due) : hf_span_ms(0);
-    return is_news;
+    return must_notify;
 }
 
 bool hf_lease_failed(struct hf_lease *lease, struct hf_time now)
@@ -80,12 +84,12 @@ bool hf_lease_failed(struct hf_lease *lease, struct hf_time now)
 
 bool hf_lease_lose(struct hf_lease *lease)
 {
-    bool is_news = lease->verdict != HF_VERDICT_KILL;
+    bool must_notify = lease->verdict != HF_VERDICT_KILL;
 
     lease->is_gone = true;
     lease->renew_at = HF_TIME_NEVER;
     lease->verdict = HF_VERDICT_KILL;
-    return is_news;
+    return must_notify;
 }
 
 bool hf_lease_revoke(struct hf_lease *lease, struct hf_time now)
@@ -98,7 +102,8 @@ bool hf_lease_revoke(struct hf_lease *lease, struct hf_time now)
     return true;
 }
 
-/* A renewal during the grace does not make the grace longer. */
+/* Return when to kill the job. A renewal that succeeds after SIGTERM does not
+ * extend the grace period. */
 static struct hf_time kill_at(const struct hf_lease *lease)
 {
     return hf_time_min(lease->kill_due, hf_deadline_kill_at(&lease->deadline));
@@ -128,16 +133,17 @@ bool hf_lease_judge(struct hf_lease *lease, struct hf_time now)
 }
 
 /*
- * A renewal may block while other processes use the store, and nobody watches
- * the job meanwhile. So it must not block for long, or past a deadline. If we
- * are late already, we still try, because perhaps nobody has taken the key.
+ * With a SQLite store, a renewal blocks while other processes use the database,
+ * and we cannot supervise the job meanwhile. So it must not block for long, or
+ * past the next deadline. If that deadline has already passed we still try,
+ * because it is possible that no other process has taken the key.
  */
 struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,
                                     struct hf_time now)
 {
-    struct hf_time least = hf_time_add(now, STAND_LEAST);
+    struct hf_time least = hf_time_add(now, BLOCK_MIN);
     struct hf_time next = has_job ? hf_lease_judge_at(lease) : HF_TIME_NEVER;
-    struct hf_time until = hf_time_add(now, STAND_MOST);
+    struct hf_time until = hf_time_add(now, BLOCK_MAX);
 
     if (hf_time_reached(hf_time_add(next, LATE), now)) {
         until = hf_deadline_retry_at(&lease->deadline, now);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A lease as its holder sees it: when to renew it, when it is in doubt, and
- * when the job gets SIGTERM and SIGKILL. Pure, and knows no requests: session.c
- * sends them, and reports here what came of them.
+ * The holder's view of its lease: when to renew it, and when the job must get
+ * SIGTERM and SIGKILL. A lease is "in doubt" while its last renewal has failed
+ * or is overdue; it is still valid until its deadline. This module does no I/O.
+ * session.c sends the requests, and reports their outcomes here.
  */
 #ifndef HF_CLIENT_LEASE_H
 #define HF_CLIENT_LEASE_H
@@ -11,54 +12,74 @@
 
 #include "client/deadline.h"
 
-/* What must happen to the job. It only ever moves down this list. */
+/* What must happen to the job. The verdict only moves from RUN to TERM to KILL,
+ * never back. */
 enum hf_verdict { HF_VERDICT_RUN, HF_VERDICT_TERM, HF_VERDICT_KILL };
 
-/* Others may read the members; only the functions below change them. */
+/* Other modules may read the members, but only the functions below change
+ * them. */
 struct hf_lease {
     struct hf_deadline deadline;
-    struct hf_time renew_at; /* NEVER: one is under way, or the hold is gone */
-    struct hf_time was_due;  /* when the last renewal was due */
-    struct hf_span stood;    /* see hf_session_stood */
-    struct hf_time kill_due; /* fixed with the verdict TERM */
+    /* When the next renewal is due. It is HF_TIME_NEVER while a renewal is in
+     * flight, and after the hold is lost. */
+    struct hf_time renew_at;
+    struct hf_time was_due;  /* when the most recent renewal was due */
+    struct hf_span stall;    /* see hf_session_stood */
+    struct hf_time kill_due; /* when to kill; set with the verdict TERM */
     enum hf_verdict verdict;
-    unsigned slow_renewals; /* before the job */
-    bool in_doubt;          /* the last renewal failed, or is overdue */
-    bool is_gone;           /* the store has said so */
+    unsigned slow_renewals; /* slow renewals before the job has started */
+    bool in_doubt;          /* the last renewal has failed or is overdue */
+    bool is_gone;           /* the store has reported that the hold is gone */
 };
 
-/* A new lease, asked for at `sent_at`. A negative grace means the default. */
+/* Start tracking a lease whose request was sent at `sent_at`. A negative
+ * `grace` selects the default. */
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
                     struct hf_span ttl, struct hf_span grace);
-/* Is it too old to start a job without renewing it first? */
+/* Is a renewal already due? The lease must then be renewed before a job is
+ * started. */
 bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now);
-/* Call this for each such renewal that is answered. True: so many answers were
- * old at once that the job would never start, and the key never be free. */
+/*
+ * Call this for each answer to such a renewal before the job. Returns true if,
+ * for the fifth time, the next renewal was already due when the answer arrived.
+ * The caller must then give up; otherwise it would keep the key forever without
+ * starting the job.
+ */
 bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
                            struct hf_time now);
-/* A renewal that is still open takes long. True: the doubt begins with it. */
+/* Report that the renewal in flight is taking too long. Returns true if the
+ * lease was not in doubt before. */
 bool hf_lease_overdue(struct hf_lease *lease);
 
-/* A renewal is sent. One of the next five functions follows. */
+/* Report that a renewal has been sent. Report its outcome with one of the next
+ * five functions. */
 void hf_lease_sent(struct hf_lease *lease);
-/* It was cancelled, so it is due again. */
-void hf_lease_unsent(struct hf_lease *lease);
-/* It succeeded. True: that ends a doubt or a stall, and the job may go on. */
+/* Report that the renewal was cancelled. It becomes due again. */
+void hf_lease_cancelled(struct hf_lease *lease);
+/* Report that the renewal sent at `sent_at` has succeeded. Returns true if the
+ * job may continue and the lease had been in doubt or past the time for
+ * SIGTERM. */
 bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
                       struct hf_span ttl, struct hf_time now);
-/* It failed. True: the doubt begins with this one. */
+/* Report that the renewal has failed, and schedule a retry. Returns true if the
+ * lease was not in doubt before. */
 bool hf_lease_failed(struct hf_lease *lease, struct hf_time now);
-/* The hold is gone. True: that has changed the verdict, to KILL. */
+/* Report that the hold is gone. Returns true if this has changed the verdict to
+ * KILL. */
 bool hf_lease_lose(struct hf_lease *lease);
-/* The hold is revoked, but ours until the deadline, so the job gets its grace.
- * True: that has changed the verdict, to TERM. */
+/* Report that an operator has revoked the hold. The key stays ours until the
+ * deadline, so the job gets its grace period. Returns true if this has changed
+ * the verdict to TERM. */
 bool hf_lease_revoke(struct hf_lease *lease, struct hf_time now);
 
-/* While a job runs: check the deadline. True: the verdict has changed. */
+/* Compare `now` with the deadline, and update the verdict. Call this while a
+ * job runs. Returns true if the verdict has changed. */
 bool hf_lease_judge(struct hf_lease *lease, struct hf_time now);
-/* When it will change unless a renewal succeeds; NEVER after KILL. */
+/* Return when the verdict will change next unless a renewal succeeds, or
+ * HF_TIME_NEVER if it is already KILL. */
 struct hf_time hf_lease_judge_at(const struct hf_lease *lease);
-/* Until when a renewal that is sent now may block its caller. */
+/* Return until when a renewal that is sent now may block the calling
+ * process. */
 struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,
                                     struct hf_time now);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Creates lease files, and removes those of killed runs; see lease_file.h. */
 #include "client/lease_file.h"
 
 #include <dirent.h>
@@ -11,15 +12,17 @@
 
 #include "base/hex.h"
 
-/* It exists for every user and survives a logout; /run/user does not. */
+/* /dev/shm is available to every user even without a login session, unlike
+ * /run/user. */
 #define FOLDER "/dev/shm"
 #define PREFIX "holdfast-lease-"
 enum { RANDOM_BYTES = 16 };
-/* A sweep opens the file of every running job, so few starts make one. */
+/* Only one start in this many searches for stale files, because that search
+ * opens the file of every running job. */
 enum { SWEEP_ONE_IN = 64 };
 
-/* Remove a file if it is ours and nobody has it locked. */
-static void sweep_one(struct hf_sys *sys, const char *path)
+/* Remove a file if it belongs to our user and no process has it locked. */
+static void remove_if_stale(struct hf_sys *sys, const char *path)
 {
     int fd =
         sys->open(sys, AT_FDCWD, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
@@ -33,7 +36,7 @@ static void sweep_one(struct hf_sys *sys, const char *path)
     (void)sys->close(sys, fd);
 }
 
-static void sweep(struct hf_sys *sys)
+static void remove_stale_files(struct hf_sys *sys)
 {
     DIR *folder = opendir(FOLDER);
     const struct dirent *entry;
@@ -44,17 +47,15 @@ static void sweep(struct hf_sys *sys)
         if (strncmp(entry->d_name, PREFIX, sizeof(PREFIX) - 1) != 0)
             continue;
         snprintf(path, sizeof(path), FOLDER "/%s", entry->d_name);
-        sweep_one(sys, path);
+        remove_if_stale(sys, path);
     }
     if (folder)
         closedir(folder);
 }
 
-/*
- * The name cannot be guessed, so nobody else can have put a file there. Between
- * its creation and the lock, another lockrun may remove it: then there are no
- * links left, and it is made again.
- */
+/* The name is random, so no other user can have created the file in advance.
+ * Another lockrun may remove the file as stale before we have locked it. Its
+ * link count is then 0, and we create a new file. */
 int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
 {
     uint8_t random[RANDOM_BYTES];
@@ -83,7 +84,7 @@ int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
     if (err)
         hf_lease_file_end(file, sys);
     else if (random[0] % SWEEP_ONE_IN == 0)
-        sweep(sys);
+        remove_stale_files(sys);
     return err;
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A file for LOCK_STATE (state_file.h) if the store has none on this machine.
- * It is in memory, its owner holds a lock on it, and files whose owner was
- * killed are removed by a later run of the same user.
+ * Creates the file for LOCK_STATE (see state_file.h) when the store is remote
+ * and so provides no such file. The file is in /dev/shm, and its owner holds a
+ * lock on it. If the owner is killed, a later run by the same user finds the
+ * file unlocked and removes it.
  */
 #ifndef HF_CLIENT_LEASE_FILE_H
 #define HF_CLIENT_LEASE_FILE_H
@@ -10,13 +11,13 @@
 #include "base/sys.h"
 
 struct hf_lease_file {
-    int fd;     /* -1: none */
-    char *path; /* NULL: none */
+    int fd;     /* -1 if there is no file */
+    char *path; /* NULL if there is no file */
 };
 
-/* Returns 0 or -errno. */
+/* Create and lock a file with a random name. Returns 0 or -errno. */
 int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys);
-/* Remove the file. Does nothing if there is none. */
+/* Remove and close the file. This does nothing if there is no file. */
 void hf_lease_file_end(struct hf_lease_file *file, struct hf_sys *sys);
 
 #endif

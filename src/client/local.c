@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Opens the local transport on a SQLite file; see local.h. */
 #include "client/local.h"
 
 #include <errno.h>
@@ -62,7 +63,8 @@ enum hf_err hf_local_open(struct hf_sys *sys,
     enum hf_err err;
     int failed = sys->boot_id(sys, boot);
 
-    /* The store needs it. If it is hidden, all else seems to be in order. */
+    /* The store needs the boot id. Check it here to give a clear message,
+     * because in a sandbox that hides it, everything else works. */
     if (failed)
         return hf_error_set_errno(
             error, HF_ERR_UNAVAILABLE, -failed,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The local transport: a lock service in this process, on the embedded store,
- * which reads classes from files when they are needed. Tools open it through
- * client/open.h.
+ * The local transport: a lock service that runs inside this process on a SQLite
+ * file (the "embedded store"), and reads class files when it needs them. Tools
+ * open it through client/open.h.
  */
 #ifndef HF_CLIENT_LOCAL_H
 #define HF_CLIENT_LOCAL_H
@@ -12,31 +12,34 @@
 #include "client/open.h"
 #include "client/transport.h"
 
-/* Like hf_open, for a store that is a file. With options->store NULL it opens
- * the default store of the user. */
+/* Like hf_open, for a store that is a SQLite file. If options->store is NULL,
+ * this opens the user's default store. */
 enum hf_err hf_local_open(struct hf_sys *sys,
                           const struct hf_open_options *options,
                           struct hf_transport **transport,
                           struct hf_error *error);
-/* See hf_open_notice. */
+/* Implements hf_open_notice for a local transport. */
 const char *hf_local_notice(struct hf_transport *transport);
-/* See hf_open_trace. */
+/* Implements hf_open_trace for a local transport. */
 const char *hf_local_trace(struct hf_transport *transport);
 
-/*
- * The following are for a process that has only the state file of a session
- * (see hf_session_state_fd) and may outlive its owner. They neither block nor
- * read the database.
- */
+/* The following functions are for a process, such as the guardian, that has
+ * only the state file of a session (see hf_session_state_fd) and may outlive
+ * the session's owner. They do not block, and do not read the database. */
 enum hf_local_lease {
-    HF_LOCAL_STANDS, /* nobody else has the key; the lease may have expired */
-    HF_LOCAL_ENDED,  /* revoked, released, or expired and asked for */
+    /* No other process has the key, although the lease may have expired. */
+    HF_LOCAL_STANDS,
+    /* The hold was revoked or released, or it expired and another process has
+     * asked for the key. */
+    HF_LOCAL_ENDED,
     HF_LOCAL_UNKNOWN
 };
+/* Find out from the state file whether the lease has ended. Returns
+ * HF_LOCAL_UNKNOWN if the file cannot be read. */
 enum hf_local_lease hf_local_lease_stands(struct hf_sys *sys, int state_fd);
-/* Does what hf_session_job does, on behalf of the session's owner, who must not
- * call that at the same time. The cgroup stays the same. Returns 0 or -errno.
- */
+/* Record the phase of the job, like hf_session_job, on behalf of the session's
+ * owner. The owner must not call hf_session_job at the same time. The recorded
+ * cgroup is not changed. Returns 0 or -errno. */
 int hf_local_job_phase(struct hf_sys *sys, int state_fd,
                        enum hf_lease_phase phase);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Passes requests to a lock service in this process; see local_transport.h. */
 #include "client/local_transport.h"
 
 #include <stdlib.h>
@@ -7,12 +8,11 @@
 
 #include "service/names.h"
 
-/*
- * The embedded store answers within the call, or fails if it cannot get its
- * store lock in time. This limit is only a safety net.
- */
+/* The SQLite store answers within the call, or fails if it cannot lock the
+ * database in time. So this limit is not normally reached. */
 #define ANSWER_LIMIT hf_span_ms(60000)
-/* A tool sends one request at a time, but cancelled ones may still clean up. */
+/* A tool sends one request at a time, but cancelled requests may still be
+ * cleaning up, so we allow more operations. */
 enum { OPS_MAX = 64, GROUPS_MAX = 256 };
 
 static struct hf_local *local_of(struct hf_transport *transport)
@@ -20,8 +20,9 @@ static struct hf_local *local_of(struct hf_transport *transport)
     return (struct hf_local *)transport;
 }
 
-/* Our names, if a class has rules about names. NULL: none has, or no memory;
- * then the rules fit nobody. */
+/* Return the user and group names of this process, if any class has rules about
+ * names. Returns NULL otherwise, and also if out of memory, in which case no
+ * rule matches. */
 static const char *own_names(struct hf_local *local)
 {
     gid_t groups[GROUPS_MAX];
@@ -45,7 +46,8 @@ static void local_submit(struct hf_transport *transport,
     struct hf_local *local = local_of(transport);
     struct hf_error error;
 
-    /* The transport sets the user, because the client is not trusted. */
+    /* The transport sets the uid itself, rather than trusting the value in the
+     * request. */
     request->caller.uid = geteuid();
     if (hf_request_row(request)->names_class &&
         hf_classes_need(&local->classes, request->class_name, &error)) {
@@ -77,8 +79,9 @@ static struct hf_request *local_next(struct hf_transport *transport,
 
     if (!request)
         request = hf_service_next(local->service, now, wall);
-    /* That call may have waited for the lock of the embedded store for longer
-     * than a lease lasts, so the caller's `now` may be too old. */
+    /* hf_service_next may have waited for the database lock for longer than a
+     * lease lasts. Give the caller the current time, since its `now` may be
+     * outdated. */
     if (request)
         request->answered_at = local->sys->steady(local->sys);
     return request;
@@ -130,7 +133,8 @@ static const struct hf_transport_ops local_ops = {
     .end = local_end,
 };
 
-/* False if out of memory. */
+/* Set *to to a copy of `text`, unless `text` is NULL or empty. Returns false if
+ * out of memory. */
 static bool copy_text(char **to, const char *text)
 {
     if (!text || !*text)

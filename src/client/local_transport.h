@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The local transport on any store. hf_local_open uses it with the embedded
- * store, and tests with a simulated one. Tools use client/open.h.
+ * The local transport, on top of any store. hf_local_open uses it with the
+ * SQLite store, and tests use it with a simulated store. Tools use
+ * client/open.h instead.
  */
 #ifndef HF_CLIENT_LOCAL_TRANSPORT_H
 #define HF_CLIENT_LOCAL_TRANSPORT_H
@@ -13,23 +14,26 @@
 #include "store/store.h"
 
 struct hf_local {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* must be first */
     struct hf_sys *sys;
     struct hf_service *service;
     struct hf_classes classes;
-    /* Requests that failed here because their class could not be read, oldest
-     * first. */
+    /* Requests that have failed before reaching the service, because their
+     * class could not be read. The oldest is first. */
     struct hf_request_queue answered;
-    char *folder; /* directory of class files; NULL: the compiled-in one */
-    char *names;  /* of this user, for rules; read when a class has any */
-    char *path;   /* the transport's */
+    char *folder; /* the directory of class files, or NULL for the default */
+    /* The user and group names of this process. They are looked up only if a
+     * class has rules about names. */
+    char *names;
+    char *path; /* owns the string that transport.path points to */
 };
 
 /*
- * The transport takes over `store` and closes it. `path` is the path of the
- * store's file, or NULL if it has none. The texts are copied. With
- * read_only nothing is created, not even an epoch record. Returns NULL if out
- * of memory; the caller then still owns the store.
+ * Create a transport on `store`, which the transport takes over and closes.
+ * `classes` is the directory of class files, or NULL. `path` is the store's
+ * file, or NULL if it has none. Both strings are copied. With `read_only`
+ * nothing is created in the store, not even an epoch record. Returns NULL if
+ * out of memory; the caller then still owns the store.
  */
 struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
                                    const char *classes, const char *path,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The device flow, and the file that stores a user's tokens; see login.h. */
 #include "client/login.h"
 
 #include <errno.h>
@@ -21,19 +22,22 @@
 #include "client/remote.h"
 
 enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
-/* Between two polls, as RFC 8628 says; and the most that we agree to. */
+/* The default interval between two polls of the provider, from RFC 8628, and
+ * the longest interval that we accept. */
 enum { INTERVAL_S = 5, INTERVAL_MAX_S = 60 };
-/* Long enough for an arbiter to fetch a new key of the provider. */
+/* How long to retry at the arbiter. This gives it time to fetch a new signing
+ * key of the provider. */
 #define ARBITER_LIMIT hf_span_ms(20000)
 
-/* What the file has. */
+/* The contents of the token file. */
 struct login {
     char client[WORD_SIZE];
     char token_url[HF_URL_SIZE];
     char revoke_url[HF_URL_SIZE];
     char id_token[HF_LOGIN_TOKEN_SIZE];
     char refresh_token[HF_LOGIN_TOKEN_SIZE];
-    int64_t expires_s; /* of the ID token, since 1970; 0: not known */
+    /* When the ID token expires, in seconds since 1970, or 0 if unknown. */
+    int64_t expires_s;
 };
 
 static const struct hf_field login_fields[] = {
@@ -46,7 +50,7 @@ static const struct hf_field login_fields[] = {
     HF_FIELD_END,
 };
 
-/* Any answer of the provider to a form. */
+/* The members that any of the provider's answers to a POST can have. */
 struct reply {
     char error[WORD_SIZE];
     char error_description[HF_URL_SIZE];
@@ -75,26 +79,27 @@ static const struct hf_field reply_fields[] = {
 };
 
 /* The arbiter's answer to GET /login. */
-struct welcome {
+struct login_info {
     char issuer[HF_URL_SIZE];
     char client[WORD_SIZE];
     char scope[HF_URL_SIZE];
     struct hf_login_who who;
 };
 
-static const struct hf_field welcome_fields[] = {
-    HF_FIELD(struct welcome, issuer, TEXT, ALWAYS),
-    HF_FIELD(struct welcome, client, TEXT, ALWAYS),
-    HF_FIELD(struct welcome, scope, TEXT, ALWAYS),
-    HF_FIELD_AS("identity", struct welcome, who.identity, TEXT, OPTIONAL),
-    HF_FIELD_AS("person", struct welcome, who.person, TEXT, OPTIONAL),
+static const struct hf_field login_info_fields[] = {
+    HF_FIELD(struct login_info, issuer, TEXT, ALWAYS),
+    HF_FIELD(struct login_info, client, TEXT, ALWAYS),
+    HF_FIELD(struct login_info, scope, TEXT, ALWAYS),
+    HF_FIELD_AS("identity", struct login_info, who.identity, TEXT, OPTIONAL),
+    HF_FIELD_AS("person", struct login_info, who.person, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
 /* ---- the file ------------------------------------------------------------ */
 
-/* The name depends on the store, so that no other arbiter gets the token.
- * False: the user has no home. */
+/* Write the path of the token file to `to`. The file name depends on the store,
+ * so that a token is never sent to other arbiters. Returns false if the user
+ * has no home directory. */
 static bool path_of(const char *store, char to[PATH_MAX])
 {
     static const uint8_t key[HF_SIPHASH_KEY_SIZE];
@@ -108,9 +113,10 @@ static bool path_of(const char *store, char to[PATH_MAX])
                     hf_siphash(key, store, strlen(store))) < PATH_MAX;
 }
 
-/* Without a file, *login is all zero. */
-static enum hf_err load(const char *path, struct login *login,
-                        struct hf_error *error)
+/* Read the token file. If it does not exist, *login is set to zeros and this
+ * succeeds. */
+static enum hf_err load_login(const char *path, struct login *login,
+                              struct hf_error *error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     char text[FILE_MAX];
@@ -118,7 +124,8 @@ static enum hf_err load(const char *path, struct login *login,
     ssize_t size = -1;
 
     memset(login, 0, sizeof(*login));
-    /* EACCES: HOME is that of another user. */
+    /* EACCES means that HOME is another user's directory, so we have no
+     * login. */
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == EACCES))
         return HF_ERR_OK;
     if (fd < 0)
@@ -137,8 +144,8 @@ static enum hf_err load(const char *path, struct login *login,
     return HF_ERR_OK;
 }
 
-static enum hf_err save(const char *path, const struct login *login,
-                        struct hf_error *error)
+static enum hf_err save_login(const char *path, const struct login *login,
+                              struct hf_error *error)
 {
     char parent[PATH_MAX];
     struct hf_buf text = HF_BUF_INIT(FILE_MAX);
@@ -162,9 +169,10 @@ static enum hf_err save(const char *path, const struct login *login,
 
 /* ---- the provider -------------------------------------------------------- */
 
-/* DENIED: it has refused, see reply->error. */
-static enum hf_err post(const char *url, const char *const *form,
-                        struct reply *reply, struct hf_error *error)
+/* POST a form to the provider. The error DENIED means that the provider has
+ * refused it, and reply->error then has its error code. */
+static enum hf_err post_form(const char *url, const char *const *form,
+                             struct reply *reply, struct hf_error *error)
 {
     reply->error[0] = '\0';
     if (hf_provider_ask(url, form, reply_fields, reply, error))
@@ -176,8 +184,10 @@ static enum hf_err post(const char *url, const char *const *form,
     return HF_ERR_OK;
 }
 
-/* What a refresh leaves out stays. The ID token goes into a header. */
-static void take_tokens(struct login *login, const struct reply *reply)
+/* Store the tokens from a reply. A token that the reply omits keeps its old
+ * value. An ID token with a line break is ignored, because it will be sent in
+ * an HTTP header. */
+static void store_tokens(struct login *login, const struct reply *reply)
 {
     if (reply->id_token[0] && !strpbrk(reply->id_token, "\r\n")) {
         memcpy(login->id_token, reply->id_token, HF_LOGIN_TOKEN_SIZE);
@@ -206,13 +216,13 @@ static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
             interval_s = INTERVAL_MAX_S;
         if (poll(NULL, 0, (int)interval_s * 1000) < 0)
             break;
-        if (!post(login->token_url, form, &reply, error)) {
-            take_tokens(login, &reply);
-            return login->id_token[0]
-                       ? HF_ERR_OK
-                       : hf_error_set(error, HF_ERR_CONFIG,
-                                      "the provider sent no ID token; "
-                                      "oidc.scope must include openid");
+        if (!post_form(login->token_url, form, &reply, error)) {
+            store_tokens(login, &reply);
+            if (login->id_token[0])
+                return HF_ERR_OK;
+            return hf_error_set(error, HF_ERR_CONFIG,
+                                "the provider sent no ID token; "
+                                "oidc.scope must include openid");
         }
         if (strcmp(reply.error, "slow_down") == 0)
             interval_s += INTERVAL_S;
@@ -224,28 +234,28 @@ static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
 }
 
 static enum hf_err device_flow(struct hf_sys *sys,
-                               const struct welcome *welcome,
+                               const struct login_info *login_info,
                                hf_login_invite_fn *invite, struct login *login,
                                struct hf_error *error)
 {
-    const char *const form[] = {"client_id", welcome->client, "scope",
-                                welcome->scope, NULL};
+    const char *const form[] = {"client_id", login_info->client, "scope",
+                                login_info->scope, NULL};
     struct hf_provider provider;
     struct reply device;
 
-    if (hf_provider_discover(welcome->issuer, &provider, error))
+    if (hf_provider_discover(login_info->issuer, &provider, error))
         return error->code;
     if (!provider.device_authorization_endpoint[0])
         return hf_error_set(error, HF_ERR_CONFIG,
                             "%s does not offer the device flow",
-                            welcome->issuer);
-    if (post(provider.device_authorization_endpoint, form, &device, error))
+                            login_info->issuer);
+    if (post_form(provider.device_authorization_endpoint, form, &device, error))
         return error->code;
     if (!device.device_code[0] || !device.verification_uri[0])
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "%s sent no code, or no address to enter it",
-                            welcome->issuer);
-    memcpy(login->client, welcome->client, WORD_SIZE);
+                            login_info->issuer);
+    memcpy(login->client, login_info->client, WORD_SIZE);
     memcpy(login->token_url, provider.token_endpoint, HF_URL_SIZE);
     memcpy(login->revoke_url, provider.revocation_endpoint, HF_URL_SIZE);
     invite(device.verification_uri_complete[0]
@@ -257,9 +267,10 @@ static enum hf_err device_flow(struct hf_sys *sys,
 
 /* ---- the arbiter --------------------------------------------------------- */
 
-static enum hf_err greet(struct hf_sys *sys, struct hf_http_client *http,
-                         bool as_person, struct welcome *welcome,
-                         struct hf_error *error)
+static enum hf_err fetch_login_info(struct hf_sys *sys,
+                                    struct hf_http_client *http, bool as_person,
+                                    struct login_info *login_info,
+                                    struct hf_error *error)
 {
     struct hf_failover failover = {
         .http = http,
@@ -285,8 +296,8 @@ static enum hf_err greet(struct hf_sys *sys, struct hf_http_client *http,
         (void)hf_wire_read_problem(call->status, call->answer.data,
                                    call->answer.size, error);
     else
-        error->code = hf_field_decode(welcome_fields, call->answer.data,
-                                      call->answer.size, welcome, error);
+        error->code = hf_field_decode(login_info_fields, call->answer.data,
+                                      call->answer.size, login_info, error);
     hf_failover_clear(&failover);
     return error->code;
 }
@@ -295,7 +306,7 @@ enum hf_err hf_login(struct hf_sys *sys, const char *store,
                      hf_login_invite_fn *invite, struct hf_login_who *who,
                      struct hf_error *error)
 {
-    struct welcome welcome = {.issuer = ""};
+    struct login_info login_info = {.issuer = ""};
     struct login login = {.client = ""};
     struct hf_http_client *http;
     char path[PATH_MAX];
@@ -307,15 +318,15 @@ enum hf_err hf_login(struct hf_sys *sys, const char *store,
     err = hf_remote_connect(sys, store, &http, error);
     if (err)
         return err;
-    if (greet(sys, http, false, &welcome, error) ||
-        device_flow(sys, &welcome, invite, &login, error) ||
-        save(path, &login, error)) {
+    if (fetch_login_info(sys, http, false, &login_info, error) ||
+        device_flow(sys, &login_info, invite, &login, error) ||
+        save_login(path, &login, error)) {
         err = error->code;
-    } else if (greet(sys, http, true, &welcome, error)) {
+    } else if (fetch_login_info(sys, http, true, &login_info, error)) {
         err = error->code;
         (void)unlink(path);
     } else {
-        *who = welcome.who;
+        *who = login_info.who;
     }
     http->ops->close(http);
     return err;
@@ -331,19 +342,19 @@ enum hf_err hf_logout(const char *store, struct hf_error *error)
 
     if (!path_of(store, path))
         return HF_ERR_OK;
-    (void)load(path, &login, error);
+    (void)load_login(path, &login, error);
     if (unlink(path) != 0 && errno != ENOENT)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot remove %s", path);
     if (login.revoke_url[0] && login.refresh_token[0] &&
-        post(login.revoke_url, form, &reply, error))
+        post_form(login.revoke_url, form, &reply, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "logged out here, but not at the provider: %s",
                             error->text);
     return HF_ERR_OK;
 }
 
-/* A token is needed so rarely that it is refreshed each time. */
+/* We refresh the token on every use, because few requests need a login. */
 enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
                            char to[HF_LOGIN_TOKEN_SIZE], struct hf_error *error)
 {
@@ -354,10 +365,10 @@ enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
     char path[PATH_MAX];
     struct reply reply;
 
-    if (path_of(store, path) && load(path, &login, error))
+    if (path_of(store, path) && load_login(path, &login, error))
         return error->code;
     if (login.refresh_token[0] && !trouble->code) {
-        enum hf_err err = post(login.token_url, form, &reply, error);
+        enum hf_err err = post_form(login.token_url, form, &reply, error);
 
         if (err == HF_ERR_DENIED)
             return hf_error_set(error, err,
@@ -366,12 +377,13 @@ enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
         if (err) {
             *trouble = *error;
         } else {
-            take_tokens(&login, &reply);
-            if (save(path, &login, error))
+            store_tokens(&login, &reply);
+            if (save_login(path, &login, error))
                 return error->code;
         }
     }
-    /* If the provider is away, the old token may still be good. */
+    /* If the provider is unreachable, use the old token unless it has
+     * expired. */
     if (trouble->code && login.expires_s && login.expires_s <= time(NULL))
         return hf_error_set(error, HF_ERR_SUSPENDED,
                             "provider unreachable, so your login cannot be "

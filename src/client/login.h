@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The login of a person: the device flow of RFC 8628, and the file that keeps
- * its tokens, one for each `store` ("https://..."). All calls block. In
- * programs without libcurl they fail; hf_open of such a store starts one that
- * has it.
+ * Logs a user in at the arbiter's OpenID Connect provider, with the device flow
+ * of RFC 8628. The tokens are kept in one file for each `store`
+ * ("https://..."). All functions block. They fail in programs without libcurl,
+ * but hf_open of an https store switches to a program that has libcurl.
  */
 #ifndef HF_CLIENT_LOGIN_H
 #define HF_CLIENT_LOGIN_H
@@ -11,31 +11,38 @@
 #include "api/request.h"
 #include "base/sys.h"
 
-/* The head of a request to the arbiter has 16 KB at most. */
+/* A token must fit into the headers of a request, which the arbiter limits to
+ * 16 KB. */
 enum { HF_LOGIN_TOKEN_SIZE = 12 * 1024 };
 
-/* Who the arbiter says that we are. */
+/* The user's identity, as the arbiter reports it. */
 struct hf_login_who {
     char identity[HF_IDENTITY_SIZE];
-    char person[HF_PERSON_SIZE]; /* "": it is not among the persons */
+    /* The name of the user in the setting "persons", or "". */
+    char person[HF_PERSON_SIZE];
 };
 
-/* Tell the user where to go. Both texts are the provider's: escape them. */
+/*
+ * A callback that tells the user which URL to open and which code to enter
+ * there. Both strings come from the provider, so escape them before printing.
+ */
 typedef void hf_login_invite_fn(const char *url, const char *code);
 
-/* Errors: CONFIG (the arbiter has no provider), DENIED, UNAVAILABLE, NOMEM. */
+/* Log in, wait until the user has confirmed the code, and save the tokens.
+ * Errors: CONFIG (the arbiter has no provider), DENIED, UNAVAILABLE, NOMEM. */
 enum hf_err hf_login(struct hf_sys *sys, const char *store,
                      hf_login_invite_fn *invite, struct hf_login_who *who,
                      struct hf_error *error);
-/* Remove the file, if there is one, and tell the provider. Errors: UNAVAILABLE.
- */
+/* Remove the token file if it exists, and ask the provider to revoke the
+ * refresh token. Error: UNAVAILABLE. */
 enum hf_err hf_logout(const char *store, struct hf_error *error);
 /*
- * For client/https: the ID token, a new one if possible; "" if nobody has
- * logged in. `trouble` starts zeroed, and remembers a provider that did not
- * answer, so that later calls do not wait for it again. Errors: DENIED (the
- * login has ended, or others can read the file), SUSPENDED (the token has
- * expired, and the provider is unreachable), UNAVAILABLE.
+ * Get the user's ID token for client/https.c, refreshing it if possible. `to`
+ * is set to "" if the user has not logged in. Initialize *trouble with zeros
+ * and pass it to every call: it remembers that the provider did not answer, so
+ * that later calls do not wait for it again. Errors: DENIED (the login has
+ * ended, or other users can read the file), SUSPENDED (the token has expired
+ * and the provider is unreachable), UNAVAILABLE.
  */
 enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
                            char to[HF_LOGIN_TOKEN_SIZE],

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client/login.h for programs without libcurl. */
+/*
+ * The implementation of client/login.h for programs without libcurl. Its
+ * functions always fail.
+ */
 #include "client/login.h"
 
 enum hf_err hf_logout(const char *store, struct hf_error *error)

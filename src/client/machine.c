@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Derives a name and a secret from the machine id; see machine.h. */
 #include "client/machine.h"
 
 #include <errno.h>
@@ -10,7 +11,8 @@
 
 enum { ID_SIZE = 32 };
 
-/* As machine-id(5) asks, the id is not used directly. */
+/* machine-id(5) says that the id is confidential, so we use only keyed hashes
+ * of it. */
 static void derive(const char id[ID_SIZE], struct hf_machine *machine)
 {
     static const uint8_t uses[][HF_SIPHASH_KEY_SIZE] = {
@@ -32,7 +34,9 @@ enum hf_err hf_machine_read(struct hf_machine *machine, struct hf_error *error)
         char id[64];
         ssize_t size = hf_proc_read(paths[i], id, sizeof(id));
 
-        /* After a passing error, the same line would get a second name. */
+        /* Fall back to the next id only if this file is missing or forbidden.
+         * After a transient error, the same job would get a different key and
+         * could run twice. */
         if (size < 0 && size != -ENOENT && size != -EACCES)
             return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-size,
                                       "cannot read %s for the lock's name",

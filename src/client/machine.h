@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What tells this machine from others in the keys of its jobs. That must not
- * change while a job runs, as a host name, a certificate or a cluster can. So
- * it is derived from /etc/machine-id, or else from the id of this boot.
+ * Identifies this machine in the keys of its jobs. The value must not change
+ * while a job runs, which rules out the host name, the certificate and the
+ * cluster. So it is derived from /etc/machine-id or, if that is missing, from
+ * the boot id.
  */
 #ifndef HF_CLIENT_MACHINE_H
 #define HF_CLIENT_MACHINE_H
@@ -15,15 +16,16 @@
 enum { HF_MACHINE_NAME_DIGITS = 8 };
 
 struct hf_machine {
-    /* The value of {machine} in a key, in hex digits. Others see it. */
+    /* The value of {machine} in a key template, in hexadecimal. It is
+     * public. */
     char name[HF_MACHINE_NAME_DIGITS + 1];
-    /* Only this machine knows it. Command lines are hashed with it, because
-     * their arguments hold passwords. */
+    /* A hash key that only this machine knows. Command lines are hashed with
+     * it, because their arguments may contain passwords. */
     uint8_t secret[HF_SIPHASH_KEY_SIZE];
 };
 
-/* Machines that have neither id all get the same values. Errors: UNAVAILABLE.
- */
+/* Compute the values for this machine. All machines that have neither a machine
+ * id nor a boot id get the same values. Error: UNAVAILABLE. */
 enum hf_err hf_machine_read(struct hf_machine *machine, struct hf_error *error);
 
 #endif

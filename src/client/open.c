@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses the store, and opens the matching transport; see open.h. */
 #include "client/open.h"
 
 #include <fcntl.h>
@@ -22,15 +23,17 @@ struct hf_store_name hf_store_name(const char *given)
     return (struct hf_store_name){NULL, NULL};
 }
 
-/* A colon before the first slash ends a scheme: the name of an unknown one must
- * not become a file. */
+/* Does the name begin with a scheme, that is, have a colon before its first
+ * slash? A name with an unknown scheme is refused, rather than created as a
+ * file. */
 static bool has_scheme(const char *store)
 {
     return strcspn(store, ":") < strcspn(store, "/");
 }
 
-/* Without its scheme, the name of an arbiter would become a new file, with
- * locks that nobody else sees. */
+/* Refuse a bare word unless a file of that name exists. It is probably the host
+ * name of an arbiter without "https://", and would create a new local store
+ * whose locks no other host sees. */
 static enum hf_err check_name(struct hf_sys *sys, struct hf_store_name name,
                               struct hf_error *error)
 {
@@ -46,7 +49,7 @@ static enum hf_err check_name(struct hf_sys *sys, struct hf_store_name name,
                         name.from, name.text);
 }
 
-/* Does the file say, beyond doubt, where the locks of this machine are? */
+/* Check that the configuration file names the store unambiguously. */
 static enum hf_err check_config(const struct hf_config *config,
                                 struct hf_error *error)
 {
@@ -78,7 +81,9 @@ static enum hf_err open_named(struct hf_sys *sys,
     bool is_local =
         !store || !has_scheme(store) || hf_begins_with(store, "sqlite:");
 
-    /* A lease that is timed with the other kind's clock ends too early. */
+    /* A process must not switch between a local store and an arbiter. They use
+     * different clocks (only an arbiter's counts the time of a suspend), and a
+     * lease that is timed with the wrong clock would end too early. */
     if (sys->has_store && sys->counts_suspension == is_local)
         return hf_error_set(
             error, HF_ERR_CONFIG,

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The only place that decides which lock service a tool talks to: from --store,
- * or else from HOLDFAST_STORE, or else from the file of this machine
- * (client/config.h). Whoever opens one gets a transport, and does not
- * need to know where it leads.
+ * Opens a transport to the lock service. This is the only place that decides
+ * which service a tool uses: the one in --store, or else in HOLDFAST_STORE, or
+ * else in the machine's configuration file (client/config.h). The caller need
+ * not know whether the transport is local or leads to an arbiter.
  */
 #ifndef HF_CLIENT_OPEN_H
 #define HF_CLIENT_OPEN_H
@@ -18,49 +18,55 @@ struct hf_open_options {
     /* The value of --store, or NULL: "sqlite:PATH", an absolute or relative
      * path, "unix:PATH" or "https://HOST:PORT". */
     const char *store;
-    /* Directory of class files; NULL or empty: the compiled-in one. */
+    /* The directory of class files. NULL or "" selects the compiled-in
+     * default. */
     const char *classes;
-    /* How long to wait for access to the store; 0: 10 s. */
+    /* How long to wait for the lock on a SQLite store. 0 means 10 s. */
     struct hf_span lock_limit;
-    bool read_only; /* create and change nothing */
+    bool read_only; /* never create or change anything in the store */
     bool is_strict; /* as in hf_sqlite_options */
 };
 
-/* How the user named a store. */
+/* The store that the user has named, and where the name came from. */
 struct hf_store_name {
-    const char *text; /* NULL: not at all, so it is the user's default store */
+    const char *text; /* NULL if neither source names a store */
     const char *from; /* "--store", "HOLDFAST_STORE" or NULL */
 };
 
-/* `given` is the value of --store, or NULL. Points into the environment. */
+/* Return the store that --store or HOLDFAST_STORE names. `given` is the value
+ * of --store, or NULL. The result points to `given` or into the environment. */
 struct hf_store_name hf_store_name(const char *given);
 
-/* Would hf_open lead to an arbiter? False also if it would fail to find out. */
+/* Would hf_open connect to an arbiter? This also returns false if the
+ * configuration file cannot be read. */
 bool hf_store_is_remote(struct hf_sys *sys, const char *given);
 /*
- * For https, hf_open starts the program anew as another one (client/https.h).
- * A tool calls this first, so that this happens before it has changed signals
- * or descriptors, slept, or read input. Errors are left to hf_open.
+ * For an https store, hf_open may replace the process with another program (see
+ * client/https.h). A tool calls this function first, so that the replacement
+ * happens before the tool has changed signals or descriptors, slept, or read
+ * input. Errors are ignored here, and reported later by hf_open.
  */
 void hf_open_prepare(struct hf_sys *sys, const char *given);
 
-/* Errors: USAGE (no such kind of store), CONFIG (it is in doubt which store is
- * meant), and those of the kind, such as UNAVAILABLE, DENIED, DAMAGED and
- * NOMEM. */
+/* Open a transport, which the caller closes. Errors: USAGE (unknown kind of
+ * store), CONFIG (it is not clear which store is meant), and those of the
+ * store, such as UNAVAILABLE, DENIED, DAMAGED and NOMEM. */
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
                     struct hf_transport **transport, struct hf_error *error);
 
-/* The path of the default store of a user. Except for root, its directory is
- * in HF_USER_STORES, with a name that ends with the user id. */
+/* hf_store_of_user writes the path of a user's default store. For users other
+ * than root, the store is in a subdirectory of HF_USER_STORES whose name ends
+ * with the uid. */
 #define HF_USER_STORES "/var/tmp"
 enum { HF_USER_STORE_SIZE = 64 };
 void hf_store_of_user(uid_t uid, char path[HF_USER_STORE_SIZE]);
 
-/* What the store found and repaired, for people: one notice for each call, or
- * NULL. */
+/* Return the next message about damage that a local store has found or
+ * repaired, for showing to the user, or NULL if there is none. */
 const char *hf_open_notice(struct hf_transport *transport);
-/* What was decided since the last call, and why; see hf_core_trace. NULL if the
- * service is an arbiter, which has a log. */
+/* Return the decisions of the lock service since the last call, with their
+ * reasons; see hf_core_trace. Returns NULL for an arbiter, which writes them to
+ * its own log. */
 const char *hf_open_trace(struct hf_transport *transport);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps a random id for each user in a file on a tmpfs; see owner_id.h. */
 #include "client/owner_id.h"
 
 #include <fcntl.h>
@@ -10,11 +11,13 @@
 
 #include "base/siphash.h"
 
-/* Cron jobs have no /run/user, and a logout can empty /dev/shm (RemoveIPC in
- * logind.conf). But /dev/shm is the only tmpfs in most containers. */
+/* The folders to try, in order. /run/user is not among them because cron jobs
+ * do not have it. /dev/shm comes second because a logout can empty it
+ * (RemoveIPC in logind.conf), but it is the only tmpfs in most containers. */
 static const char *const folders[] = {"/run/lock", "/dev/shm"};
 
-/* Returns a descriptor of the folder, or -1 if it is not on a tmpfs. */
+/* Open a folder. Returns its descriptor, or -1 if it is missing or is not on a
+ * tmpfs. */
 static int open_tmpfs(struct hf_sys *sys, const char *path)
 {
     int folder = sys->open(sys, AT_FDCWD, path, O_PATH | O_DIRECTORY, 0);
@@ -28,7 +31,8 @@ static int open_tmpfs(struct hf_sys *sys, const char *path)
     return -1;
 }
 
-/* Anybody can create a file with our name in these folders. */
+/* Is this a regular file that only our user can access? Any user could have
+ * created a file with our file's name in these folders. */
 static bool is_private(struct hf_sys *sys, int fd)
 {
     struct stat about;
@@ -38,14 +42,16 @@ static bool is_private(struct hf_sys *sys, int fd)
            about.st_nlink == 1;
 }
 
-/* Each process that finds the file empty appends a value, and all of them use
- * the first. So they need no lock. */
+/* Read the value, writing one first if the file is empty. Concurrent processes
+ * need no lock: each appends its own value, and then all use the first value in
+ * the file. */
 static bool read_or_create(struct hf_sys *sys, int fd,
                            uint8_t value[HF_OWNER_ID_SIZE])
 {
     if (sys->pread(sys, fd, value, HF_OWNER_ID_SIZE, 0) == HF_OWNER_ID_SIZE)
         return true;
-    /* With O_APPEND, Linux ignores the offset. */
+    /* The file was opened with O_APPEND, so on Linux pwrite appends and ignores
+     * the offset. */
     return !sys->random(sys, value, HF_OWNER_ID_SIZE) &&
            sys->pwrite(sys, fd, value, HF_OWNER_ID_SIZE, 0) >= 0 &&
            sys->pread(sys, fd, value, HF_OWNER_ID_SIZE, 0) == HF_OWNER_ID_SIZE;
@@ -72,8 +78,9 @@ static bool read_value(struct hf_sys *sys, const char *path,
     return has_value;
 }
 
-/* Containers may share a tmpfs with their host, and a virtual machine may be
- * cloned with its memory. Their host names still differ. */
+/* Mix the host name into the id. A container may share a tmpfs with its host,
+ * and a virtual machine may be cloned together with its memory, but their host
+ * names still differ. */
 static void mix_host_name(const uint8_t value[HF_OWNER_ID_SIZE],
                           uint8_t id[HF_OWNER_ID_SIZE])
 {

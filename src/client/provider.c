@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Blocking requests to an OpenID Connect provider; see provider.h. */
 #include "client/provider.h"
 
 #include <stdio.h>
@@ -7,10 +8,12 @@
 
 #include "http/curl.h"
 
-/* Somebody waits for the answer to a form, and only the arbiter for keys. */
+/* A POST has the shorter limit because a user is waiting for it. The longer
+ * limit mostly applies to the arbiter's background fetch of keys. */
 enum { FORM_LIMIT_MS = 5000, LIMIT_MS = 20000 };
 
-/* False: out of memory. */
+/* URL-encode the form, and make it the body of the request. Returns false if
+ * out of memory. */
 static bool set_form(CURL *easy, const char *const *form)
 {
     struct hf_buf body = HF_BUF_INIT(HF_PROVIDER_ANSWER_MAX);
@@ -50,7 +53,8 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
     }
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS,
                      (long)(form ? FORM_LIMIT_MS : LIMIT_MS));
-    /* Otherwise libcurl trusts the CAs of the system as well. */
+    /* Clear the CA directory, or else libcurl would also trust the system's
+     * CAs. */
     if (options.ca_file && *options.ca_file)
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     result = curl_easy_perform(easy);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Requests to an OpenID Connect provider, with libcurl. Each blocks for up to
- * 20 s, or 5 s with a form. The provider's certificate is checked against those
- * of the system, or those in the file that SSL_CERT_FILE names. Only https is
- * spoken, and no redirection is followed.
+ * Sends requests to an OpenID Connect provider, using libcurl. A GET blocks for
+ * up to 20 s, and a POST for up to 5 s. The provider's certificate is verified
+ * with the system's CAs, or with those in the file that SSL_CERT_FILE names.
+ * Only https is allowed, and redirects are not followed.
  */
 #ifndef HF_CLIENT_PROVIDER_H
 #define HF_CLIENT_PROVIDER_H
@@ -13,7 +13,8 @@
 
 enum { HF_URL_SIZE = 1024, HF_PROVIDER_ANSWER_MAX = 256 * 1024 };
 
-/* The last three are "" if the provider has none. */
+/* The provider's metadata. Each of the three endpoints is "" if the provider
+ * does not offer it. */
 struct hf_provider {
     char issuer[HF_URL_SIZE];
     char jwks_uri[HF_URL_SIZE];
@@ -23,17 +24,21 @@ struct hf_provider {
 };
 
 /*
- * GET `url`, or POST `form`: name, value, ..., NULL. The body is appended to
- * `to`. A POST may have a status from 400 to 499, whose body says what is
- * wrong. Errors of all three: UNAVAILABLE, NOMEM.
+ * GET `url`, or POST to it if `form` is not NULL. `form` alternates names and
+ * values, and ends with NULL. The body of the answer is appended to `to`. For a
+ * POST, a status from 400 to 499 is not an error here, because its body
+ * explains the refusal. Errors, also of the two functions below: UNAVAILABLE,
+ * NOMEM.
  */
 enum hf_err hf_provider_fetch(const char *url, const char *const *form,
                               struct hf_buf *to, struct hf_error *error);
-/* The same, and decode the body into `record`. */
+/* Like hf_provider_fetch, but decode the JSON body into `record` according to
+ * `fields`. */
 enum hf_err hf_provider_ask(const char *url, const char *const *form,
                             const struct hf_field *fields, void *record,
                             struct hf_error *error);
-/* OpenID Connect Discovery 1.0, section 4. */
+/* Fetch the metadata of `issuer`, as in section 4 of OpenID Connect Discovery
+ * 1.0. */
 enum hf_err hf_provider_discover(const char *issuer,
                                  struct hf_provider *provider,
                                  struct hf_error *error);

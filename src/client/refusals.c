@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The file that counts refused attempts for a local store; see refusals.h. */
 #include "client/refusals.h"
 
 #include <string.h>
@@ -9,7 +10,8 @@
 #include "client/local_transport.h"
 #include "store/sqlite/sqlite.h"
 
-/* A writer that was stopped must not hold up the others. */
+/* The wait for the file lock is short, so that a stopped process that holds the
+ * lock cannot block other processes. */
 #define LOCK_LIMIT hf_span_ms(100)
 
 static enum hf_err open_file(struct hf_transport *transport, int *fd,
@@ -21,7 +23,8 @@ static enum hf_err open_file(struct hf_transport *transport, int *fd,
                                  fd, error);
 }
 
-/* The file is sparse, and may end before the set. Returns 0 or -errno. */
+/* Read the set with this number. The file is sparse, and what lies beyond its
+ * end reads as zeros. Returns 0 or -errno. */
 static int read_set(struct hf_sys *sys, int fd, size_t number,
                     struct hf_refusals_set *set)
 {
@@ -42,7 +45,8 @@ static void add_to_file(struct hf_transport *transport, const char *key)
     struct rlimit size;
     int fd;
 
-    /* A write beyond this limit would raise SIGXFSZ. */
+    /* Skip the count if the file could exceed RLIMIT_FSIZE, because such a
+     * write would raise SIGXFSZ. */
     if (getrlimit(RLIMIT_FSIZE, &size) ||
         size.rlim_cur < HF_REFUSALS_SETS * sizeof(set))
         return;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The count of refused tries (api/refusals.h). An arbiter counts by itself. An
- * embedded store has the file PATH.refused, which is never synced, and may be
- * deleted at any time.
+ * Counts the attempts to take a lock that were refused without a wait (see
+ * api/refusals.h). An arbiter keeps this count itself. For a local SQLite
+ * store, this module keeps it in the file PATH.refused, which is never synced
+ * and may be deleted at any time.
  */
 #ifndef HF_CLIENT_REFUSALS_H
 #define HF_CLIENT_REFUSALS_H
@@ -10,11 +11,12 @@
 #include "base/sys.h"
 #include "client/transport.h"
 
-/* Count a refusal, if that is possible. Waits 100 ms at most for other writers.
- */
+/* Count one refused attempt for `key`, if the store is local. Errors are
+ * ignored. This waits at most 100 ms for other writers of the file. */
 void hf_count_refusal(struct hf_transport *transport, const char *key);
-/* Answer a LIST with `refused_ms`; the caller clears it, also after an error.
- * Errors: DENIED, UNAVAILABLE, NOMEM. */
+/* Answer a LIST that has `refused_ms` set, from the file or from the arbiter.
+ * The caller clears the request, even after an error. Errors: DENIED,
+ * UNAVAILABLE, NOMEM. */
 enum hf_err hf_list_refusals(struct hf_sys *sys, struct hf_transport *transport,
                              struct hf_request *list, struct hf_error *error);
 

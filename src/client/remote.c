@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The remote transport: encodes requests as HTTP, chooses their retry policy,
+ * and cleans up after an ACQUIRE that was cancelled or sent more than once. See
+ * remote.h and docs/internals/failover.md.
+ */
 #include "client/remote.h"
 
 #include <stdlib.h>
@@ -9,87 +14,96 @@
 
 enum { TARGET_MAX = 8192 };
 
-/* For how long failures are retried. The longer one outlasts a restart. */
+/* How long failed attempts are retried. RETRY_PATIENT is long enough for an
+ * arbiter to restart. */
 #define RETRY_BRIEF hf_span_ms(2000)
 #define RETRY_PATIENT hf_span_ms(10000)
-/* A write that arrives twice costs more than a read, and takes longer. */
+/* A write is hedged later than a read, because it normally takes longer, and
+ * because a duplicate write costs the store more. */
 #define HEDGE_WRITE hf_span_ms(4000)
-/* The least time for a renewal, however little is left of the lease. */
-#define RENEW_LEAST hf_span_ms(1000)
+/* The minimum timeout of a renewal, however little is left of the lease. */
+#define RENEW_TIMEOUT_MIN hf_span_ms(1000)
 
-/* A request on its way. */
-struct trip {
+/* A request that is in flight, with all its attempts. */
+struct flight {
     struct hf_request *request;
     struct hf_buf target;
     struct hf_buf body;
-    struct hf_time until;      /* the end of the wait of an ACQUIRE */
-    struct hf_time overdue_at; /* see is_overdue of the request */
-    struct trip *next;
+    struct hf_time until;      /* when an ACQUIRE stops waiting for the key */
+    struct hf_time overdue_at; /* when to set request->is_overdue */
+    struct flight *next;
     struct hf_failover failover;
 };
 
 struct remote {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* must be first */
     char *store_name;
     struct hf_sys *sys;
     const struct hf_remote_files *files;
-    struct hf_lease_file file; /* for LOCK_STATE; made for the first session */
+    /* For LOCK_STATE. It is created when the first session is opened. */
+    struct hf_lease_file file;
     struct hf_http_client *http;
-    struct trip *trips;
-    uint8_t secret[HF_SECRET_SIZE]; /* of all our sessions */
-    int64_t ttl_default_ms;         /* of the class that was described last */
-    bool class_has_min_hold;        /* the same */
-    int64_t ttl_ms; /* of the session that is opened with the hold */
-    /* The session that ended with the last release. */
+    struct flight *flights;
+    /* A random secret that proves that a session belongs to this transport. */
+    uint8_t secret[HF_SECRET_SIZE];
+    /* These two come from the answer to the most recent DESCRIBE. */
+    int64_t ttl_default_ms;
+    bool class_has_min_hold;
+    /* The TTL for the session that the arbiter opens together with the hold. */
+    int64_t ttl_ms;
+    /* The id of the session that the arbiter has closed together with its last
+     * release. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request_queue answered;
 };
 
-static struct remote *own(struct hf_transport *transport)
+static struct remote *remote_of(struct hf_transport *transport)
 {
     return (struct remote *)transport;
 }
 
-/* ---- trips --------------------------------------------------------------- */
+/* ---- requests in flight -------------------------------------------------- */
 
-static void trip_free(struct remote *remote, struct trip *trip)
+static void flight_free(struct remote *remote, struct flight *flight)
 {
-    struct trip **at = &remote->trips;
+    struct flight **at = &remote->flights;
 
-    while (*at != trip)
+    while (*at != flight)
         at = &(*at)->next;
-    *at = trip->next;
-    hf_failover_clear(&trip->failover);
-    hf_buf_clear(&trip->target);
-    hf_buf_clear(&trip->body);
-    free(trip);
+    *at = flight->next;
+    hf_failover_clear(&flight->failover);
+    hf_buf_clear(&flight->target);
+    hf_buf_clear(&flight->body);
+    free(flight);
 }
 
-static struct trip *trip_new(struct remote *remote, struct hf_request *request,
-                             struct hf_time now)
+static struct flight *flight_new(struct remote *remote,
+                                 struct hf_request *request, struct hf_time now)
 {
-    struct trip *trip = calloc(1, sizeof(*trip));
+    struct flight *flight = calloc(1, sizeof(*flight));
 
-    if (!trip)
+    if (!flight)
         return NULL;
-    trip->request = request;
-    trip->until =
+    flight->request = request;
+    flight->until =
         request->kind == HF_REQUEST_ACQUIRE
             ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
             : now;
-    trip->overdue_at = HF_TIME_NEVER;
-    trip->failover.http = remote->http;
-    hf_buf_init(&trip->target, TARGET_MAX);
-    hf_buf_init(&trip->body, HF_WIRE_REQUEST_MAX);
-    trip->next = remote->trips;
-    remote->trips = trip;
-    return trip;
+    flight->overdue_at = HF_TIME_NEVER;
+    flight->failover.http = remote->http;
+    hf_buf_init(&flight->target, TARGET_MAX);
+    hf_buf_init(&flight->body, HF_WIRE_REQUEST_MAX);
+    flight->next = remote->flights;
+    remote->flights = flight;
+    return flight;
 }
 
-/* `poll`: how long the arbiter may hold its answer. */
-static void begin(struct trip *trip, struct hf_span poll, struct hf_time now)
+/* Choose the retry policy for the request, and start its attempts. `poll` is
+ * how long the arbiter may deliberately delay its answer. */
+static void begin_attempts(struct flight *flight, struct hf_span poll,
+                           struct hf_time now)
 {
-    const struct hf_request *request = trip->request;
+    const struct hf_request *request = flight->request;
     const struct hf_request_row *row = hf_request_row(request);
     struct hf_span left = hf_time_since(request->needed_by, now);
     struct hf_retry_plan plan = {
@@ -97,7 +111,7 @@ static void begin(struct trip *trip, struct hf_span poll, struct hf_time now)
         .retry_for = RETRY_PATIENT,
         .hedge_after =
             row->effect == HF_EFFECT_WRITES ? HEDGE_WRITE : HF_FAILOVER_HEDGE,
-        .wait = hf_time_since(hf_time_max(trip->until, now), now),
+        .wait = hf_time_since(hf_time_max(flight->until, now), now),
         .poll = poll,
     };
 
@@ -113,11 +127,12 @@ static void begin(struct trip *trip, struct hf_span poll, struct hf_time now)
     case HF_RETRIES_LEASE:
         if (!request->needed_by.ns)
             break;
-        plan.timeout = hf_span_max(left, RENEW_LEAST);
+        plan.timeout = hf_span_max(left, RENEW_TIMEOUT_MIN);
         plan.hedge_after.ns = plan.timeout.ns / HF_RETRY_SLOTS;
-        /* The session must hear of a failure, and then asks again. */
+        /* Try each address only once. The session has to learn of a failure,
+         * and schedules the retry itself. */
         plan.retry_for.ns = 0;
-        trip->overdue_at = hf_time_add(now, (struct hf_span){left.ns / 2});
+        flight->overdue_at = hf_time_add(now, (struct hf_span){left.ns / 2});
         break;
     case HF_RETRIES_POLL:
         plan.poll = plan.hedge_after = HF_SPAN_FOREVER;
@@ -128,55 +143,58 @@ static void begin(struct trip *trip, struct hf_span poll, struct hf_time now)
     case HF_RETRIES_ONCE:
         plan.retry_for = RETRY_BRIEF;
         plan.hedge_after = HF_SPAN_FOREVER;
-        trip->failover.at_most_once = true;
+        flight->failover.at_most_once = true;
         break;
     }
-    trip->failover.plan = plan;
-    hf_failover_begin(&trip->failover, now);
+    flight->failover.plan = plan;
+    hf_failover_begin(&flight->failover, now);
 }
 
-/* Anew for each step, since a wait gets shorter. */
-static enum hf_err encode(struct trip *trip, struct hf_time now)
+/* Encode the request as HTTP. This is repeated before each step, because the
+ * remaining wait of an ACQUIRE keeps getting shorter. */
+static enum hf_err encode_request(struct flight *flight, struct hf_time now)
 {
-    struct hf_request *request = trip->request;
-    struct hf_span left = hf_time_since(trip->until, now);
+    struct hf_request *request = flight->request;
+    struct hf_span left = hf_time_since(flight->until, now);
     enum hf_err err;
 
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
-    hf_buf_reset(&trip->target);
-    hf_buf_reset(&trip->body);
-    err = hf_wire_add_request(request, &trip->target, &trip->body);
+    hf_buf_reset(&flight->target);
+    hf_buf_reset(&flight->body);
+    err = hf_wire_add_request(request, &flight->target, &flight->body);
     if (err)
         return hf_error_set(&request->error, err, "cannot write the request");
-    trip->failover.request = (struct hf_http_request){
+    flight->failover.request = (struct hf_http_request){
         .method = hf_wire_method(request->kind),
-        .target = trip->target.data,
-        .body = trip->body.size ? trip->body.data : NULL,
+        .target = flight->target.data,
+        .body = flight->body.size ? flight->body.data : NULL,
         .as_person = hf_request_row(request)->sender == HF_SENDER_PERSON,
     };
     return HF_ERR_OK;
 }
 
-static void advance(struct remote *remote, struct trip *trip,
-                    struct hf_time now);
+static void advance_flight(struct remote *remote, struct flight *flight,
+                           struct hf_time now);
 
 /* ---- requests ------------------------------------------------------------ */
 
 /*
- * The arbiter opens the session together with the hold, which saves a request.
- * Until then it has no id, and its time is counted from now. A session for many
- * holds needs its id at once; its SESSION_OPEN names a key, and is sent.
+ * Answer a SESSION_OPEN locally. The arbiter will open the session together
+ * with the ACQUIRE, which saves a round trip. Until then the session has no id,
+ * and its lease is counted from now. A session for many holds needs its id at
+ * once, so its SESSION_OPEN names a key and is really sent.
  */
-static void open_later(struct remote *remote, struct hf_request *request,
-                       struct hf_time now)
+static void defer_session_open(struct remote *remote,
+                               struct hf_request *request, struct hf_time now)
 {
     memset(&request->session, 0, sizeof(request->session));
     remote->ttl_ms = request->in.open.ttl_ms ? request->in.open.ttl_ms
                                              : remote->ttl_default_ms;
     request->out.open.ttl_ms = remote->ttl_ms;
     request->sent_at = now;
-    /* Without a file the job runs all the same, and knows no deadline. */
+    /* If the file cannot be created, the job still runs, but cannot read its
+     * deadline from LOCK_STATE. */
     if (remote->files->make_lease_file && remote->file.fd < 0)
         (void)remote->files->make_lease_file(&remote->file, remote->sys);
     request->out.open.state_fd = remote->file.fd;
@@ -186,9 +204,12 @@ static void open_later(struct remote *remote, struct hf_request *request,
     hf_request_push(&remote->answered, request);
 }
 
-/* Is there nothing to tell the arbiter? */
-static bool is_done_here(const struct remote *remote,
-                         const struct hf_request *request)
+/*
+ * Can the request be completed without the arbiter? That is so for a JOB, which
+ * only a local store records, and for closing a session that is not open there.
+ */
+static bool is_done_locally(const struct remote *remote,
+                            const struct hf_request *request)
 {
     if (request->kind == HF_REQUEST_JOB)
         return true;
@@ -197,7 +218,8 @@ static bool is_done_here(const struct remote *remote,
             strcmp(request->session.id, remote->ended) == 0);
 }
 
-/* Most requests need no owner id, and are spared the look at its file. */
+/* Add the owner id to the few requests that need it. Other requests avoid the
+ * cost of reading its file. */
 static void add_owner_id(struct remote *remote, struct hf_request *request)
 {
     struct hf_acquire_in *acquire = &request->in.acquire;
@@ -215,24 +237,26 @@ static void remote_submit(struct hf_transport *transport,
                           struct hf_request *request, struct hf_time now,
                           struct hf_wall wall)
 {
-    struct remote *remote = own(transport);
-    struct trip *trip;
+    struct remote *remote = remote_of(transport);
+    struct flight *flight;
 
     (void)wall;
     if (request->kind == HF_REQUEST_SESSION_OPEN && !request->key[0]) {
-        open_later(remote, request, now);
+        defer_session_open(remote, request, now);
         return;
     }
-    if (is_done_here(remote, request)) {
+    if (is_done_locally(remote, request)) {
         request->answer = HF_ANSWER_DONE;
         hf_request_push(&remote->answered, request);
         return;
     }
-    /* The arbiter renews a session without a hold while we wait. */
+    /* Our session has no id until the key is granted, and meanwhile the arbiter
+     * renews it. So this RENEW is neither sent nor answered; the session
+     * cancels it later. */
     if (request->kind == HF_REQUEST_RENEW && !request->session.id[0])
         return;
-    trip = trip_new(remote, request, now);
-    if (!trip) {
+    flight = flight_new(remote, request, now);
+    if (!flight) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
         hf_request_push(&remote->answered, request);
@@ -246,16 +270,18 @@ static void remote_submit(struct hf_transport *transport,
         remote->http->endpoints.current =
             (remote->http->endpoints.current + 1) %
             remote->http->endpoints.count;
-    begin(trip, hf_span_ms(0), now);
-    advance(remote, trip, now);
+    begin_attempts(flight, hf_span_ms(0), now);
+    advance_flight(remote, flight, now);
 }
 
-/* Send a RELEASE or WITHDRAW with the grant id of this ACQUIRE, and wait
- * briefly. False: that arbiter has not carried it out. */
-static bool tell_about(struct remote *remote, struct trip *trip, size_t address,
-                       enum hf_request_kind kind, uint64_t token)
+/* Send a RELEASE or a WITHDRAW for the grant id of this ACQUIRE to one address,
+ * and wait briefly for the answer. Returns false if that arbiter has not
+ * confirmed it. */
+static bool send_for_grant(struct remote *remote, struct flight *flight,
+                           size_t address, enum hf_request_kind kind,
+                           uint64_t token)
 {
-    struct hf_request *acquire = trip->request;
+    struct hf_request *acquire = flight->request;
     struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode,
                                .token = token};
     struct hf_request message = {.kind = kind};
@@ -266,64 +292,70 @@ static bool tell_about(struct remote *remote, struct trip *trip, size_t address,
     hf_request_set_hold(&message, &hold);
     if (kind == HF_REQUEST_WITHDRAW)
         memcpy(message.secret, remote->secret, sizeof(message.secret));
-    trip->request = &message;
-    is_done =
-        !encode(trip, remote->sys->steady(remote->sys)) &&
-        remote->http->ops->tell(remote->http, address, &trip->failover.request);
-    trip->request = acquire;
+    flight->request = &message;
+    is_done = !encode_request(flight, remote->sys->steady(remote->sys)) &&
+              remote->http->ops->send_and_wait(remote->http, address,
+                                               &flight->failover.request);
+    flight->request = acquire;
     return is_done;
 }
 
-/* Leave the queue, or let go of what was granted just now. The arbiter that has
- * the request does that by itself, but it may have lost the store without
- * knowing it yet. So another one is told too. */
-static void leave(struct remote *remote, struct trip *trip)
+/*
+ * Cancel an ACQUIRE: leave the queue, or release the key if it has just been
+ * granted. The RELEASE asks the arbiter that has the request to do this. That
+ * arbiter may have lost contact with the store without knowing it yet, so we
+ * also send a WITHDRAW, preferably to another arbiter.
+ */
+static void cancel_acquire(struct remote *remote, struct flight *flight)
 {
     const struct hf_endpoints *endpoints = &remote->http->endpoints;
 
-    hf_failover_clear(&trip->failover);
-    (void)tell_about(remote, trip, endpoints->current, HF_REQUEST_RELEASE, 0);
-    if (endpoints->count == 1 && trip->failover.stray_copies <= 1)
+    hf_failover_clear(&flight->failover);
+    (void)send_for_grant(remote, flight, endpoints->current, HF_REQUEST_RELEASE,
+                         0);
+    if (endpoints->count == 1 && flight->failover.stray_copies <= 1)
         return;
     for (size_t i = 1; i <= endpoints->count; i++) {
-        if (tell_about(remote, trip,
-                       (endpoints->current + i) % endpoints->count,
-                       HF_REQUEST_WITHDRAW, 0))
+        if (send_for_grant(remote, flight,
+                           (endpoints->current + i) % endpoints->count,
+                           HF_REQUEST_WITHDRAW, 0))
             return;
     }
 }
 
-/* An ACQUIRE has its answer, but other copies of it may still be on their way.
+/*
+ * An ACQUIRE has been answered, but other attempts of it may still arrive at an
+ * arbiter. Send a WITHDRAW, so that such a late copy cannot take the key again.
  */
-static void bar_copies(struct remote *remote, struct trip *trip)
+static void withdraw_late_copies(struct remote *remote, struct flight *flight)
 {
-    const struct hf_request *request = trip->request;
-    bool has_arbiter = trip->failover.answer != NULL;
+    const struct hf_request *request = flight->request;
+    bool has_arbiter = flight->failover.answer != NULL;
 
-    hf_failover_clear(&trip->failover);
-    if (!has_arbiter || !trip->failover.stray_copies)
+    hf_failover_clear(&flight->failover);
+    if (!has_arbiter || !flight->failover.stray_copies)
         return;
-    (void)tell_about(
-        remote, trip, remote->http->endpoints.current, HF_REQUEST_WITHDRAW,
+    (void)send_for_grant(
+        remote, flight, remote->http->endpoints.current, HF_REQUEST_WITHDRAW,
         request->answer == HF_ANSWER_GRANTED ? request->out.acquire.token : 0);
-    trip->request->answered_at = remote->sys->steady(remote->sys);
+    flight->request->answered_at = remote->sys->steady(remote->sys);
 }
 
 static void remote_cancel(struct hf_transport *transport,
                           struct hf_request *request, struct hf_time now,
                           struct hf_wall wall)
 {
-    struct remote *remote = own(transport);
-    struct trip *trip = remote->trips;
+    struct remote *remote = remote_of(transport);
+    struct flight *flight = remote->flights;
 
     (void)now;
     (void)wall;
-    while (trip && trip->request != request)
-        trip = trip->next;
-    if (trip) {
+    while (flight && flight->request != request)
+        flight = flight->next;
+    if (flight) {
         if (request->kind == HF_REQUEST_ACQUIRE)
-            leave(remote, trip);
-        trip_free(remote, trip);
+            cancel_acquire(remote, flight);
+        flight_free(remote, flight);
         return;
     }
     (void)hf_request_remove(&remote->answered, request);
@@ -331,7 +363,8 @@ static void remote_cancel(struct hf_transport *transport,
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void learn(struct remote *remote, const struct hf_request *request)
+static void remember_answer(struct remote *remote,
+                            const struct hf_request *request)
 {
     remote->transport.latency = remote->http->endpoints.latency;
     if (request->answer != HF_ANSWER_DONE)
@@ -349,16 +382,17 @@ static void learn(struct remote *remote, const struct hf_request *request)
         memcpy(remote->ended, request->session.id, sizeof(remote->ended));
 }
 
-/* The attempts are over. False: the request has begun again. */
-static bool take_result(struct trip *trip, struct hf_time now)
+/* Handle the outcome of the attempts. Returns true if the request has its final
+ * answer, and false if it has been restarted as the next long poll. */
+static bool handle_result(struct flight *flight, struct hf_time now)
 {
-    struct hf_request *request = trip->request;
-    const struct hf_failover *failover = &trip->failover;
+    struct hf_request *request = flight->request;
+    const struct hf_failover *failover = &flight->failover;
     const struct hf_http_call *call = failover->answer;
 
     if (failover->is_timed_out &&
         hf_request_row(request)->retries == HF_RETRIES_POLL) {
-        begin(trip, hf_span_ms(0), now);
+        begin_attempts(flight, hf_span_ms(0), now);
         return false;
     }
     if (!call) {
@@ -373,79 +407,80 @@ static bool take_result(struct trip *trip, struct hf_time now)
     request->sent_at = failover->sent_at;
     if (call->status != 202)
         return true;
-    begin(trip,
-          hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
-                                ? request->in.acquire.ttl_ms
-                                : 0),
-          now);
+    begin_attempts(flight,
+                   hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
+                                         ? request->in.acquire.ttl_ms
+                                         : 0),
+                   now);
     return false;
 }
 
-static void advance(struct remote *remote, struct trip *trip,
-                    struct hf_time now)
+static void advance_flight(struct remote *remote, struct flight *flight,
+                           struct hf_time now)
 {
-    struct hf_request *request = trip->request;
+    struct hf_request *request = flight->request;
 
     do {
-        if (encode(trip, now)) {
+        if (encode_request(flight, now)) {
             request->answer = HF_ANSWER_FAILED;
             break;
         }
-        if (hf_failover_step(&trip->failover, now))
+        if (hf_failover_step(&flight->failover, now))
             continue;
-        if (hf_time_reached(trip->overdue_at, now)) {
-            trip->overdue_at = HF_TIME_NEVER;
+        if (hf_time_reached(flight->overdue_at, now)) {
+            flight->overdue_at = HF_TIME_NEVER;
             request->is_overdue = true;
-            (void)hf_failover_error(&trip->failover, &request->error);
+            (void)hf_failover_error(&flight->failover, &request->error);
         }
         return;
-    } while (!take_result(trip, now));
+    } while (!handle_result(flight, now));
     if (request->kind == HF_REQUEST_ACQUIRE)
-        bar_copies(remote, trip);
-    learn(remote, request);
-    trip_free(remote, trip);
+        withdraw_late_copies(remote, flight);
+    remember_answer(remote, request);
+    flight_free(remote, flight);
     hf_request_push(&remote->answered, request);
 }
 
 static struct hf_request *remote_next(struct hf_transport *transport,
                                       struct hf_time now, struct hf_wall wall)
 {
-    struct remote *remote = own(transport);
-    struct trip *next;
+    struct remote *remote = remote_of(transport);
+    struct flight *next;
 
     (void)wall;
     remote->http->ops->run(remote->http, now);
-    for (struct trip *trip = remote->trips; trip; trip = next) {
-        next = trip->next;
-        advance(remote, trip, now);
+    for (struct flight *flight = remote->flights; flight; flight = next) {
+        next = flight->next;
+        advance_flight(remote, flight, now);
     }
     return hf_request_remove(&remote->answered, remote->answered.first);
 }
 
 static int remote_fd(struct hf_transport *transport)
 {
-    return own(transport)->http->fd;
+    return remote_of(transport)->http->fd;
 }
 
 static struct hf_time remote_wake_at(struct hf_transport *transport)
 {
-    struct remote *remote = own(transport);
+    struct remote *remote = remote_of(transport);
     struct hf_time at = remote->http->wake_at;
 
     if (remote->answered.first)
         return (struct hf_time){INT64_MIN};
-    for (const struct trip *trip = remote->trips; trip; trip = trip->next)
-        at = hf_time_min(hf_time_min(at, trip->overdue_at),
-                         hf_retry_wake_at(&trip->failover.retry));
+    for (const struct flight *flight = remote->flights; flight;
+         flight = flight->next)
+        at = hf_time_min(hf_time_min(at, flight->overdue_at),
+                         hf_retry_wake_at(&flight->failover.retry));
     return at;
 }
 
 static void remote_close(struct hf_transport *transport)
 {
-    struct remote *remote = own(transport);
+    struct remote *remote = remote_of(transport);
 
-    while (remote->trips)
-        trip_free(remote, remote->trips);
+    while (remote->flights)
+        flight_free(remote, remote->flights);
     remote->http->ops->close(remote->http);
     if (remote->files->end_lease_file)
         remote->files->end_lease_file(&remote->file, remote->sys);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The remote transport: requests go to an arbiter. The column RETRY of
- * api/request.def says what happens if there is no answer.
+ * The remote transport, which sends requests to an arbiter. The column RETRY in
+ * api/request.def says how each kind of request is retried if it gets no
+ * answer.
  */
 #ifndef HF_CLIENT_REMOTE_H
 #define HF_CLIENT_REMOTE_H
@@ -12,8 +13,9 @@
 #include "client/open.h"
 #include "client/transport.h"
 
-/* The files of the client's machine: the functions of client/lease_file.h and
- * client/owner_id.h. Without the first two, sessions have no state file. */
+/* The functions with which the transport accesses files on the client's
+ * machine; see client/lease_file.h and client/owner_id.h. If the first two are
+ * NULL, sessions have no state file. */
 struct hf_remote_files {
     int (*make_lease_file)(struct hf_lease_file *file, struct hf_sys *sys);
     void (*end_lease_file)(struct hf_lease_file *file, struct hf_sys *sys);
@@ -21,26 +23,30 @@ struct hf_remote_files {
 };
 
 /*
- * options->store is "unix:PATH", or "https://HOST:PORT" and more of them with
- * commas. From now on the clock of `sys` counts the time in which this machine
- * is suspended, as the arbiter does, so read it again. Does not connect yet.
+ * Open a transport to options->store, which is "unix:PATH" or a comma-separated
+ * list of "https://HOST:PORT". No connection is made yet. This switches the
+ * steady clock of `sys` to one that keeps running while the machine is
+ * suspended, as the lease does, so discard times that were read earlier.
  * Errors: USAGE, CONFIG, UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_remote_open(struct hf_sys *sys,
                            const struct hf_open_options *options,
                            struct hf_transport **transport,
                            struct hf_error *error);
-/* The same over any HTTP client, which it takes over, also if it fails. This
- * part does no I/O of its own. `files` must outlive the transport; any of its
- * members may be NULL. */
+/*
+ * Create a remote transport on any HTTP client. The transport takes over
+ * `http`, even if this fails, and does no I/O except through `http`, `sys` and
+ * `files`. `files` must outlive the transport, and any of its members may be
+ * NULL.
+ */
 enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_http_client *http,
                           const struct hf_remote_files *files,
                           struct hf_transport **transport,
                           struct hf_error *error);
 
-/* Only the HTTP client for such a store, which the caller closes. The errors
- * are those of hf_remote_open. */
+/* Create only the HTTP client for such a store, without a transport. The caller
+ * closes *http. The errors are those of hf_remote_open. */
 enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
                               struct hf_http_client **http,
                               struct hf_error *error);

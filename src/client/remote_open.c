@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connects the remote transport to real sockets. */
+/*
+ * Opens the remote transport with a real HTTP client and real files. The rest
+ * of that transport is in remote.c, which the simulator also uses.
+ */
 #include <string.h>
 #include <sys/un.h>
 
 #include "client/https.h"
 #include "client/owner_id.h"
 #include "client/remote.h"
+#include "client/socket.h"
 
 static enum hf_err connect_socket(const char *store,
                                   struct hf_http_client **http,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The cache of classes with `quorum_loss: open`; see remote_rules.h. */
 #include "client/remote_rules.h"
 
 #include <errno.h>
@@ -28,7 +29,8 @@ void hf_rules_folder(char to[PATH_MAX])
                  (unsigned int)geteuid());
 }
 
-/* Returns a descriptor, or -errno. */
+/* Open the user's folder and check that it is private. Returns a descriptor, or
+ * -errno. */
 static int open_folder(struct hf_sys *sys, bool creates)
 {
     char path[PATH_MAX];
@@ -50,7 +52,8 @@ static int open_folder(struct hf_sys *sys, bool creates)
     return -EPERM;
 }
 
-/* False: no class has such a name. */
+/* Write the name of the cache file for a class to `to`. Returns false if
+ * `class_name` is not a valid class name. */
 static bool name_file(const char *store_name, const char *class_name,
                       char to[NAME_SIZE])
 {
@@ -62,9 +65,10 @@ static bool name_file(const char *store_name, const char *class_name,
     return !hf_class_check_name(class_name, &error);
 }
 
-/* Append the text to a file, or replace the file in one step. 0 or -errno. */
-static int put(struct hf_sys *sys, const char *name, bool appends,
-               const struct hf_buf *text)
+/* Append the text to a file in the folder, or else replace the file atomically.
+ * Returns 0 or -errno. */
+static int write_file(struct hf_sys *sys, const char *name, bool appends,
+                      const struct hf_buf *text)
 {
     int folder = text->failed ? -ENOMEM : open_folder(sys, true);
     int errnum;
@@ -85,7 +89,7 @@ static int put(struct hf_sys *sys, const char *name, bool appends,
     return -errnum;
 }
 
-static enum hf_err outcome(int err, struct hf_error *error)
+static enum hf_err report_write_error(int err, struct hf_error *error)
 {
     char path[PATH_MAX];
 
@@ -111,9 +115,9 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *store_name,
 
     if (name_file(store_name, rules->name, name) &&
         !hf_wire_add_answer(&describe, &status, &text))
-        err = put(sys, name, false, &text);
+        err = write_file(sys, name, false, &text);
     hf_buf_clear(&text);
-    return outcome(err, error);
+    return report_write_error(err, error);
 }
 
 void hf_rules_forget(struct hf_sys *sys, const char *store_name,
@@ -172,7 +176,7 @@ enum hf_err hf_rules_record(struct hf_sys *sys, const char *store_name,
     hf_json_i64(&json, "pid", getpid());
     hf_json_text(&json, "reason", reason);
     hf_json_end_line(&json);
-    err = put(sys, "unlocked.log", true, &text);
+    err = write_file(sys, "unlocked.log", true, &text);
     hf_buf_clear(&text);
-    return outcome(err, error);
+    return report_write_error(err, error);
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The dialogue with the lock service. lease.c keeps the time. */
+/*
+ * The state machine of a client session, which sends the requests to the lock
+ * service. The timing of renewals and of the deadline is in lease.c.
+ */
 #include "client/session.h"
 
 #include <stdlib.h>
@@ -11,19 +14,21 @@
 enum state {
     NEW,        /* no request sent yet */
     DESCRIBING, /* reading the rules of the class */
-    CHOOSING,   /* the owner picks a key */
+    CHOOSING,   /* waiting for the owner to choose a key */
     OPENING,    /* opening the session, which gets a lease */
-    ACQUIRING,  /* perhaps waiting; the lease is renewed meanwhile */
-    VERIFYING,  /* granted after a wait: checking that the lease is valid */
+    ACQUIRING,  /* asking or waiting for the key, while renewing the lease */
+    /* The key is granted, but the job must wait for a renewal. */
+    VERIFYING,
     HELD,
     RELEASING,
-    CLOSING, /* closing the session; `ending` is the news that follows */
+    CLOSING, /* closing the session; the event `ending` follows */
     OVER
 };
 
-/* The allowed moves. Back to OPENING: the session expired while it waited. */
+/* The allowed state transitions. A session returns to OPENING if its lease
+ * expired before its job started. */
 #define TO(state) (1U << (state))
-static const unsigned int moves[] = {
+static const unsigned int transitions[] = {
     [NEW] = TO(DESCRIBING) | TO(CLOSING),
     [DESCRIBING] = TO(CHOOSING) | TO(CLOSING),
     [CHOOSING] = TO(OPENING) | TO(CLOSING) | TO(OVER),
@@ -36,7 +41,7 @@ static const unsigned int moves[] = {
     [OVER] = 0,
 };
 
-enum { NEWS_MAX = 8 };
+enum { EVENTS_MAX = 8 };
 
 struct hf_session {
     struct hf_transport *transport;
@@ -47,30 +52,31 @@ struct hf_session {
 
     struct hf_session_want want;
     struct hf_time wait_until;
-    unsigned openings; /* sessions opened so far */
+    unsigned openings; /* how many sessions have been opened so far */
 
     struct hf_session_ref ref;
     struct hf_hold_ref hold;
     struct hf_result result;
     struct hf_lease lease;
-    bool has_min_hold; /* it came with the grant */
+    bool has_min_hold; /* the grant came with a minimum hold */
 
-    /* One request for each kind of work; *_out while the transport has it. */
+    /* Up to four requests can be in flight at once. Each *_in_flight flag is
+     * true while the transport has that request. */
     struct hf_request main;
     struct hf_request renew;
-    struct hf_request job; /* its phase, or that it has never started */
+    struct hf_request job; /* a JOB, or an END_MIN_HOLD */
     struct hf_request close;
-    bool main_out;
-    bool renew_out;
-    bool job_out;
-    bool close_out;
+    bool main_in_flight;
+    bool renew_in_flight;
+    bool job_in_flight;
+    bool close_in_flight;
     char *state_path;
     int state_fd;
 
     struct hf_error error;
     enum hf_news ending;
-    enum hf_news news[NEWS_MAX];
-    size_t news_count;
+    enum hf_news events[EVENTS_MAX];
+    size_t event_count;
 };
 
 struct hf_session *hf_session_new(struct hf_transport *transport,
@@ -86,29 +92,30 @@ struct hf_session *hf_session_new(struct hf_transport *transport,
     return session;
 }
 
-static void move(struct hf_session *session, enum state to)
+static void set_state(struct hf_session *session, enum state to)
 {
-    hf_assert(moves[session->state] & TO(to));
+    hf_assert(transitions[session->state] & TO(to));
     session->state = to;
 }
 
-static void tell(struct hf_session *session, enum hf_news news)
+static void queue_event(struct hf_session *session, enum hf_news event)
 {
-    hf_assert(session->news_count < NEWS_MAX);
-    session->news[session->news_count++] = news;
+    hf_assert(session->event_count < EVENTS_MAX);
+    session->events[session->event_count++] = event;
 }
 
 /* ---- sending ------------------------------------------------------------ */
 
-static void begin(struct hf_session *session, struct hf_request *request,
-                  enum hf_request_kind kind)
+static void init_request(struct hf_session *session, struct hf_request *request,
+                         enum hf_request_kind kind)
 {
     hf_request_clear(request);
     memset(request, 0, sizeof(*request));
     request->kind = kind;
     request->caller.uid = session->options.uid;
     request->session = session->ref;
-    /* After that the lease ends by itself. */
+    /* There is no point in retrying past the deadline, when the lease expires
+     * anyway. */
     if (session->state == RELEASING || session->state == CLOSING)
         request->needed_by = hf_deadline_kill_at(&session->lease.deadline);
     memcpy(request->class_name, session->options.class_name,
@@ -122,8 +129,9 @@ static void submit(struct hf_session *session, struct hf_request *request,
     session->transport->ops->submit(session->transport, request, now, wall);
 }
 
-static void withdraw(struct hf_session *session, struct hf_request *request,
-                     bool *out, struct hf_time now, struct hf_wall wall)
+static void cancel_request(struct hf_session *session,
+                           struct hf_request *request, bool *out,
+                           struct hf_time now, struct hf_wall wall)
 {
     if (!*out)
         return;
@@ -131,7 +139,8 @@ static void withdraw(struct hf_session *session, struct hf_request *request,
     session->transport->ops->cancel(session->transport, request, now, wall);
 }
 
-/* Take random bytes that no earlier session has used. */
+/* Fill `to` from the owner's random bytes, using a different part of them for
+ * each session that is opened. */
 static void pick_random(const struct hf_session *session, size_t from,
                         uint8_t *to, size_t size)
 {
@@ -143,7 +152,8 @@ static void pick_random(const struct hf_session *session, size_t from,
 
         to[i] = random[at];
     }
-    /* Make them differ even after all bytes were used once. */
+    /* Mix in the number of the session, so that the ids still differ when the
+     * random bytes are reused. */
     to[0] ^= (uint8_t)session->openings;
     to[1] ^= (uint8_t)(session->openings >> 8);
 }
@@ -152,21 +162,21 @@ static void open_session(struct hf_session *session, struct hf_time now,
                          struct hf_wall wall)
 {
     memset(&session->ref, 0, sizeof(session->ref));
-    begin(session, &session->main, HF_REQUEST_SESSION_OPEN);
+    init_request(session, &session->main, HF_REQUEST_SESSION_OPEN);
     session->main.in.open.ttl_ms = session->options.ttl_ms;
     pick_random(session, 0, session->main.in.open.random,
                 sizeof(session->main.in.open.random));
-    move(session, OPENING);
-    submit(session, &session->main, &session->main_out, now, wall);
+    set_state(session, OPENING);
+    submit(session, &session->main, &session->main_in_flight, now, wall);
 }
 
-static void acquire(struct hf_session *session, struct hf_time now,
-                    struct hf_wall wall)
+static void send_acquire(struct hf_session *session, struct hf_time now,
+                         struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
     struct hf_span left = hf_time_since(session->wait_until, now);
 
-    begin(session, request, HF_REQUEST_ACQUIRE);
+    init_request(session, request, HF_REQUEST_ACQUIRE);
     memcpy(request->key, session->want.key, sizeof(request->key));
     request->in.acquire.mode = session->want.mode;
     request->in.acquire.digest = session->want.digest;
@@ -179,20 +189,22 @@ static void acquire(struct hf_session *session, struct hf_time now,
     request->in.acquire.holder = session->options.holder;
     pick_random(session, 8, request->in.acquire.grant,
                 sizeof(request->in.acquire.grant));
-    move(session, ACQUIRING);
-    submit(session, request, &session->main_out, now, wall);
+    set_state(session, ACQUIRING);
+    submit(session, request, &session->main_in_flight, now, wall);
 }
 
-static void renew(struct hf_session *session, struct hf_time now,
-                  struct hf_wall wall)
+static void send_renewal(struct hf_session *session, struct hf_time now,
+                         struct hf_wall wall)
 {
-    begin(session, &session->renew, HF_REQUEST_RENEW);
-    /* While verifying there is no job yet, so it may block. */
+    init_request(session, &session->renew, HF_REQUEST_RENEW);
+    /* Limit how long the renewal may block. While VERIFYING there is no job to
+     * supervise, so no limit is needed. */
     if (session->state != VERIFYING)
         session->renew.in.renew.stand_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
-    /* If the answers are too slow to start the job, another arbiter may be
-     * faster. One slow answer is no reason to give up a connection. */
+    /* If renewals are repeatedly too slow to start the job, try another
+     * arbiter, which may be faster. A single slow answer is not enough to give
+     * up a connection. */
     session->renew.in.renew.tries_next =
         session->state == VERIFYING && session->lease.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
@@ -202,11 +214,12 @@ static void renew(struct hf_session *session, struct hf_time now,
         session->renew.in.renew.hold_count = 1;
     }
     hf_lease_sent(&session->lease);
-    submit(session, &session->renew, &session->renew_out, now, wall);
+    submit(session, &session->renew, &session->renew_in_flight, now, wall);
 }
 
-/* The session is about to be closed. A job that has not started must not keep
- * others from running. */
+/* If the job was never started, end the minimum hold that came with the grant,
+ * so that it does not keep other jobs from running. Call this before closing
+ * the session. */
 static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
                                 struct hf_wall wall)
 {
@@ -216,58 +229,64 @@ static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
     if (!session->has_min_hold || !is_unused)
         return;
     session->has_min_hold = false;
-    withdraw(session, &session->job, &session->job_out, now, wall);
-    begin(session, &session->job, HF_REQUEST_END_MIN_HOLD);
+    cancel_request(session, &session->job, &session->job_in_flight, now, wall);
+    init_request(session, &session->job, HF_REQUEST_END_MIN_HOLD);
     memcpy(session->job.key, session->hold.key, sizeof(session->job.key));
-    submit(session, &session->job, &session->job_out, now, wall);
+    submit(session, &session->job, &session->job_in_flight, now, wall);
 }
 
 static void close_session(struct hf_session *session, enum hf_news ending,
                           struct hf_time now, struct hf_wall wall)
 {
-    withdraw(session, &session->renew, &session->renew_out, now, wall);
+    cancel_request(session, &session->renew, &session->renew_in_flight, now,
+                   wall);
     end_unused_min_hold(session, now, wall);
     session->ending = ending;
-    move(session, CLOSING);
+    set_state(session, CLOSING);
     if (session->ref.lease == 0) {
-        move(session, OVER);
-        tell(session, ending);
+        set_state(session, OVER);
+        queue_event(session, ending);
         return;
     }
-    withdraw(session, &session->close, &session->close_out, now, wall);
-    begin(session, &session->close, HF_REQUEST_SESSION_CLOSE);
-    submit(session, &session->close, &session->close_out, now, wall);
+    cancel_request(session, &session->close, &session->close_in_flight, now,
+                   wall);
+    init_request(session, &session->close, HF_REQUEST_SESSION_CLOSE);
+    submit(session, &session->close, &session->close_in_flight, now, wall);
 }
 
 /* ---- answers ------------------------------------------------------------ */
 
-static void fail(struct hf_session *session, const struct hf_request *request,
-                 struct hf_time now, struct hf_wall wall)
+static void fail_session(struct hf_session *session,
+                         const struct hf_request *request, struct hf_time now,
+                         struct hf_wall wall)
 {
     session->error = request->error;
     close_session(session, HF_NEWS_FAILED, now, wall);
 }
 
-/* The session is gone, but we still want the key: join the end of the queue,
- * for the rest of the wait. */
-static void rejoin(struct hf_session *session, struct hf_time now,
-                   struct hf_wall wall)
+/* The session has expired, but we still want the key. Open a new session, and
+ * wait at the end of the queue for the remaining time. */
+static void rejoin_queue(struct hf_session *session, struct hf_time now,
+                         struct hf_wall wall)
 {
-    withdraw(session, &session->main, &session->main_out, now, wall);
-    withdraw(session, &session->renew, &session->renew_out, now, wall);
-    withdraw(session, &session->close, &session->close_out, now, wall);
+    cancel_request(session, &session->main, &session->main_in_flight, now,
+                   wall);
+    cancel_request(session, &session->renew, &session->renew_in_flight, now,
+                   wall);
+    cancel_request(session, &session->close, &session->close_in_flight, now,
+                   wall);
     end_unused_min_hold(session, now, wall);
     /* Close what is left of the old session, without waiting for the answer. */
-    begin(session, &session->close, HF_REQUEST_SESSION_CLOSE);
-    submit(session, &session->close, &session->close_out, now, wall);
-    if (session->news_count == 0 ||
-        session->news[session->news_count - 1] != HF_NEWS_PLACE_LOST)
-        tell(session, HF_NEWS_PLACE_LOST);
+    init_request(session, &session->close, HF_REQUEST_SESSION_CLOSE);
+    submit(session, &session->close, &session->close_in_flight, now, wall);
+    if (session->event_count == 0 ||
+        session->events[session->event_count - 1] != HF_NEWS_PLACE_LOST)
+        queue_event(session, HF_NEWS_PLACE_LOST);
     open_session(session, now, wall);
 }
 
-static void opened(struct hf_session *session, struct hf_time now,
-                   struct hf_wall wall)
+static void handle_opened(struct hf_session *session, struct hf_time now,
+                          struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
 
@@ -281,29 +300,30 @@ static void opened(struct hf_session *session, struct hf_time now,
     hf_lease_begin(&session->lease, request->sent_at,
                    hf_span_ms(request->out.open.ttl_ms),
                    session->options.grace);
-    acquire(session, now, wall);
+    send_acquire(session, now, wall);
 }
 
-static void hold(struct hf_session *session)
+static void enter_held(struct hf_session *session)
 {
-    move(session, HELD);
-    tell(session, HF_NEWS_GRANTED);
+    set_state(session, HELD);
+    queue_event(session, HF_NEWS_GRANTED);
 }
 
-/* An old lease may have expired while we were not running: renew it first. */
+/* Report the grant. If a renewal is already due, renew first, because the lease
+ * may have expired while this process was waiting or stopped. */
 static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
     if (!hf_lease_is_old(&session->lease, now)) {
-        hold(session);
+        enter_held(session);
         return;
     }
-    move(session, VERIFYING);
-    renew(session, now, wall);
+    set_state(session, VERIFYING);
+    send_renewal(session, now, wall);
 }
 
-static void granted(struct hf_session *session, struct hf_time now,
-                    struct hf_wall wall)
+static void handle_granted(struct hf_session *session, struct hf_time now,
+                           struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
 
@@ -315,43 +335,44 @@ static void granted(struct hf_session *session, struct hf_time now,
     memcpy(session->hold.key, request->key, sizeof(session->hold.key));
     memcpy(session->hold.grant, request->out.acquire.grant,
            sizeof(session->hold.grant));
-    if (session->renew_out)
-        hf_lease_unsent(&session->lease);
-    withdraw(session, &session->renew, &session->renew_out, now, wall);
+    if (session->renew_in_flight)
+        hf_lease_cancelled(&session->lease);
+    cancel_request(session, &session->renew, &session->renew_in_flight, now,
+                   wall);
     session->has_min_hold = request->out.acquire.hold_min_ms > 0;
     verify_and_hold(session, now, wall);
 }
 
-static void acquired(struct hf_session *session, struct hf_time now,
-                     struct hf_wall wall)
+static void handle_acquire_answer(struct hf_session *session,
+                                  struct hf_time now, struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
 
     switch (request->answer) {
     case HF_ANSWER_GRANTED:
-        granted(session, now, wall);
+        handle_granted(session, now, wall);
         return;
     case HF_ANSWER_BUSY:
         close_session(session, HF_NEWS_BUSY, now, wall);
         return;
     case HF_ANSWER_LOST:
-        rejoin(session, now, wall);
+        rejoin_queue(session, now, wall);
         return;
     case HF_ANSWER_FAILED:
     case HF_ANSWER_DONE:
     case HF_ANSWER_NOT_HELD:
-        fail(session, request, now, wall);
+        fail_session(session, request, now, wall);
         return;
     }
 }
 
-static void main_answered(struct hf_session *session, struct hf_time now,
-                          struct hf_wall wall)
+static void handle_main_answer(struct hf_session *session, struct hf_time now,
+                               struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
 
     if (session->state == ACQUIRING) {
-        acquired(session, now, wall);
+        handle_acquire_answer(session, now, wall);
         return;
     }
     if (session->state == RELEASING) {
@@ -361,20 +382,20 @@ static void main_answered(struct hf_session *session, struct hf_time now,
         return;
     }
     if (request->answer != HF_ANSWER_DONE) {
-        fail(session, request, now, wall);
+        fail_session(session, request, now, wall);
         return;
     }
     if (session->state == DESCRIBING) {
         session->rules = request->out.rules;
-        move(session, CHOOSING);
-        tell(session, HF_NEWS_READY);
+        set_state(session, CHOOSING);
+        queue_event(session, HF_NEWS_READY);
     } else {
         hf_assert(session->state == OPENING);
-        opened(session, now, wall);
+        handle_opened(session, now, wall);
     }
 }
 
-static void hold_is_gone(struct hf_session *session)
+static void handle_lost_hold(struct hf_session *session)
 {
     if (!hf_lease_lose(&session->lease))
         return;
@@ -382,46 +403,49 @@ static void hold_is_gone(struct hf_session *session)
                        "the lock on %s is lost: its lease expired, or somebody "
                        "released it",
                        session->hold.key);
-    tell(session, HF_NEWS_KILL);
+    queue_event(session, HF_NEWS_KILL);
 }
 
-static void renewal_failed(struct hf_session *session, struct hf_time now)
+static void handle_failed_renewal(struct hf_session *session,
+                                  struct hf_time now)
 {
     session->error = session->renew.error;
     if (session->renew.revoked && session->state == HELD) {
         if (hf_lease_revoke(&session->lease, now))
-            tell(session, HF_NEWS_TERM);
+            queue_event(session, HF_NEWS_TERM);
         return;
     }
     if (hf_lease_failed(&session->lease, now) && session->state == HELD)
-        tell(session, HF_NEWS_DOUBT);
+        queue_event(session, HF_NEWS_DOUBT);
 }
 
-static void renewed(struct hf_session *session, struct hf_time now,
-                    struct hf_wall wall)
+static void handle_renewed(struct hf_session *session, struct hf_time now,
+                           struct hf_wall wall)
 {
     const struct hf_request *request = &session->renew;
-    bool is_news = hf_lease_renewed(&session->lease, request->sent_at,
-                                    hf_span_ms(request->out.renew.ttl_ms), now);
+    bool must_notify =
+        hf_lease_renewed(&session->lease, request->sent_at,
+                         hf_span_ms(request->out.renew.ttl_ms), now);
 
     session->ref = request->session;
     if (session->state == ACQUIRING)
         return;
     if (!session->hold.is_held) {
         if (session->state == VERIFYING)
-            rejoin(session, now, wall);
+            rejoin_queue(session, now, wall);
         else
-            hold_is_gone(session);
+            handle_lost_hold(session);
         return;
     }
     if (session->state == VERIFYING) {
-        /* We may have been stalled during this renewal, too. */
+        /* The process may have been stalled during this renewal too, so check
+         * the age of the lease again. */
         if (hf_lease_is_old(&session->lease, now))
-            renew(session, now, wall);
+            send_renewal(session, now, wall);
         else
-            hold(session);
-    } else if (is_news) {
-        tell(session, HF_NEWS_RENEWED);
+            enter_held(session);
+    } else if (must_notify) {
+        queue_event(session, HF_NEWS_RENEWED);
     }
 }
 
@@ -437,54 +461,53 @@ static bool is_too_slow(struct hf_session *session, struct hf_time now)
     return true;
 }
 
-static void renew_answered(struct hf_session *session, struct hf_time now,
-                           struct hf_wall wall)
+static void handle_renew_answer(struct hf_session *session, struct hf_time now,
+                                struct hf_wall wall)
 {
     switch (session->renew.answer) {
     case HF_ANSWER_DONE:
         if (is_too_slow(session, now))
             close_session(session, HF_NEWS_FAILED, now, wall);
         else
-            renewed(session, now, wall);
+            handle_renewed(session, now, wall);
         return;
     case HF_ANSWER_LOST:
         if (session->state == HELD)
-            hold_is_gone(session);
+            handle_lost_hold(session);
         else
-            rejoin(session, now, wall);
+            rejoin_queue(session, now, wall);
         return;
     case HF_ANSWER_FAILED:
     case HF_ANSWER_GRANTED:
     case HF_ANSWER_BUSY:
     case HF_ANSWER_NOT_HELD:
         if (session->state == VERIFYING)
-            fail(session, &session->renew, now, wall);
+            fail_session(session, &session->renew, now, wall);
         else
-            renewal_failed(session, now);
+            handle_failed_renewal(session, now);
         return;
     }
 }
 
-static void close_answered(struct hf_session *session)
+static void handle_close_answer(struct hf_session *session)
 {
-    /* If the release failed but the session is closed, the key is free. */
+    /* Closing the session frees the key too, so a successful close cancels the
+     * error of a failed release. */
     if (session->ending == HF_NEWS_RELEASED &&
         session->close.answer == HF_ANSWER_DONE)
         session->error.code = HF_ERR_OK;
     else if (session->close.answer == HF_ANSWER_FAILED &&
              session->ending == HF_NEWS_RELEASED)
         session->error = session->close.error;
-    move(session, OVER);
-    tell(session, session->ending);
+    set_state(session, OVER);
+    queue_event(session, session->ending);
 }
 
-/*
- * Take one answer from the transport; false if there is none. That call may
- * block, so `now` and `wall` are moved forward to the time of the answer.
- * Everything that follows must use that time.
- */
-static bool take(struct hf_session *session, struct hf_time *now,
-                 struct hf_wall *wall)
+/* Handle one answer from the transport. Returns false if there is none. The
+ * transport may block, so *now and *wall are advanced to the time of the
+ * answer, and the caller must continue with those times. */
+static bool handle_next_answer(struct hf_session *session, struct hf_time *now,
+                               struct hf_wall *wall)
 {
     struct hf_request *request =
         session->transport->ops->next(session->transport, *now, *wall);
@@ -496,19 +519,20 @@ static bool take(struct hf_session *session, struct hf_time *now,
         *now = request->answered_at;
     }
     if (request == &session->main) {
-        session->main_out = false;
-        main_answered(session, *now, *wall);
+        session->main_in_flight = false;
+        handle_main_answer(session, *now, *wall);
     } else if (request == &session->renew) {
-        session->renew_out = false;
-        renew_answered(session, *now, *wall);
+        session->renew_in_flight = false;
+        handle_renew_answer(session, *now, *wall);
     } else if (request == &session->job) {
-        session->job_out = false;
+        session->job_in_flight = false;
     } else {
         hf_assert(request == &session->close);
-        session->close_out = false;
+        session->close_in_flight = false;
     }
-    if (session->state == CLOSING && !session->close_out && !session->job_out)
-        close_answered(session);
+    if (session->state == CLOSING && !session->close_in_flight &&
+        !session->job_in_flight)
+        handle_close_answer(session);
     return true;
 }
 
@@ -521,20 +545,24 @@ static struct hf_time renew_at(const struct hf_session *session)
                : HF_TIME_NEVER;
 }
 
-/* A renewal that takes long is a reason for doubt, but it stays open. */
-static bool judge_renewal(struct hf_session *session)
+/*
+ * Report doubt if the renewal in flight is overdue. The renewal is not
+ * cancelled, since it may still succeed. Returns true if an event was queued.
+ */
+static bool check_overdue_renewal(struct hf_session *session)
 {
-    if (!session->renew_out || !session->renew.is_overdue ||
+    if (!session->renew_in_flight || !session->renew.is_overdue ||
         !hf_lease_overdue(&session->lease))
         return false;
     session->error = session->renew.error;
-    tell(session, HF_NEWS_DOUBT);
+    queue_event(session, HF_NEWS_DOUBT);
     return true;
 }
 
-/* Check the deadline. A local store is asked for a due renewal first, unless
- * the last one failed, because the hold may still exist. */
-static bool judge_deadline(struct hf_session *session, struct hf_time now)
+/* Check the deadline, and return true if TERM or KILL was queued. With a local
+ * store the caller first tries a renewal that is due, unless the last renewal
+ * has failed, because the hold may still exist after the deadline. */
+static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
     if (session->state != HELD || !hf_lease_judge(&session->lease, now))
         return false;
@@ -542,17 +570,18 @@ static bool judge_deadline(struct hf_session *session, struct hf_time now)
         (void)hf_error_set(&session->error, HF_ERR_LOST,
                            "the lease of %s was not renewed in time",
                            session->hold.key);
-    tell(session, session->lease.verdict == HF_VERDICT_KILL ? HF_NEWS_KILL
-                                                            : HF_NEWS_TERM);
+    queue_event(session, session->lease.verdict == HF_VERDICT_KILL
+                             ? HF_NEWS_KILL
+                             : HF_NEWS_TERM);
     return true;
 }
 
-static void start(struct hf_session *session, struct hf_time now,
-                  struct hf_wall wall)
+static void send_describe(struct hf_session *session, struct hf_time now,
+                          struct hf_wall wall)
 {
-    begin(session, &session->main, HF_REQUEST_DESCRIBE);
-    move(session, DESCRIBING);
-    submit(session, &session->main, &session->main_out, now, wall);
+    init_request(session, &session->main, HF_REQUEST_DESCRIBE);
+    set_state(session, DESCRIBING);
+    submit(session, &session->main, &session->main_in_flight, now, wall);
 }
 
 enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
@@ -561,24 +590,25 @@ enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
     enum hf_news first;
 
     if (session->state == NEW)
-        start(session, now, wall);
-    while (session->news_count == 0) {
-        if (take(session, &now, &wall) || judge_renewal(session))
+        send_describe(session, now, wall);
+    while (session->event_count == 0) {
+        if (handle_next_answer(session, &now, &wall) ||
+            check_overdue_renewal(session))
             continue;
         if ((!session->local || session->lease.in_doubt) &&
-            judge_deadline(session, now))
+            check_deadline(session, now))
             break;
         if (hf_time_reached(renew_at(session), now)) {
-            renew(session, now, wall);
+            send_renewal(session, now, wall);
             continue;
         }
-        if (!judge_deadline(session, now))
+        if (!check_deadline(session, now))
             return HF_NEWS_NONE;
     }
-    first = session->news[0];
-    session->news_count--;
-    memmove(session->news, session->news + 1,
-            session->news_count * sizeof(session->news[0]));
+    first = session->events[0];
+    session->event_count--;
+    memmove(session->events, session->events + 1,
+            session->event_count * sizeof(session->events[0]));
     return first;
 }
 
@@ -591,7 +621,7 @@ struct hf_time hf_session_wake_at(const struct hf_session *session)
 {
     struct hf_time at = session->transport->ops->wake_at(session->transport);
 
-    if (session->news_count > 0)
+    if (session->event_count > 0)
         return (struct hf_time){INT64_MIN};
     if (session->state == HELD)
         at = hf_time_min(at, hf_lease_judge_at(&session->lease));
@@ -615,8 +645,8 @@ void hf_session_acquire(struct hf_session *session,
             "a wait of %s is longer than class %s allows (%s)",
             hf_duration_print(hf_span_ms(wait_ms)).text, session->rules.name,
             hf_duration_print(hf_span_ms(session->rules.wait_max_ms)).text);
-        move(session, OVER);
-        tell(session, HF_NEWS_FAILED);
+        set_state(session, OVER);
+        queue_event(session, HF_NEWS_FAILED);
         return;
     }
     session->want = *want;
@@ -628,16 +658,17 @@ void hf_session_acquire(struct hf_session *session,
     open_session(session, now, wall);
 }
 
-static enum hf_err tell_job(struct hf_session *session, struct hf_time now,
-                            struct hf_wall wall)
+static enum hf_err submit_job_phase(struct hf_session *session,
+                                    struct hf_time now, struct hf_wall wall)
 {
-    submit(session, &session->job, &session->job_out, now, wall);
-    while (session->job_out && take(session, &now, &wall))
+    submit(session, &session->job, &session->job_in_flight, now, wall);
+    while (session->job_in_flight && handle_next_answer(session, &now, &wall))
         continue;
     if (!session->local)
         return HF_ERR_OK;
-    if (session->job_out) {
-        withdraw(session, &session->job, &session->job_out, now, wall);
+    if (session->job_in_flight) {
+        cancel_request(session, &session->job, &session->job_in_flight, now,
+                       wall);
         return hf_error_set(&session->error, HF_ERR_UNAVAILABLE,
                             "the store did not record the state of the job");
     }
@@ -647,11 +678,12 @@ static enum hf_err tell_job(struct hf_session *session, struct hf_time now,
     return session->error.code;
 }
 
-static void begin_job(struct hf_session *session, enum hf_lease_phase phase,
-                      struct hf_time now, struct hf_wall wall)
+static void init_job_request(struct hf_session *session,
+                             enum hf_lease_phase phase, struct hf_time now,
+                             struct hf_wall wall)
 {
-    withdraw(session, &session->job, &session->job_out, now, wall);
-    begin(session, &session->job, HF_REQUEST_JOB);
+    cancel_request(session, &session->job, &session->job_in_flight, now, wall);
+    init_request(session, &session->job, HF_REQUEST_JOB);
     session->job.in.job.phase = phase;
 }
 
@@ -659,20 +691,20 @@ enum hf_err hf_session_job(struct hf_session *session,
                            enum hf_lease_phase phase, const char *cgroup,
                            struct hf_time now, struct hf_wall wall)
 {
-    begin_job(session, phase, now, wall);
+    init_job_request(session, phase, now, wall);
     session->job.in.job.cgroup = cgroup;
-    return tell_job(session, now, wall);
+    return submit_job_phase(session, now, wall);
 }
 
 enum hf_err hf_session_left(struct hf_session *session, int status,
                             struct hf_time now, struct hf_wall wall)
 {
-    begin_job(session, HF_PHASE_LEFT, now, wall);
+    init_job_request(session, HF_PHASE_LEFT, now, wall);
     session->job.in.job.left = (struct hf_lease_left){
         .wall_ms = wall.ns / 1000000,
         .status = status,
     };
-    return tell_job(session, now, wall);
+    return submit_job_phase(session, now, wall);
 }
 
 void hf_session_set_result(struct hf_session *session,
@@ -684,20 +716,21 @@ void hf_session_set_result(struct hf_session *session,
 void hf_session_release(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall)
 {
-    withdraw(session, &session->renew, &session->renew_out, now, wall);
-    withdraw(session, &session->job, &session->job_out, now, wall);
+    cancel_request(session, &session->renew, &session->renew_in_flight, now,
+                   wall);
+    cancel_request(session, &session->job, &session->job_in_flight, now, wall);
     session->error.code = HF_ERR_OK;
     if (session->lease.is_gone) {
         close_session(session, HF_NEWS_RELEASED, now, wall);
         return;
     }
-    move(session, RELEASING);
-    begin(session, &session->main, HF_REQUEST_RELEASE);
+    set_state(session, RELEASING);
+    init_request(session, &session->main, HF_REQUEST_RELEASE);
     hf_request_set_hold(&session->main, &session->hold);
     session->main.in.hold.last = true;
     session->main.in.hold.result = session->result;
     session->main.in.hold.holder = session->options.holder;
-    submit(session, &session->main, &session->main_out, now, wall);
+    submit(session, &session->main, &session->main_in_flight, now, wall);
 }
 
 void hf_session_abandon(struct hf_session *session, struct hf_time now,
@@ -706,12 +739,13 @@ void hf_session_abandon(struct hf_session *session, struct hf_time now,
     if (session->state == OVER || session->state == CLOSING) {
         session->ending = HF_NEWS_ENDED;
         if (session->state == OVER)
-            tell(session, HF_NEWS_ENDED);
+            queue_event(session, HF_NEWS_ENDED);
         return;
     }
-    withdraw(session, &session->main, &session->main_out, now, wall);
-    withdraw(session, &session->job, &session->job_out, now, wall);
-    session->news_count = 0;
+    cancel_request(session, &session->main, &session->main_in_flight, now,
+                   wall);
+    cancel_request(session, &session->job, &session->job_in_flight, now, wall);
+    session->event_count = 0;
     close_session(session, HF_NEWS_ENDED, now, wall);
 }
 
@@ -720,10 +754,13 @@ void hf_session_free(struct hf_session *session, struct hf_time now,
 {
     if (!session)
         return;
-    withdraw(session, &session->main, &session->main_out, now, wall);
-    withdraw(session, &session->renew, &session->renew_out, now, wall);
-    withdraw(session, &session->job, &session->job_out, now, wall);
-    withdraw(session, &session->close, &session->close_out, now, wall);
+    cancel_request(session, &session->main, &session->main_in_flight, now,
+                   wall);
+    cancel_request(session, &session->renew, &session->renew_in_flight, now,
+                   wall);
+    cancel_request(session, &session->job, &session->job_in_flight, now, wall);
+    cancel_request(session, &session->close, &session->close_in_flight, now,
+                   wall);
     hf_request_clear(&session->main);
     hf_request_clear(&session->renew);
     hf_request_clear(&session->job);
@@ -732,7 +769,7 @@ void hf_session_free(struct hf_session *session, struct hf_time now,
     free(session);
 }
 
-/* ---- what the owner asks ------------------------------------------------ */
+/* ---- accessors ----------------------------------------------------------- */
 
 const struct hf_class *hf_session_rules(const struct hf_session *session)
 {
@@ -771,7 +808,7 @@ const struct hf_deadline *hf_session_deadline(const struct hf_session *session)
 
 struct hf_span hf_session_stood(const struct hf_session *session)
 {
-    return session->lease.stood;
+    return session->lease.stall;
 }
 
 bool hf_session_in_doubt(const struct hf_session *session)

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A client session with one hold: opens a session, acquires, renews and
- * releases a key, and computes the local deadline. Pure: the caller passes the
+ * A client session that holds one key. It opens the session in the lock
+ * service, acquires, renews and releases the key, and computes the deadline by
+ * which the job must have stopped. It does no I/O itself: the caller passes the
  * time, and requests go through a transport. lockrun and the simulator use the
  * same code.
  *
- * The owner calls hf_session_next, each time with the current time, until it
- * returns HF_NEWS_NONE: after any command, when hf_session_fd is readable, and
- * at hf_session_wake_at. The news say what to do with the job.
+ * The owner of the session calls hf_session_next, each time with the current
+ * time, until it returns HF_NEWS_NONE. It must do so after each command such as
+ * hf_session_acquire, when hf_session_fd is readable, and at
+ * hf_session_wake_at. The returned events tell the owner what to do with the
+ * job.
  */
 #ifndef HF_CLIENT_SESSION_H
 #define HF_CLIENT_SESSION_H
@@ -22,117 +25,154 @@
 
 enum hf_news {
     HF_NEWS_NONE,
-    /* hf_session_rules now has the rules of the class. The owner chooses the
-     * key and calls hf_session_acquire. */
+    /* The rules of the class are available from hf_session_rules. The owner now
+     * chooses the key and calls hf_session_acquire. */
     HF_NEWS_READY,
-    HF_NEWS_GRANTED, /* hf_session_token; start the job */
-    HF_NEWS_BUSY,    /* hf_session_busy has the holders; the session is over */
-    /* The session expired while it waited (after a stop, a suspend or a restore
-     * of the store). It lost its place, and waits at the end of the queue. */
+    /* The key is granted: start the job. hf_session_token has the fencing
+     * token. */
+    HF_NEWS_GRANTED,
+    /* Another client has the key, and the session is over. hf_session_busy
+     * lists the holders. */
+    HF_NEWS_BUSY,
+    /* The session expired while it was waiting, for example because the process
+     * was stopped, the machine was suspended, or the store was restored. A new
+     * session now waits at the end of the queue. */
     HF_NEWS_PLACE_LOST,
-    HF_NEWS_DOUBT,   /* a renewal failed or is overdue; hf_session_error */
-    HF_NEWS_RENEWED, /* renewed after HF_NEWS_DOUBT, or after a late wake-up */
-    /* The grace begins: send the job SIGTERM. Renewal continues, so that the
-     * key stays locked until the job is gone, but the job must end even if a
-     * renewal succeeds. */
+    /* The lease is in doubt: a renewal has failed or is overdue. The job may
+     * continue until the deadline. hf_session_error has the reason. */
+    HF_NEWS_DOUBT,
+    /* A renewal has succeeded after HF_NEWS_DOUBT, or after the process woke up
+     * late. */
+    HF_NEWS_RENEWED,
+    /* Send SIGTERM to the job; its grace period begins. Renewals continue, so
+     * that the key stays locked until the job has exited. But the job must end
+     * even if a renewal succeeds. */
     HF_NEWS_TERM,
-    HF_NEWS_KILL,     /* deadline reached, or hold gone: kill the job now */
-    HF_NEWS_RELEASED, /* hf_session_release is done; the session is over */
-    HF_NEWS_ENDED,    /* hf_session_abandon is done; the session is over */
-    HF_NEWS_FAILED    /* hf_session_error; over, and nothing is held */
+    /* The deadline has passed or the hold is gone: kill the job now. */
+    HF_NEWS_KILL,
+    /* hf_session_release has finished, and the session is over. */
+    HF_NEWS_RELEASED,
+    /* hf_session_abandon has finished, and the session is over. */
+    HF_NEWS_ENDED,
+    /* The session has failed and is over, and it holds nothing.
+     * hf_session_error has the reason. */
+    HF_NEWS_FAILED
 };
 
 struct hf_session_options {
     char class_name[HF_CLASS_NAME_SIZE];
-    int64_t ttl_ms;       /* 0: the class's default */
-    struct hf_span grace; /* negative: the default */
-    /* Nobody gets the key again for this long after the grant, unless the job
-     * is not started: 1 s to 24 h; 0: no minimum. The class may raise it. */
+    int64_t ttl_ms; /* 0 selects the default of the class */
+    /* The time from SIGTERM to SIGKILL. A negative value selects the default.
+     */
+    struct hf_span grace;
+    /* The minimum hold: the key stays taken for this long after the grant even
+     * if it is released, unless the job was never started. It is 0 for none, or
+     * 1 s to 24 h. The class may require a longer time. */
     struct hf_span hold_min;
-    struct hf_holder holder; /* host, pid, program, note ... */
+    /* The description of the client: its host, pid, program and note. */
+    struct hf_holder holder;
     uint32_t uid;
-    /* Random bytes, set by the owner. Each session takes 8 for its id and 16
-     * for the grant id; a new session after a loss takes the next ones. */
+    /* Random bytes that the owner provides. A session uses 8 of them for its id
+     * and 16 for the grant id. A session that replaces a lost session uses the
+     * next 24. */
     uint8_t random[64];
 };
 
 struct hf_session_want {
     char key[HF_KEY_SIZE];
     enum hf_mode mode;
-    int64_t wait_ms; /* 0: try once; negative: the default of the class */
-    /* Unless 0: replaces the TTL of the options, and so their grace period. */
+    int64_t wait_ms; /* 0 tries once; negative selects the class's default */
+    /* If not 0, this replaces the TTL in the session's options, and resets the
+     * grace period to its default. */
     int64_t ttl_ms;
-    /* Unless 0: `digest` of the rules that have led to this request. If they
-     * have changed, it fails with OUTDATED. */
+    /* If not 0, the `digest` of the class rules from which the key was derived.
+     * The request fails with OUTDATED if the rules have changed since. */
     uint32_t digest;
 };
 
 struct hf_session;
 
-/* The transport must outlive the session. Returns NULL if out of memory. */
+/* Create a session; nothing is sent until hf_session_next. The transport must
+ * outlive the session. Returns NULL if out of memory. */
 struct hf_session *hf_session_new(struct hf_transport *transport,
                                   const struct hf_session_options *options);
-/* Cancels all requests. Does not release the key: call hf_session_release or
- * hf_session_abandon first. */
+/* Cancel all requests and free the session, which may be NULL. This does not
+ * release the key, so call hf_session_release or hf_session_abandon first. */
 void hf_session_free(struct hf_session *session, struct hf_time now,
                      struct hf_wall wall);
 
+/* Handle answers, send a renewal if one is due, check the deadline, and return
+ * the next event. With a local store this can block while other processes use
+ * the database. */
 enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
                              struct hf_wall wall);
+/* Return the descriptor to poll for reading. */
 int hf_session_fd(const struct hf_session *session);
+/* Return when hf_session_next must be called at the latest. */
 struct hf_time hf_session_wake_at(const struct hf_session *session);
 
-/* Call this after HF_NEWS_READY. */
+/* Ask for the key. Call this once, after HF_NEWS_READY. */
 void hf_session_acquire(struct hf_session *session,
                         const struct hf_session_want *want, struct hf_time now,
                         struct hf_wall wall);
 /*
- * After HF_NEWS_GRANTED: tell the store the phase of the job (HF_PHASE_*), that
- * is STARTED before the job is spawned, and GONE when the kernel reports that
- * all its processes are gone. The job may be started only if STARTED returned
- * HF_ERR_OK; otherwise the store would take our death for that of the job. With
- * a remote store it returns HF_ERR_OK immediately.
+ * After HF_NEWS_GRANTED, record the phase of the job (HF_PHASE_*) in the store:
+ * STARTED before the job is spawned, and GONE when the kernel reports that all
+ * its processes have exited. Start the job only if recording STARTED has
+ * succeeded. Otherwise, if this process died, the store would wrongly conclude
+ * that no job is running. With an arbiter this returns HF_ERR_OK immediately.
  */
 enum hf_err hf_session_job(struct hf_session *session,
                            enum hf_lease_phase phase, const char *cgroup,
                            struct hf_time now, struct hf_wall wall)
     __attribute__((warn_unused_result));
-/* The same for the phase LEFT: the command has just ended with that exit
- * status, but other processes of the job are still running. */
+/* Like hf_session_job, for the phase LEFT: the command has just exited with
+ * `status`, but other processes of the job are still running. */
 enum hf_err hf_session_left(struct hf_session *session, int status,
                             struct hf_time now, struct hf_wall wall)
     __attribute__((warn_unused_result));
-/* Before hf_session_release: have it record how the job ended. */
+/* Set the outcome of the job, which a later hf_session_release records. */
 void hf_session_set_result(struct hf_session *session,
                            const struct hf_result *result);
-/* The job is gone: release the key. Leads to HF_NEWS_RELEASED even if the store
- * cannot be reached; hf_session_error then has the reason. */
+/* Release the key after the job has ended. This leads to HF_NEWS_RELEASED even
+ * if the store is unreachable; hf_session_error then has the reason. */
 void hf_session_release(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall);
-/* Leave the queue and close the session. Leads to HF_NEWS_ENDED. */
+/* Cancel the wait, if any, and close the session. This leads to
+ * HF_NEWS_ENDED. */
 void hf_session_abandon(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall);
 
+/* Return the rules of the class. They are valid after HF_NEWS_READY. */
 const struct hf_class *hf_session_rules(const struct hf_session *session);
+/* Return the fencing token. It is valid after HF_NEWS_GRANTED. */
 uint64_t hf_session_token(const struct hf_session *session);
+/* Return the id of the session in the lock service, or "" if it has none
+ * yet. */
 const char *hf_session_id(const struct hf_session *session);
-/* NULL if the store has no state files; valid while the session is open. */
+/* Return the path and the descriptor of the session's state file (see
+ * client/state_file.h), or NULL and -1 if it has none. They are valid while the
+ * session is open. */
 const char *hf_session_state_path(const struct hf_session *session);
 int hf_session_state_fd(const struct hf_session *session);
-/* Are the store and its files on this machine? Known after hf_session_acquire
- * has opened the session. */
+/* Is the store on this machine? The result is valid once hf_session_acquire has
+ * opened the session. */
 bool hf_session_is_local(const struct hf_session *session);
-/* The current deadline; each renewal changes sent_at. */
+/* Return the current deadline. Each successful renewal updates its sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
-/* After HF_NEWS_RENEWED: how late that renewal was, if it came past the time to
- * end the job; otherwise 0. */
+/* After HF_NEWS_RENEWED: if that renewal succeeded only after SIGTERM was due,
+ * return how long after its scheduled time it did. Otherwise return 0. */
 struct hf_span hf_session_stood(const struct hf_session *session);
+/* Has the last renewal failed, or is it overdue? */
 bool hf_session_in_doubt(const struct hf_session *session);
-/* True after HF_NEWS_TERM or HF_NEWS_KILL: the lease is lost, or will be. */
+/* Has HF_NEWS_TERM or HF_NEWS_KILL occurred? The lease is then lost, or is
+ * about to be. */
 bool hf_session_is_lost(const struct hf_session *session);
+/* Return the reason for the most recent failure, doubt or loss. */
 const struct hf_error *hf_session_error(const struct hf_session *session);
-/* The holders that block us (infos, place, waiting): after HF_NEWS_BUSY; and
- * while waiting, as of when we joined the queue. */
+/* Return the ACQUIRE request, whose answer lists the holders that block us and
+ * our place in the queue. It is valid after HF_NEWS_BUSY. During a wait it
+ * shows the state when we joined the queue. */
 const struct hf_request *hf_session_busy(const struct hf_session *session);
 
 #endif

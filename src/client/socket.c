@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* HTTP over the Unix socket of an arbiter. lockrun is linked statically, so it
- * has no other library for this than src/http/http.c. */
+/*
+ * The HTTP client for the Unix socket of an arbiter. It uses our own HTTP code
+ * in src/http, because lockrun is linked statically and without libcurl.
+ */
+#include "client/socket.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -10,16 +14,15 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "client/http.h"
 #include "http/http.h"
 
 enum { HEAD_MAX = 16384, ANSWER_MAX = 1 << 20, READ_SIZE = 16384 };
 
 struct conn {
     int fd;
-    bool has_served;           /* an answer has arrived through it before */
-    bool is_full;              /* the socket takes no more bytes for now */
-    struct hf_http_call *call; /* NULL: idle */
+    bool has_served;           /* the connection has carried an answer before */
+    bool is_full;              /* the socket's send buffer is full */
+    struct hf_http_call *call; /* NULL while the connection is idle */
     struct hf_http_reader reader;
     struct hf_buf out;
     size_t sent;
@@ -27,12 +30,12 @@ struct conn {
 };
 
 struct socket_client {
-    struct hf_http_client client; /* first */
+    struct hf_http_client client; /* must be first */
     struct sockaddr_un address;
     struct conn *conns;
 };
 
-static struct socket_client *own(struct hf_http_client *client)
+static struct socket_client *socket_client_of(struct hf_http_client *client)
 {
     return (struct socket_client *)client;
 }
@@ -48,7 +51,8 @@ static void conn_free(struct socket_client *client, struct conn *conn)
     *at = conn->next;
     if (conn->call)
         conn->call->conn = NULL;
-    /* Closing is not enough while a child has a copy of the descriptor. */
+    /* close(2) alone would leave the socket in the epoll set while a child
+     * process has a copy of the descriptor. */
     if (client->client.fd >= 0)
         (void)epoll_ctl(client->client.fd, EPOLL_CTL_DEL, conn->fd, NULL);
     close(conn->fd);
@@ -57,9 +61,10 @@ static void conn_free(struct socket_client *client, struct conn *conn)
     free(conn);
 }
 
-/* Returns 0 or an errno. */
-static int watch(struct socket_client *client, struct conn *conn, int how,
-                 bool is_full)
+/* Register the connection with epoll, or update it. EPOLLOUT is included only
+ * if `is_full`. Returns 0 or an errno. */
+static int watch_conn(struct socket_client *client, struct conn *conn, int how,
+                      bool is_full)
 {
     struct epoll_event event = {
         .events = is_full ? EPOLLIN | EPOLLOUT : EPOLLIN, .data.ptr = conn};
@@ -70,7 +75,7 @@ static int watch(struct socket_client *client, struct conn *conn, int how,
     return epoll_ctl(client->client.fd, how, conn->fd, &event) ? errno : 0;
 }
 
-/* NULL: errno says why. */
+/* Open a new connection. Returns NULL and sets errno on failure. */
 static struct conn *conn_new(struct socket_client *client)
 {
     static const struct hf_http_limits limits = {HEAD_MAX, ANSWER_MAX};
@@ -84,11 +89,12 @@ static struct conn *conn_new(struct socket_client *client)
     conn->next = client->conns;
     client->conns = conn;
     conn->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    /* A Unix socket connects at once, or fails with EAGAIN if too many wait. */
+    /* Connecting to a Unix socket never blocks: it succeeds at once, or fails
+     * with EAGAIN if the backlog is full. */
     if (conn->fd >= 0 &&
         connect(conn->fd, (const struct sockaddr *)&client->address,
                 sizeof(client->address)) == 0 &&
-        watch(client, conn, EPOLL_CTL_ADD, false) == 0)
+        watch_conn(client, conn, EPOLL_CTL_ADD, false) == 0)
         return conn;
     errnum = errno;
     conn_free(client, conn);
@@ -98,30 +104,33 @@ static struct conn *conn_new(struct socket_client *client)
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void failed(struct hf_http_call *call, int errnum)
+static void fail_call(struct hf_http_call *call, int errnum)
 {
     (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "%s",
                        strerror(errnum));
 }
 
-static void start(struct socket_client *client, struct hf_http_call *call);
+static void start_call(struct socket_client *client, struct hf_http_call *call);
 
-/* The connection ended before the answer did. */
-static void broken(struct socket_client *client, struct conn *conn, int errnum)
+/* The connection has failed before a complete answer arrived. If it was a
+ * reused connection and nothing was received, the arbiter has probably closed
+ * it as idle, so send the request again. */
+static void handle_broken_conn(struct socket_client *client, struct conn *conn,
+                               int errnum)
 {
     struct hf_http_call *call = conn->call;
     bool was_idle = conn->has_served && hf_http_reader_is_empty(&conn->reader);
 
     conn_free(client, conn);
     if (call && was_idle)
-        start(client, call);
+        start_call(client, call);
     else if (call)
-        failed(call, errnum);
+        fail_call(call, errnum);
 }
 
 /* ---- sending ------------------------------------------------------------- */
 
-/* Returns 0 or an errno. */
+/* Send as much of the request as the socket accepts. Returns 0 or an errno. */
 static int send_more(struct socket_client *client, struct conn *conn)
 {
     while (conn->sent < conn->out.size) {
@@ -130,13 +139,13 @@ static int send_more(struct socket_client *client, struct conn *conn)
                  conn->out.size - conn->sent, MSG_NOSIGNAL | MSG_DONTWAIT);
 
         if (sent < 0 && errno == EAGAIN)
-            return watch(client, conn, EPOLL_CTL_MOD, true);
+            return watch_conn(client, conn, EPOLL_CTL_MOD, true);
         if (sent < 0 && errno != EINTR)
             return errno;
         if (sent > 0)
             conn->sent += (size_t)sent;
     }
-    return watch(client, conn, EPOLL_CTL_MOD, false);
+    return watch_conn(client, conn, EPOLL_CTL_MOD, false);
 }
 
 static enum hf_err write_request(const struct hf_http_request *request,
@@ -152,7 +161,7 @@ static enum hf_err write_request(const struct hf_http_request *request,
                                request->body ? strlen(request->body) : 0);
 }
 
-static void start(struct socket_client *client, struct hf_http_call *call)
+static void start_call(struct socket_client *client, struct hf_http_call *call)
 {
     struct conn *conn = client->conns;
     int errnum;
@@ -162,7 +171,7 @@ static void start(struct socket_client *client, struct hf_http_call *call)
     if (!conn)
         conn = conn_new(client);
     if (!conn) {
-        failed(call, errno);
+        fail_call(call, errno);
         return;
     }
     conn->call = call;
@@ -172,42 +181,44 @@ static void start(struct socket_client *client, struct hf_http_call *call)
     errnum = write_request(call->request, &conn->out) ? ENOMEM
                                                       : send_more(client, conn);
     if (errnum)
-        broken(client, conn, errnum);
+        handle_broken_conn(client, conn, errnum);
 }
 
 static void socket_submit(struct hf_http_client *client,
                           struct hf_http_call *call, struct hf_time now)
 {
     (void)now;
-    start(own(client), call);
+    start_call(socket_client_of(client), call);
 }
 
 static void socket_cancel(struct hf_http_client *client,
                           struct hf_http_call *call)
 {
-    conn_free(own(client), call->conn);
+    conn_free(socket_client_of(client), call->conn);
 }
 
-/* There is no other address. */
-static bool socket_tell(struct hf_http_client *client, size_t address,
-                        const struct hf_http_request *request)
+/* This always returns true, because there is no other address that the caller
+ * could try. */
+static bool socket_send_and_wait(struct hf_http_client *client, size_t address,
+                                 const struct hf_http_request *request)
 {
-    struct conn *conn = conn_new(own(client));
+    struct conn *conn = conn_new(socket_client_of(client));
 
     (void)address;
     if (!conn)
         return true;
-    if (!write_request(request, &conn->out) && !send_more(own(client), conn))
+    if (!write_request(request, &conn->out) &&
+        !send_more(socket_client_of(client), conn))
         (void)poll(&(struct pollfd){.fd = conn->fd, .events = POLLIN}, 1,
                    HF_HTTP_TELL_MS);
-    conn_free(own(client), conn);
+    conn_free(socket_client_of(client), conn);
     return true;
 }
 
 /* ---- receiving ----------------------------------------------------------- */
 
-static void take_message(struct socket_client *client, struct conn *conn,
-                         const struct hf_http_message *message)
+static void handle_message(struct socket_client *client, struct conn *conn,
+                           const struct hf_http_message *message)
 {
     struct hf_http_call *call = conn->call;
     const char *after = hf_http_header(message, "retry-after");
@@ -215,7 +226,7 @@ static void take_message(struct socket_client *client, struct conn *conn,
 
     hf_buf_reset(&call->answer);
     if (hf_buf_add(&call->answer, message->body, message->body_size)) {
-        broken(client, conn, ENOMEM);
+        handle_broken_conn(client, conn, ENOMEM);
         return;
     }
     call->status = message->status;
@@ -225,7 +236,8 @@ static void take_message(struct socket_client *client, struct conn *conn,
     call->conn = NULL;
     conn->call = NULL;
     conn->has_served = true;
-    /* Nothing may follow before the next request. */
+    /* Reuse the connection only if the server allows it and has sent nothing
+     * after the answer. */
     if (!is_kept || hf_http_read(&conn->reader, &message) != HF_HTTP_MORE ||
         !hf_http_reader_is_empty(&conn->reader))
         conn_free(client, conn);
@@ -240,29 +252,29 @@ static void receive(struct socket_client *client, struct conn *conn)
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (size <= 0 || !conn->call) {
-        broken(client, conn, size < 0 ? errno : ECONNRESET);
+        handle_broken_conn(client, conn, size < 0 ? errno : ECONNRESET);
         return;
     }
     if (hf_http_reader_add(&conn->reader, bytes, (size_t)size)) {
-        broken(client, conn, ENOMEM);
+        handle_broken_conn(client, conn, ENOMEM);
         return;
     }
     switch (hf_http_read(&conn->reader, &message)) {
     case HF_HTTP_MORE:
         return;
     case HF_HTTP_WHOLE:
-        take_message(client, conn, message);
+        handle_message(client, conn, message);
         return;
     case HF_HTTP_PART:
     case HF_HTTP_BAD:
-        broken(client, conn, EPROTO);
+        handle_broken_conn(client, conn, EPROTO);
         return;
     }
 }
 
 static void socket_run(struct hf_http_client *client, struct hf_time now)
 {
-    struct socket_client *self = own(client);
+    struct socket_client *self = socket_client_of(client);
     struct epoll_event event;
 
     (void)now;
@@ -271,7 +283,7 @@ static void socket_run(struct hf_http_client *client, struct hf_time now)
         int errnum = event.events & EPOLLOUT ? send_more(self, conn) : 0;
 
         if (errnum)
-            broken(self, conn, errnum);
+            handle_broken_conn(self, conn, errnum);
         else if (event.events & ~(uint32_t)EPOLLOUT)
             receive(self, conn);
     }
@@ -279,11 +291,13 @@ static void socket_run(struct hf_http_client *client, struct hf_time now)
 
 static void socket_close(struct hf_http_client *client)
 {
-    /* First, so that a child that does this leaves its parent's set alone. */
+    /* Close the epoll descriptor first, so that conn_free does not call
+     * epoll_ctl. In a forked child, that would remove the sockets from the
+     * epoll set that it shares with its parent. */
     close(client->fd);
     client->fd = -1;
-    while (own(client)->conns)
-        conn_free(own(client), own(client)->conns);
+    while (socket_client_of(client)->conns)
+        conn_free(socket_client_of(client), socket_client_of(client)->conns);
     free(client);
 }
 
@@ -291,7 +305,7 @@ static const struct hf_http_client_ops socket_ops = {
     .submit = socket_submit,
     .cancel = socket_cancel,
     .run = socket_run,
-    .tell = socket_tell,
+    .send_and_wait = socket_send_and_wait,
     .close = socket_close,
 };
 

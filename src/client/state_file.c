@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Formats and parses the state file of a lease; see state_file.h. */
 #include "client/state_file.h"
 
 #include <errno.h>
@@ -9,10 +10,11 @@
 #include "base/fnv.h"
 #include "base/hex.h"
 
-/* STATE_BYTES is HF_STORE_STATE_BYTES in the store's contract. */
-/* Only for an arbiter. Readers that do not know it must not trust the file. */
+/* This line is written only for a lease from an arbiter. A reader that does not
+ * know the line must reject the file, since it would use the wrong clock. */
 #define CLOCK_LINE "clock boottime\n"
 
+/* STATE_BYTES must equal HF_STORE_STATE_BYTES in store/store.h. */
 enum { STATE_BYTES = 512, TRIES = 8, HEX_64 = 16 };
 
 static const char *const state_words[] = {
@@ -34,7 +36,8 @@ enum hf_err hf_state_file_write(struct hf_sys *sys, int fd,
 
     hf_assert((unsigned int)state->state < STATE_COUNT);
     hf_hex(state->boot_id, HF_BOOT_ID_SIZE, boot);
-    /* The steady clock starts at 0, so an earlier deadline is as good as 0. */
+    /* A negative deadline is written as 0. The steady clock starts at 0, so
+     * both are in the past. */
     size = snprintf(text, sizeof(text),
                     "holdfast 1\nstate %s\ntoken %" PRIu64 "\ndeadline %" PRId64
                     "\nboot %s\n%s",
@@ -55,13 +58,13 @@ enum hf_err hf_state_file_write(struct hf_sys *sys, int fd,
 
 /* ---- reading ------------------------------------------------------------- */
 
-/* The text that is not parsed yet. */
+/* The part of the text that has not been parsed yet. */
 struct cursor {
     const char *next;
     const char *end;
 };
 
-/* Skip `word`; false if the text does not start with it. */
+/* If the text starts with `word`, skip it and return true. */
 static bool take_word(struct cursor *at, const char *word)
 {
     size_t size = strlen(word);
@@ -72,7 +75,8 @@ static bool take_word(struct cursor *at, const char *word)
     return true;
 }
 
-/* Parse digits up to the end of the line: no leading zero, at most `most`. */
+/* Parse a decimal number and the newline after it. The number must have no
+ * leading zero, and must not exceed `most`. */
 static bool take_decimal(struct cursor *at, uint64_t most, uint64_t *number)
 {
     const char *first = at->next;
@@ -92,7 +96,7 @@ static bool take_decimal(struct cursor *at, uint64_t most, uint64_t *number)
     return take_word(at, "\n");
 }
 
-/* Parse `size` bytes as hex digits, then the end of the line. */
+/* Parse `size` bytes written in hexadecimal, and the newline after them. */
 static bool take_hex(struct cursor *at, uint8_t *to, size_t size)
 {
     if ((size_t)(at->end - at->next) < 2 * size ||
@@ -121,7 +125,7 @@ static bool parse(const char *text, struct hf_state_file *state)
     struct cursor at = {text, text + STATE_BYTES};
     uint64_t deadline;
     uint8_t check[HEX_64 / 2];
-    uint64_t told = 0;
+    uint64_t checksum = 0;
     size_t covered;
 
     if (!take_word(&at, "holdfast 1\nstate ") ||
@@ -136,11 +140,11 @@ static bool parse(const char *text, struct hf_state_file *state)
     if (!take_word(&at, "check ") || !take_hex(&at, check, sizeof(check)))
         return false;
     for (size_t i = 0; i < sizeof(check); i++)
-        told = told << 8 | check[i];
+        checksum = checksum << 8 | check[i];
     while (at.next < at.end && *at.next == '\n')
         at.next++;
     state->deadline.ns = (int64_t)deadline;
-    return at.next == at.end && told == hf_fnv(HF_FNV_START, text, covered);
+    return at.next == at.end && checksum == hf_fnv(HF_FNV_START, text, covered);
 }
 
 enum hf_err hf_state_file_read(struct hf_sys *sys, int fd,

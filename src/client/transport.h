@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How requests reach a lock service: client/open.h opens one. Same functions as
- * a store; api/request.h says who owns a request. Used by client/session.c,
- * and by tools that need no session (client/call.h).
+ * A transport carries requests to a lock service, which is either in this
+ * process or in an arbiter. client/open.h opens a transport. Its functions work
+ * like those of a store (store/store.h), and api/request.h says who owns a
+ * request. It is used by client/session.c, and through client/call.h by tools
+ * that need no session.
  */
 #ifndef HF_CLIENT_TRANSPORT_H
 #define HF_CLIENT_TRANSPORT_H
@@ -15,48 +17,60 @@
 struct hf_transport;
 
 struct hf_transport_ops {
+    /* Start a request. This cannot fail; errors are returned in the answer. */
     void (*submit)(struct hf_transport *transport, struct hf_request *request,
                    struct hf_time now, struct hf_wall wall);
-    /* The transport no longer uses the request, and releases what it had
-     * acquired. */
+    /* Cancel a request. The transport does not use it afterwards, and releases
+     * any hold that the request has acquired. */
     void (*cancel)(struct hf_transport *transport, struct hf_request *request,
                    struct hf_time now, struct hf_wall wall);
+    /* Do pending work, and return the next answered request, or NULL. */
     struct hf_request *(*next)(struct hf_transport *transport,
                                struct hf_time now, struct hf_wall wall);
+    /* Call `next` when the descriptor from `fd` is readable, and at the time
+     * from `wake_at`. */
     int (*fd)(struct hf_transport *transport);
     struct hf_time (*wake_at)(struct hf_transport *transport);
+    /* Close the transport and free it. */
     void (*close)(struct hf_transport *transport);
-    /* Like close, for a process that is about to exit. Releases what other
+    /* Like close, for a process that is about to exit. It releases what other
      * processes can see, and leaves memory and descriptors to the kernel, which
      * is faster. May be NULL only in tests. */
     void (*end)(struct hf_transport *transport);
 };
 
-/* What not every lock service has. Tools test for these, and never for the kind
- * of service. */
+/* The features that only some lock services have. Tools test for a feature,
+ * never for the kind of service. */
 enum hf_feature {
-    HF_FEATURE_MANY_HOSTS = 1
-                            << 0, /* so it cannot see the holders' processes */
-    HF_FEATURE_CLUSTERS = 1 << 1, /* requests may name a cluster */
-    HF_FEATURE_CLASSES = 1 << 2,  /* its own class files, not the caller's */
-    HF_FEATURE_PERSONS = 1 << 3, /* hides keys, and forces locks, by identity */
-    HF_FEATURE_FAIL_OPEN = 1
-                           << 4, /* a class may let jobs run during an outage */
-    HF_FEATURE_TRAIL = 1 << 5,   /* it keeps one: the request TRAIL */
-    /* WATCH answers in pages, which take time and may lack the time of a
-     * change. Otherwise silence means that there are no more changes. */
+    /* It serves many hosts, and so cannot inspect the holders' processes. */
+    HF_FEATURE_MANY_HOSTS = 1 << 0,
+    /* It may have several etcd clusters, and a request can name one. */
+    HF_FEATURE_CLUSTERS = 1 << 1,
+    /* It has its own classes, and ignores the caller's class files. */
+    HF_FEATURE_CLASSES = 1 << 2,
+    /* It knows identities and people, and uses them to hide keys and to
+     * authorize force-releases. */
+    HF_FEATURE_PERSONS = 1 << 3,
+    /* A class can allow its jobs to run without a lock during an outage. */
+    HF_FEATURE_FAIL_OPEN = 1 << 4,
+    /* It keeps a history of locks, which the request TRAIL reads. */
+    HF_FEATURE_TRAIL = 1 << 5,
+    /* A WATCH is answered in pages. A page may take a while to arrive, and its
+     * events may lack their times. Without this feature, a WATCH that is not
+     * answered at once means that there are no more changes. */
     HF_FEATURE_PAGED_WATCH = 1 << 6
 };
 
-/* First member of every transport. */
+/* Every transport has this struct as its first member. */
 struct hf_transport {
     const struct hf_transport_ops *ops;
-    /* Where the locks are kept, for people; valid until `close`. */
+    /* The name of the store, for messages. It is valid until `close`. */
     const char *name;
-    /* Its database on this machine, which may not exist yet; or NULL. */
+    /* The path of the store's database on this machine, which may not exist
+     * yet. It is NULL for an arbiter. */
     const char *path;
     unsigned int missing_features; /* bits of enum hf_feature */
-    struct hf_span latency; /* how long an arbiter's last answer took, or 0 */
+    struct hf_span latency; /* how long the arbiter's last answer took, or 0 */
 };
 
 static inline bool hf_supports(const struct hf_transport *transport,

@@ -208,7 +208,7 @@ static struct sim_client *client_new(struct machine *machine)
         .submit = submit,
         .cancel = cancel,
         .run = run,
-        .tell = tell_arbiter,
+        .send_and_wait = tell_arbiter,
         .close = close_client,
     };
     struct sim_client *client = world_alloc(sizeof(*client));
