@@ -61,7 +61,8 @@ groups:
       summary: Renewals at {{ $labels.instance }} take more than a second.
       description: Jobs with short leases may be stopped. Check the disks and the network of the store.
   - alert: HoldfastLeaseLost
-    # The series begins with the first such answer, which increase() does not see.
+    # The series is created by the first 410 answer, so increase() misses that answer.
+    # The second part of the expression catches a series that is new.
     expr: |
       increase(holdfast_requests_total{request="renew",code="410"}[10m]) > 0
         or (holdfast_requests_total{request="renew",code="410"}
@@ -119,7 +120,8 @@ groups:
       summary: The waiver of class {{ $labels.class }} expires within 14 days.
       description: lockctl risk names the owner.
   - alert: HoldfastContention
-    # Each arbiter counts all waiters of the store. Services on standby are waiters too.
+    # Every arbiter reports all waiters in the store, so take the maximum, not the sum.
+    # Standby instances of a service also count as waiters.
     expr: max without (instance) (holdfast_waiters) > 50
     for: 15m
     labels: {severity: warning}
@@ -145,7 +147,7 @@ groups:
       summary: A quota ({{ $labels.quota }}) has refused jobs.
       description: lockctl quota names the namespace.
   - alert: HoldfastTrailBehind
-    # etcd keeps its changes for five minutes.
+    # etcd keeps its history for five minutes. A trail that lags more loses changes.
     expr: holdfast_trail_lag_seconds > 120 or holdfast_trail_ok == 0
     for: 1m
     labels: {severity: warning}
@@ -153,18 +155,20 @@ groups:
       summary: The arbiter does not record the history of the locks.
       description: See the log and the disk of {{ $labels.instance }}. Locks are not affected.
 
-# From the file of "lockaudit tail --metrics", by the textfile collector of node_exporter.
+# These metrics come from the file that "lockaudit tail --metrics" writes. Export it
+# with the textfile collector of node_exporter.
 - name: holdfast-audit
   rules:
   - alert: HoldfastAuditBehind
-    # A process that has died leaves its last lag in the file.
+    # Add the age of the file, because a process that has died no longer updates the lag.
     expr: holdfast_audit_lag_seconds + time() - holdfast_audit_report_timestamp_seconds > 600
     labels: {severity: warning}
     annotations:
       summary: The audit trail is more than 10 minutes behind.
       description: Check lockaudit tail on {{ $labels.instance }}, and its sink.
   - alert: HoldfastAuditGap
-    # A gap is usually found at a start, so the counter may never have been 0.
+    # A gap is usually found when lockaudit starts, so the first sample of the counter may
+    # already be above 0. The second part of the expression catches that case.
     expr: |
       increase(holdfast_audit_gaps_total[1h]) > 0
         or (holdfast_audit_gaps_total > 0 unless holdfast_audit_gaps_total offset 1h)

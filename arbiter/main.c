@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* arbiter: reads the command line, and serves, checks or sets up. */
+/*
+ * The main program of the arbiter. It reads the command line and the settings,
+ * and then serves clients, checks the settings, or runs a set-up command.
+ */
 #include <errno.h>
 #include <libgen.h>
 #include <signal.h>
@@ -16,7 +19,10 @@
 #include "arbiter/daemon/store.h"
 #include "arbiter/log/log.h"
 #include "arbiter/options.h"
-#include "arbiter/setup/commands.h"
+#include "arbiter/setup/bootstrap.h"
+#include "arbiter/setup/enroll.h"
+#include "arbiter/setup/join.h"
+#include "arbiter/setup/revoke.h"
 #include "service/classes.h"
 
 static int fail(const struct hf_error *error)
@@ -25,8 +31,8 @@ static int fail(const struct hf_error *error)
     return hf_err_status(error->code);
 }
 
-/* --help and the like */
-static int answer(const struct hf_opts *opts)
+/* Print the output of --help, --version and similar options. */
+static int print_help(const struct hf_opts *opts)
 {
     struct hf_buf out = HF_BUF_INIT(1 << 20);
     enum hf_err err;
@@ -40,7 +46,9 @@ static int answer(const struct hf_opts *opts)
     return hf_err_status(err);
 }
 
-/* Root can read any file, but the arbiter runs as the owner of its folder. */
+/* Check that the arbiter can read the files in its settings. If root runs the
+ * check, also test them against the user who owns the state directory, because
+ * the arbiter will run as that user. */
 static enum hf_err check_files(const struct arbiter_options *options,
                                struct hf_error *error)
 {
@@ -71,8 +79,9 @@ static enum hf_err check_files(const struct arbiter_options *options,
     return HF_ERR_OK;
 }
 
-/* --check: say everything that is wrong, one line each. */
-static int check(const struct arbiter_options *options)
+/* Carry out --check: print each problem in the settings and class files on a
+ * line of its own. */
+static int check_settings(const struct arbiter_options *options)
 {
     struct hf_tls *tls = NULL;
     struct hf_classes classes;
@@ -111,15 +120,17 @@ static int check(const struct arbiter_options *options)
     return hf_err_status(first);
 }
 
-static int run(struct arbiter_options *options, const struct hf_opts *opts)
+static int run_command(struct arbiter_options *options,
+                       const struct hf_opts *opts)
 {
     const char *command = opts->operand_count ? opts->operands[0] : "";
     bool sets_up = !strcmp(command, "bootstrap") || !strcmp(command, "join");
+    bool takes_dry_run = sets_up || !strcmp(command, "revoke");
     struct hf_error error;
     enum hf_err err;
 
-    if (sets_up || !strcmp(command, "revoke") ? options->is_check
-                                              : options->is_dry_run) {
+    if ((takes_dry_run && options->is_check) ||
+        (!takes_dry_run && options->is_dry_run)) {
         (void)hf_error_set(&error, HF_ERR_USAGE,
                            "--dry-run is for bootstrap, join and revoke, and "
                            "--check for the settings");
@@ -128,7 +139,8 @@ static int run(struct arbiter_options *options, const struct hf_opts *opts)
     if (!options->etcd_state)
         options->etcd_state = getenv("STATE_DIRECTORY");
     if (opts->operand_count == 0)
-        return options->is_check ? check(options) : arbiter_serve(options);
+        return options->is_check ? check_settings(options)
+                                 : arbiter_serve(options);
     if (strcmp(command, "enroll") == 0 && opts->operand_count == 2)
         err = arbiter_enroll(options, opts->operands[1], &error);
     else if (strcmp(command, "revoke") == 0 && opts->operand_count == 2)
@@ -156,16 +168,18 @@ int main(int argc, char **argv)
     struct hf_opts opts;
     int status;
 
-    /* If it is ignored, nobody learns the exit status of a child. */
+    /* If SIGCHLD was inherited as ignored, waitpid could not report the exit
+     * status of our children. */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     if (hf_opts_parse(&arbiter_tool, argc, argv, &options, &opts, &error))
         return fail(&error);
     if (opts.action != HF_OPTS_RUN)
-        return answer(&opts);
-    status = arbiter_config_read(&config, &options, &error) ||
-                     arbiter_check_proxies(options.proxies, &error)
-                 ? fail(&error)
-                 : run(&options, &opts);
+        return print_help(&opts);
+    if (arbiter_config_read(&config, &options, &error) ||
+        arbiter_check_proxies(options.proxies, &error))
+        status = fail(&error);
+    else
+        status = run_command(&options, &opts);
     arbiter_config_clear(&config);
     return status;
 }

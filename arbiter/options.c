@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The usage lines and exit statuses of the arbiter. Its options are in
+ * options.def.
+ */
 #include "arbiter/options.h"
 
 #include "arbiter/config/config.h"

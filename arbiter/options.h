@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line of the arbiter. */
+/* The description of the arbiter's command line. */
 #ifndef ARBITER_OPTIONS_H
 #define ARBITER_OPTIONS_H
 
 #include "cli/opts.h"
 
-/* Its options fill a struct arbiter_options. */
+/* Parsing the command line with this description fills a struct
+ * arbiter_options. */
 extern const struct hf_tool arbiter_tool;
 
 #endif

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Fair queuing and overload detection. admission.h explains seats and tickets,
+ * and docs/internals/load.md the design.
+ */
 #include "arbiter/admission/admission.h"
 
 #include <limits.h>
@@ -14,71 +18,99 @@
 #include "arbiter/identity/identity.h"
 #include "core/record.h"
 
-/* The shares are not strict priorities, or one identity's renewals could keep
- * all others from getting a lock. */
+/* The budget of each priority. Each gets a share of the time rather than strict
+ * precedence, because otherwise the renewals of one identity could keep all
+ * other identities from getting a lock. */
 static const struct {
-    int64_t share_ms; /* of one turn of the loop */
+    int64_t share_ms; /* its time in each turn of the event loop */
     unsigned int seats;
     unsigned int identity_seats;
 } levels[HF_PRIORITIES] = {
     [HF_PRIORITY_URGENT] = {8, UINT_MAX, 512},
-    [HF_PRIORITY_GRANT] = {3, 256, 128}, /* four group commits */
+    /* 256 grants fill four group commits. */
+    [HF_PRIORITY_GRANT] = {3, 256, 128},
     [HF_PRIORITY_LOOK] = {1, 16, 8},
 };
 
 enum {
     SCAN_SEATS = 4,
-    COUNT_SEATS = 32,       /* of a grant that counts a large namespace */
-    SCAN_RECORDS = 64,      /* an answer with more is as costly as a list */
-    BYTES_PER_SEAT = 512,   /* of the body: a renewal may list 500 holds */
-    ROWS_PER_SEAT = 8,      /* that etcd reads; see weigh_key */
-    COUNTED_PER_SEAT = 256, /* that it only counts */
-    WATCH_WEIGHT = 50,      /* each keeps up to a megabyte of changes */
-    /* So many requests that could be refused, within DEMAND_WINDOW, are a load.
-     */
-    DEMAND_LEAST = 100,
-    SLOW_PARTS = 60 /* a renewal is slow if it takes this part of its TTL */
+    COUNT_SEATS = 32, /* the cost of a grant that counts a large namespace */
+    /* A SHOW that returns more records than this costs as much as a list. */
+    SCAN_RECORDS = 64,
+    /* A request costs one more seat for this many bytes of its body, since a
+     * renewal may list 500 holds. */
+    BYTES_PER_SEAT = 512,
+    /* One more seat for this many rows that etcd must read; see
+     * add_key_cost. */
+    ROWS_PER_SEAT = 8,
+    /* One more seat for this many rows that etcd must only count. */
+    COUNTED_PER_SEAT = 256,
+    /* A WATCH counts as this many requests, because it can buffer a megabyte of
+     * changes. */
+    WATCH_WEIGHT = 50,
+    /* The arbiter counts as loaded if non-urgent requests ask for this many
+     * seats within DEMAND_WINDOW. */
+    DEMAND_MIN = 100,
+    /* A renewal is slow if it takes more than its TTL divided by this
+     * number. */
+    SLOW_TTL_DIVISOR = 60
 };
 
-#define SLOW_LEAST hf_span_ms(250)
+#define SLOW_MIN hf_span_ms(250)
 #define DEMAND_WINDOW hf_span_ms(2000)
 #define QUEUE_LIMIT hf_span_ms(5000)
-/* So that a cluster that is away does not take all seats from the others. */
+/* A request gives up its seats after this time. Otherwise the requests for one
+ * unreachable cluster would occupy all seats, and block those for the other
+ * clusters. */
 #define SEAT_LIMIT hf_span_ms(1000)
-#define LOOK_EVERY hf_span_ms(10)
+#define QUEUE_POLL_EVERY hf_span_ms(10)
 #define FORGET_EVERY hf_span_ms(10000)
 #define LOG_EVERY hf_span_ms(10000)
 
 struct admission_ticket {
-    TAILQ_ENTRY(admission_ticket) entry; /* while it is queued or has seats */
+    /* Links the ticket into the queue of its flow, or into the `seated` list of
+     * its level. */
+    TAILQ_ENTRY(admission_ticket) entry;
     struct account *account;
-    struct hf_exchange *exchange;     /* while it is queued */
-    const struct hf_request *request; /* once the service has it */
+    struct hf_exchange *exchange;     /* set only while the ticket is queued */
+    const struct hf_request *request; /* set by admission_bind */
     enum hf_priority priority;
-    bool is_costly;       /* it is urgent, but may read many rows */
-    unsigned int seats;   /* 0: it has given them up */
-    unsigned int weight;  /* as how many requests it counts */
-    struct hf_time since; /* when it was the next one of its identity */
+    /* The request is urgent, but may make etcd read many rows. */
+    bool is_costly;
+    unsigned int seats; /* its cost; 0 once it has given up its seats */
+    /* How much the request counts towards --identity-requests. */
+    unsigned int weight;
+    /* When the request reached the front of its identity's queue. Latency is
+     * measured from this time. */
+    struct hf_time since;
     struct hf_time served_at;
-    unsigned int overdue_seats; /* that only its identity still counts */
+    /* Seats that were given up after SEAT_LIMIT, but still count against the
+     * limit of the identity. */
+    unsigned int overdue_seats;
 };
 TAILQ_HEAD(tickets, admission_ticket);
 TAILQ_HEAD(flows, flow);
 
-/* What one identity has at this arbiter. */
+/* The queues and the resource usage of one identity at this arbiter. */
 struct account {
     struct usage_account usage;
-    bool is_exempt; /* root on the socket has no limits */
+    bool is_exempt; /* root on the Unix socket has no per-identity limits */
     unsigned int connections;
-    struct hf_time scans_until;  /* each of its SHOWs counts as a list */
-    struct hf_time counts_until; /* each of its grants counts a namespace */
+    /* Until this time, each SHOW of the identity costs as much as a list. */
+    struct hf_time scans_until;
+    /* Until this time, each grant of the identity costs COUNT_SEATS, because it
+     * is near a quota and must count the keys of a namespace. */
+    struct hf_time counts_until;
+    /* A flow holds the identity's requests of one priority. The extra flow at
+     * the end is for costly urgent requests. */
     struct flow {
-        TAILQ_ENTRY(flow) entry; /* while its queue is not empty */
+        TAILQ_ENTRY(flow) entry; /* in level.flows while `queue` is not empty */
         struct tickets queue;
-        size_t requests; /* queued or in progress, by weight */
+        /* The total weight of the flow's queued and running requests. */
+        size_t requests;
         unsigned int seats;
         struct hf_time served_at;
-    } flows[HF_PRIORITIES + 1]; /* the last one is for costly requests */
+    } flows[HF_PRIORITIES + 1];
 };
 
 struct admission {
@@ -86,32 +118,42 @@ struct admission {
     const struct shard_list *shards;
     struct policy *policy;
 
-    /* Limits: of all requests in progress, and for each identity. */
+    /* The limit of all requests in progress, and the limits for each
+     * identity. */
     size_t operations_max;
     struct identity_limit connections;
     struct identity_limit requests;
     struct usage usage;
 
     struct hf_table accounts;
-    struct hf_time forget_at; /* those that have nothing */
+    struct hf_time forget_at; /* when to free the idle accounts next */
     struct level {
-        struct flows flows; /* whose turn is next, first */
+        /* The flows that have queued requests, in round-robin order. */
+        struct flows flows;
         size_t flow_count;
-        struct tickets seated; /* oldest first */
+        struct tickets seated; /* the tickets that have seats, oldest first */
         unsigned int seats;
     } levels[HF_PRIORITIES];
-    bool may_have_ready; /* a queued request may have become ready */
+    /* A queued request may have become servable, so the next turn should begin
+     * at once. */
+    bool may_have_ready;
 
-    struct hf_time slow_since; /* all renewals since then were slow */
-    struct hf_time slow_until; /* unless more of them follow */
+    /* All renewals that were answered since this time were slow. */
+    struct hf_time slow_since;
+    /* When that run of slow renewals ends, unless another slow renewal extends
+     * it. */
+    struct hf_time slow_until;
     struct hf_time window_ends;
-    size_t demand; /* in this window, by the seats that it asks for */
+    /* The seats that non-urgent requests have asked for in the current
+     * window. */
+    size_t demand;
     struct hf_time loaded_until;
     bool is_overloaded;
-    struct hf_time log_at; /* log no refusal before */
+    struct hf_time log_at; /* the earliest time to log another refusal */
     struct admission_refusals refusals;
 
-    /* The current turn: the priority that is being served, and until when. */
+    /* The state of the current turn: which priority is being served, and when
+     * its share of the time ends. */
     enum hf_priority serving;
     struct hf_time share_ends;
     bool has_served;
@@ -119,7 +161,8 @@ struct admission {
 
 /* ---- accounts ------------------------------------------------------------ */
 
-/* NULL: out of memory. */
+/* Find or create the account of the client, and write the account's name to
+ * `name`. Returns NULL if out of memory. */
 static struct account *account_of(struct admission *admission,
                                   const struct hf_exchange *exchange,
                                   char name[HF_IDENTITY_SIZE])
@@ -131,9 +174,12 @@ static struct account *account_of(struct admission *admission,
                                        exchange, name, &error);
     uint64_t id;
 
-    /* However many addresses they come from, all clients without credentials
-     * together get the share of one identity. And a thief must not use up the
-     * limits of the host that was enrolled anew. */
+    /*
+     * All clients without credentials share one account, however many addresses
+     * they come from. A client with a revoked certificate gets an account for
+     * its address, so that a stolen certificate cannot use up the limits of the
+     * host that has enrolled again under the same name.
+     */
     if (identity_is_unenrolled(exchange))
         snprintf(name, HF_IDENTITY_SIZE, ARBITER_UNENROLLED);
     else if (status == 403 ||
@@ -156,7 +202,7 @@ static struct account *account_of(struct admission *admission,
     return account;
 }
 
-static void forget_idle(struct admission *admission)
+static void free_idle_accounts(struct admission *admission)
 {
     struct account *account;
     size_t at = 0;
@@ -177,7 +223,8 @@ static void forget_idle(struct admission *admission)
 
 /* ---- tickets ------------------------------------------------------------- */
 
-/* Costly requests queue apart, so that renewals pass them. */
+/* Return the flow of a ticket. Costly urgent requests have a separate flow, so
+ * that they do not delay the renewals of the same identity. */
 static struct flow *flow_of(const struct admission_ticket *ticket)
 {
     return &ticket->account
@@ -246,9 +293,10 @@ static enum hf_err count_refusal(struct admission *admission, uint64_t *counter,
     return error->code;
 }
 
-static enum hf_err over_limit(struct admission *admission, const char *name,
-                              const struct identity_limit *limit,
-                              struct hf_error *error)
+static enum hf_err refuse_over_limit(struct admission *admission,
+                                     const char *name,
+                                     const struct identity_limit *limit,
+                                     struct hf_error *error)
 {
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
                        "%s has reached its limit of %s (%u); try again later, "
@@ -257,7 +305,7 @@ static enum hf_err over_limit(struct admission *admission, const char *name,
     return count_refusal(admission, &admission->refusals.over_limit, error);
 }
 
-static enum hf_err overloaded(struct hf_error *error, const char *why)
+static enum hf_err overload_error(struct hf_error *error, const char *why)
 {
     return hf_error_set(error, HF_ERR_OVERLOADED,
                         "the arbiter is overloaded (%s) and serves only "
@@ -269,9 +317,9 @@ enum hf_err admission_check_load(const struct admission *admission,
                                  size_t operations, struct hf_error *error)
 {
     if (admission->is_overloaded)
-        return overloaded(error, "renewals are slow");
+        return overload_error(error, "renewals are slow");
     if (operations > admission->operations_max)
-        return overloaded(error, "it has reached --operations");
+        return overload_error(error, "it has reached --operations");
     return HF_ERR_OK;
 }
 
@@ -283,14 +331,18 @@ enum hf_err admission_check(struct admission *admission,
     const struct account *account = ticket->account;
     const struct identity_limit *limit;
 
-    /* Root may always look, to find out what is wrong. */
+    /* Under overload, grants and read-only requests are refused. Root may still
+     * read, in order to diagnose the problem. */
     if ((ticket->priority == HF_PRIORITY_GRANT ||
          (ticket->priority == HF_PRIORITY_LOOK && !account->is_exempt)) &&
         admission_check_load(admission, operations, error))
         return count_refusal(admission, &admission->refusals.overloaded, error);
     if (account->is_exempt)
         return HF_ERR_OK;
-    /* A renewal could not check more, and its end would stall the store. */
+    /*
+     * Limit the holds of one session. A renewal could not check more holds than
+     * this, and deleting them all when the session ends would stall the store.
+     */
     if (request->kind == HF_REQUEST_ACQUIRE && request->session.id[0] &&
         usage_session_is_full(&admission->usage, &account->usage,
                               request->session.lease)) {
@@ -300,15 +352,18 @@ enum hf_err admission_check(struct admission *admission,
                            HF_SESSION_HOLDS_MAX, request->caller.identity);
         return count_refusal(admission, &admission->refusals.over_limit, error);
     }
-    limit = ticket->priority == HF_PRIORITY_GRANT &&
-                    flow_of(ticket)->requests > admission->requests.most
-                ? &admission->requests
-                : usage_check(&admission->usage, &account->usage, request);
+    if (ticket->priority == HF_PRIORITY_GRANT &&
+        flow_of(ticket)->requests > admission->requests.most)
+        limit = &admission->requests;
+    else
+        limit = usage_check(&admission->usage, &account->usage, request);
     if (!limit)
         return HF_ERR_OK;
     if (request->kind != HF_REQUEST_RELEASE)
-        return over_limit(admission, request->caller.identity, limit, error);
-    /* The key is released in any case. */
+        return refuse_over_limit(admission, request->caller.identity, limit,
+                                 error);
+    /* A release is never refused. We only skip recording the outcome of its
+     * job. */
     request->in.hold.result.ending = HF_ENDING_UNKNOWN;
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
                        "%s has reached its limit of records, so the outcome "
@@ -329,7 +384,7 @@ static void count_demand(struct admission *admission,
     }
     if (ticket->priority != HF_PRIORITY_URGENT)
         admission->demand += ticket->seats;
-    if (admission->demand >= DEMAND_LEAST)
+    if (admission->demand >= DEMAND_MIN)
         admission->loaded_until =
             hf_time_add(admission->window_ends, DEMAND_WINDOW);
 }
@@ -340,27 +395,31 @@ static bool has_load(const struct admission *admission)
 }
 
 /*
- * As in CoDel (RFC 8289), one slow moment, such as an election, is no overload.
- * It is one if a renewal that came after it is slow too, and none was quick;
- * and if refusals can help, because this arbiter has a load. Otherwise only the
- * store is slow.
+ * Detect overload from the latency of a renewal. As in CoDel (RFC 8289), one
+ * slow moment, such as a leader election, is not an overload. The arbiter is
+ * overloaded if a renewal that began after a slow one is slow too, with no fast
+ * renewal in between. It must also have a load that refusals would reduce;
+ * otherwise it is merely the store that is slow.
  */
-static void measure(struct admission *admission,
-                    const struct admission_ticket *ticket, int64_t ttl_ms)
+static void measure_renewal(struct admission *admission,
+                            const struct admission_ticket *ticket,
+                            int64_t ttl_ms)
 {
     struct hf_time since = ticket->since;
     struct hf_span took = hf_time_since(admission->context->now, since);
 
-    if (took.ns < SLOW_LEAST.ns ||
-        took.ns < hf_span_ms(ttl_ms).ns / SLOW_PARTS) {
-        /* That of a long TTL says nothing about those of shorter ones. */
-        if (took.ns < SLOW_LEAST.ns)
+    if (took.ns < SLOW_MIN.ns ||
+        took.ns < hf_span_ms(ttl_ms).ns / SLOW_TTL_DIVISOR) {
+        /* End the run of slow renewals only if this renewal was fast in
+         * absolute terms. One that is merely fast enough for its long TTL says
+         * nothing about renewals with shorter TTLs. */
+        if (took.ns < SLOW_MIN.ns)
             admission->slow_until = admission->context->now;
         return;
     }
     if (hf_time_reached(admission->slow_until, admission->context->now))
         admission->slow_since = admission->context->now;
-    if (hf_time_since(ticket->served_at, since).ns >= SLOW_LEAST.ns)
+    if (hf_time_since(ticket->served_at, since).ns >= SLOW_MIN.ns)
         admission->loaded_until =
             hf_time_add(admission->context->now, DEMAND_WINDOW);
     admission->is_overloaded |=
@@ -373,10 +432,11 @@ void admission_answered(struct admission *admission,
                         const struct admission_ticket *ticket,
                         const struct hf_request *request)
 {
-    /* One that lists many holds may be slow by itself. */
+    /* Measure only small renewals. A renewal that lists many holds can be slow
+     * even if the arbiter is idle. */
     if (request->kind == HF_REQUEST_RENEW &&
         request->answer == HF_ANSWER_DONE && request->in.renew.hold_count <= 8)
-        measure(admission, ticket, request->out.renew.ttl_ms);
+        measure_renewal(admission, ticket, request->out.renew.ttl_ms);
     if (request->kind == HF_REQUEST_SHOW &&
         request->out.records.info_count > SCAN_RECORDS)
         ticket->account->scans_until =
@@ -385,16 +445,17 @@ void admission_answered(struct admission *admission,
         ticket->account->counts_until =
             hf_time_add(admission->context->now, FORGET_EVERY);
     if (!ticket->account->is_exempt)
-        usage_note(&admission->usage, &ticket->account->usage, request);
+        usage_update(&admission->usage, &ticket->account->usage, request);
 }
 
 /* ---- queues -------------------------------------------------------------- */
 
-/* What a request costs etcd grows with the waiters and shared holds of its key,
- * whichever arbiters they came through. */
-static void weigh_key(const struct admission *admission,
-                      struct admission_ticket *ticket,
-                      enum hf_request_kind kind)
+/* Add seats for the waiters and shared holds of the request's key, because the
+ * work for etcd grows with their number. The counts include the clients of all
+ * arbiters. */
+static void add_key_cost(const struct admission *admission,
+                         struct admission_ticket *ticket,
+                         enum hf_request_kind kind)
 {
     const char *key = hf_wire_name(ticket->exchange->request);
     char room[HF_PATHS_ROOM];
@@ -417,7 +478,9 @@ static void weigh_key(const struct admission *admission,
     ticket->seats += MIN(rows, levels[ticket->priority].identity_seats - 1);
 }
 
-/* Health checks, and whatever else needs no store, are urgent. */
+/* Set the priority, seats and weight of a ticket. Health checks, and other HTTP
+ * requests that are not for the lock service, keep the initial priority, which
+ * is urgent. */
 static void classify(const struct admission *admission,
                      struct admission_ticket *ticket,
                      const struct hf_http_message *message)
@@ -433,17 +496,22 @@ static void classify(const struct admission *admission,
         ticket->seats = SCAN_SEATS;
     if (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_RELEASE ||
         kind == HF_REQUEST_FORCE || kind == HF_REQUEST_APPROVE)
-        weigh_key(admission, ticket, kind);
+        add_key_cost(admission, ticket, kind);
 }
 
-/* Beyond its connections, an identity can still renew and release, with a new
- * one each time. Those of a proxy belong to nobody. */
+/*
+ * Return the per-identity limit that this request exceeds, or NULL. An identity
+ * that has reached its limit of connections can still renew and release, but
+ * each such connection is closed after the answer. The connections of a proxy
+ * are not counted against any identity.
+ */
 static const struct identity_limit *
-exceeded(const struct admission *admission,
-         const struct admission_ticket *ticket, const char *name)
+exceeded_limit(const struct admission *admission,
+               const struct admission_ticket *ticket, const char *name)
 {
     struct arbiter_platform *platform = admission->context->platform;
     struct account *account = ticket->account;
+    unsigned int requests_max = admission->requests.most;
     char peer[HF_IDENTITY_SIZE];
     bool is_forwarded = identity_of_peer(ticket->exchange->peer, peer) &&
                         strcmp(peer, name) != 0;
@@ -455,12 +523,13 @@ exceeded(const struct admission *admission,
         (ticket->priority != HF_PRIORITY_URGENT ||
          flow_of(ticket)->requests >= admission->connections.most))
         return &admission->connections;
-    /* Twice, since a waiter counts twice while it asks again. */
-    return flow_of(ticket)->requests >=
-                   admission->requests.most *
-                       (ticket->priority == HF_PRIORITY_GRANT ? 2 : 1)
-               ? &admission->requests
-               : NULL;
+    /* Grants get twice the limit, because a waiter is counted twice while its
+     * next long poll is in the queue. */
+    if (ticket->priority == HF_PRIORITY_GRANT)
+        requests_max *= 2;
+    if (flow_of(ticket)->requests >= requests_max)
+        return &admission->requests;
+    return NULL;
 }
 
 enum hf_err admission_enqueue(struct admission *admission,
@@ -480,10 +549,10 @@ enum hf_err admission_enqueue(struct admission *admission,
     ticket->exchange = exchange;
     classify(admission, ticket, exchange->request);
     count_demand(admission, ticket);
-    limit = account->is_exempt ? NULL : exceeded(admission, ticket, name);
+    limit = account->is_exempt ? NULL : exceeded_limit(admission, ticket, name);
     if (limit) {
         free(ticket);
-        return over_limit(admission, name, limit, error);
+        return refuse_over_limit(admission, name, limit, error);
     }
     level = &admission->levels[ticket->priority];
     if (TAILQ_EMPTY(&flow_of(ticket)->queue)) {
@@ -496,8 +565,12 @@ enum hf_err admission_enqueue(struct admission *admission,
     return HF_ERR_OK;
 }
 
-/* Does its own identity keep it waiting? One whose renewals queue gets nothing
- * else, so it stops growing before anybody else notices. */
+/*
+ * Must this request wait for other requests of its own identity? It must if the
+ * identity has used up its seats, or has urgent requests queued. So an identity
+ * whose renewals fall behind gets no new locks, before other identities are
+ * affected.
+ */
 static bool is_held_back(const struct admission_ticket *ticket)
 {
     const struct account *account = ticket->account;
@@ -508,10 +581,10 @@ static bool is_held_back(const struct admission_ticket *ticket)
             flow_of(ticket)->seats >= levels[ticket->priority].identity_seats);
 }
 
-/* Give the ticket its seats, and hand it out. */
-static void seat(struct admission *admission, struct level *level,
-                 struct admission_ticket *ticket, bool is_late,
-                 struct admitted *next)
+/* Dequeue the ticket, give it its seats, and return it in `next`. */
+static void admit_ticket(struct admission *admission, struct level *level,
+                         struct admission_ticket *ticket, bool is_late,
+                         struct admitted *next)
 {
     struct hf_exchange *exchange = ticket->exchange;
     struct flow *flow = flow_of(ticket);
@@ -534,13 +607,14 @@ static void seat(struct admission *admission, struct level *level,
     next->ticket = ticket;
     next->refusal.code = HF_ERR_OK;
     if (is_late) {
-        (void)overloaded(&next->refusal, "requests queue for too long");
+        (void)overload_error(&next->refusal, "requests queue for too long");
         (void)count_refusal(admission, &admission->refusals.overloaded,
                             &next->refusal);
     }
 }
 
-/* Who only waits for a key or a change needs no seat. */
+/* Take the seats back from requests that only wait for a key or a change, and
+ * from requests that have exceeded SEAT_LIMIT. */
 static void unseat_waiting(struct level *level, struct hf_time now)
 {
     struct admission_ticket *next = TAILQ_FIRST(&level->seated);
@@ -554,18 +628,23 @@ static void unseat_waiting(struct level *level, struct hf_time now)
             unseat(level, ticket);
         } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
                                    now)) {
-            /* Or the slower its lists are, the more of them it could run. */
+            /*
+             * Keep counting these seats against the identity. Otherwise, the
+             * slower its requests are, the more of them it could run at once.
+             */
             if (ticket->priority == HF_PRIORITY_LOOK || ticket->is_costly)
                 ticket->overdue_seats = ticket->seats;
             unseat(level, ticket);
         } else if (ticket->priority == HF_PRIORITY_URGENT) {
-            return; /* the rest is younger, and never waits */
+            /* The remaining tickets are younger, and urgent requests never wait
+             * for a key. */
+            return;
         }
     }
 }
 
-/* The identities of one priority take turns. False: none of them can be served
- * at the moment. */
+/* Take the next request of this priority, serving the identities round-robin.
+ * Returns false if no request can be served at the moment. */
 static bool next_of_priority(struct admission *admission,
                              enum hf_priority priority, struct admitted *next)
 {
@@ -588,14 +667,14 @@ static bool next_of_priority(struct admission *admission,
         if (will_be_refused ||
             (!is_held_back(ticket) &&
              !policy_must_wait(admission->policy, ticket->exchange))) {
-            seat(admission, level, ticket, is_late, next);
+            admit_ticket(admission, level, ticket, is_late, next);
             return true;
         }
     }
     return false;
 }
 
-/* Give the rest of the turn to this priority, and to those after it. */
+/* Start the time share of this priority. HF_PRIORITIES ends the turn. */
 static void begin_share(struct admission *admission, enum hf_priority priority)
 {
     struct hf_time now = admission->context->now;
@@ -620,7 +699,7 @@ void admission_begin_turn(struct admission *admission)
     usage_expire(&admission->usage);
     if (hf_time_reached(admission->forget_at, now)) {
         admission->forget_at = hf_time_add(now, FORGET_EVERY);
-        forget_idle(admission);
+        free_idle_accounts(admission);
     }
     begin_share(admission, HF_PRIORITY_URGENT);
 }
@@ -646,7 +725,7 @@ struct hf_time admission_wake_at(const struct admission *admission)
         if (admission->levels[i].flow_count)
             return admission->may_have_ready
                        ? admission->context->now
-                       : hf_time_add(admission->context->now, LOOK_EVERY);
+                       : hf_time_add(admission->context->now, QUEUE_POLL_EVERY);
     }
     return HF_TIME_NEVER;
 }
@@ -707,7 +786,7 @@ void admission_free(struct admission *admission)
                 TAILQ_FIRST(&TAILQ_FIRST(&admission->levels[i].flows)->queue));
     }
     usage_clear(&admission->usage);
-    forget_idle(admission);
+    free_idle_accounts(admission);
     hf_table_clear(&admission->accounts);
     free(admission);
 }

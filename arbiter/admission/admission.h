@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides which request is served next, and which is refused. The model is API
- * Priority and Fairness of Kubernetes; docs/internals/load.md has the reasons.
+ * Admission control: decides which request is served next, and which requests
+ * are refused. The model is API Priority and Fairness in Kubernetes;
+ * docs/internals/load.md gives the reasons.
  *
- * A request waits in the queue of its identity and priority. Each priority has
- * its part of a turn of the loop, and in it identities take turns. A request
- * that is being served takes seats, which bounds what the store has to do.
+ * Each identity has one queue for each priority. Each priority gets a share of
+ * the time in every turn of the event loop, and within a priority the
+ * identities are served round-robin. While a request is being served it
+ * occupies "seats", a measure of its cost. The number of seats is limited,
+ * which bounds the load on the store.
  */
 #ifndef ARBITER_ADMISSION_ADMISSION_H
 #define ARBITER_ADMISSION_ADMISSION_H
@@ -13,68 +16,83 @@
 #include "arbiter/policy/policy.h"
 
 struct admission;
-/* A request, from its arrival until nothing more is done for it. */
+/* A ticket tracks one request from its arrival until the arbiter has finished
+ * all work for it. */
 struct admission_ticket;
 
-/* How many requests were refused since the start. */
+/* How many requests have been refused since the arbiter started. */
 struct admission_refusals {
     uint64_t overloaded;
-    uint64_t over_limit; /* of their identity */
+    uint64_t over_limit; /* refused by a per-identity limit */
 };
 
-/* A request whose turn has come. */
+/* A request that admission_next has taken from its queue. */
 struct admitted {
     struct hf_exchange *exchange;
-    struct admission_ticket *ticket; /* the caller must end it */
-    /* Unless its code is OK: the request has queued too long, so refuse it. */
+    /* The caller must pass the ticket to admission_end. */
+    struct admission_ticket *ticket;
+    /* If the code is not OK, the request has been queued for too long, and the
+     * caller must refuse it with this error. */
     struct hf_error refusal;
 };
 
-/* The limits come from the settings, and from `connections`, the most that the
- * server accepts. All pointers must outlive it. NULL: out of memory. */
+/* Create the admission control. Its limits come from the settings and from
+ * `connections`, the server's limit of connections. All pointer arguments must
+ * outlive it. Returns NULL if out of memory. */
 struct admission *admission_new(const struct arbiter_context *context,
                                 const struct shard_list *shards,
                                 struct policy *policy,
                                 unsigned int connections);
-/* After the server was closed, and all tickets that were handed out have been
- * ended. `admission` may be NULL. */
+/* Free `admission`, which may be NULL. The server must have been closed, and
+ * every ticket from admission_next must have been ended. */
 void admission_free(struct admission *admission);
 
-/* Queue a new request, and set exchange->ticket. Errors, with which the caller
- * refuses it: OVERLOADED, NOMEM. */
+/* Queue a new request, and set exchange->ticket. After an error the caller must
+ * refuse the request. Errors: OVERLOADED, NOMEM. */
 enum hf_err admission_enqueue(struct admission *admission,
                               struct hf_exchange *exchange,
                               struct hf_error *error);
-/* Begin a turn; then call admission_next until it returns false. Update the
- * time of the context in between, because a turn lasts some milliseconds at
- * most. */
+/* Begin a turn of the event loop. Then call admission_next until it returns
+ * false. Update the context's time between these calls, because each priority
+ * is served for only a few milliseconds. */
 void admission_begin_turn(struct admission *admission);
+/* Take the next request to serve from the queues. Returns false if the turn is
+ * over. */
 bool admission_next(struct admission *admission, struct admitted *next);
+/* Return when the next turn must begin, at the latest. */
 struct hf_time admission_wake_at(const struct admission *admission);
 
-/* Say which request the ticket is for. Until the ticket has no seats any more,
- * the request must stay where it is. */
+/* Associate the ticket with its parsed request. The request must not be moved
+ * or freed while the ticket has seats. */
 void admission_bind(struct admission_ticket *ticket,
                     const struct hf_request *request);
+/* Does the ticket still occupy seats? */
 bool admission_has_seats(const struct admission_ticket *ticket);
-/* May the request go to the service, while `operations` requests are in
- * progress? A RELEASE always may, but it can lose its outcome here.
- * Error: OVERLOADED. */
+/*
+ * Check the load and the limits of the client's identity before the request
+ * goes to the lock service. `operations` is the number of requests in progress.
+ * A RELEASE always passes, but if its identity has too many records, the job's
+ * outcome is removed from the request. Error: OVERLOADED.
+ */
 enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,
                             size_t operations, struct hf_request *request,
                             struct hf_error *error);
-/* The service has answered the request of this ticket. */
+/* Report that the lock service has answered the request of this ticket. This
+ * updates the overload detection and the usage of the identity. */
 void admission_answered(struct admission *admission,
                         const struct admission_ticket *ticket,
                         const struct hf_request *request);
-/* Free a ticket, which may be NULL. */
+/* Free a ticket, and give up its seats or its place in the queue. `ticket` may
+ * be NULL. */
 void admission_end(struct admission *admission,
                    struct admission_ticket *ticket);
 
-/* Would anybody's grant be refused now? Error: OVERLOADED. */
+/* Check whether the arbiter is refusing all new grants because of its load.
+ * `operations` is the number of requests in progress. Error: OVERLOADED. */
 enum hf_err admission_check_load(const struct admission *admission,
                                  size_t operations, struct hf_error *error);
+/* Return the counts of refused requests, for metrics. */
 struct admission_refusals admission_refusals(const struct admission *admission);
 
 #endif

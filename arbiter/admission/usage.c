@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Counts the sessions and records of each identity; see usage.h. */
 #include "arbiter/admission/usage.h"
 
 #include <stdlib.h>
@@ -6,19 +7,29 @@
 #include <sys/param.h>
 
 enum {
-    UNKNOWN_TTL_MS = 60000, /* of a session that was not renewed here yet */
-    LAG_MS = 1000,          /* by then the store has counted a change */
-    LAG_HOLDS = 16          /* until then it may count so many too many */
+    /* The TTL that we assume for a session that has not been renewed at this
+     * arbiter yet. */
+    UNKNOWN_TTL_MS = 60000,
+    /* The store's count of keys lags behind a change by at most this time. */
+    LAG_MS = 1000,
+    /* During that lag, the store's count may be too high by this many holds. */
+    LAG_HOLDS = 16
 };
-#define RESULT_MS (INT64_C(64) * 86400000) /* see core/last_run.h */
+/* How long the outcome of a job stays in the store; see core/last_run.h. */
+#define RESULT_MS (INT64_C(64) * 86400000)
 
-/* A session with its holds, or one other record. */
+/* One item that is charged to an identity: a session with its holds, or a
+ * single other record. */
 struct charge {
-    struct hf_timer timer; /* first; when it is gone from the store */
+    /* Fires when the item should have expired in the store. It must be the
+     * first member. */
+    struct hf_timer timer;
     uint64_t id;
     struct usage_account *account;
     uint64_t amounts[USAGES];
-    struct hf_time settled_at; /* LAG_MS after its last change here */
+    /* LAG_MS after this arbiter last changed the session's holds. From then on,
+     * the store's count is reliable. */
+    struct hf_time settled_at;
 };
 
 static void set_amount(struct charge *charge, enum usage_kind kind,
@@ -30,7 +41,7 @@ static void set_amount(struct charge *charge, enum usage_kind kind,
     charge->amounts[kind] = amount;
 }
 
-static void drop(struct usage *usage, struct charge *charge)
+static void drop_charge(struct usage *usage, struct charge *charge)
 {
     if (!charge)
         return;
@@ -40,8 +51,9 @@ static void drop(struct usage *usage, struct charge *charge)
     free(hf_table_remove(&usage->charges, charge->id));
 }
 
-/* The holds and waiters of a session, and perhaps its own record. -1: not
- * known. */
+/* Return how many keys the store has attached to this lease: the holds and
+ * waiters of the session, and possibly the session's own record. Returns -1 if
+ * the store cannot tell. */
 static int64_t count_keys(const struct usage *usage, hf_lease_id lease)
 {
     int64_t least = 0;
@@ -60,8 +72,9 @@ static int64_t count_keys(const struct usage *usage, hf_lease_id lease)
     return least;
 }
 
-/* False: it has no lease, or the store does not know of that. */
-static bool recount(const struct usage *usage, struct charge *charge)
+/* Correct the number of holds of a session with the store's count. Returns true
+ * if the store still has keys attached to the charge's lease. */
+static bool recount_holds(const struct usage *usage, struct charge *charge)
 {
     int64_t keys, holds;
 
@@ -83,11 +96,11 @@ void usage_expire(struct usage *usage)
 
     while ((timer = hf_timers_ring(&usage->timers, usage->context->now,
                                    UINT64_MAX))) {
-        if (recount(usage, (struct charge *)timer))
+        if (recount_holds(usage, (struct charge *)timer))
             hf_timers_set(&usage->timers, timer,
                           hf_time_add(usage->context->now, hf_span_ms(LAG_MS)));
         else
-            drop(usage, (struct charge *)timer);
+            drop_charge(usage, (struct charge *)timer);
     }
 }
 
@@ -96,14 +109,16 @@ void usage_clear(struct usage *usage)
     struct charge *charge;
 
     for (size_t at = 0; (charge = hf_table_next(&usage->charges, &at)); at--)
-        drop(usage, charge);
+        drop_charge(usage, charge);
     hf_table_clear(&usage->charges);
     hf_timers_clear(&usage->timers);
 }
 
-/* Find or add it, and let it last for `ms` from now. */
-static struct charge *extend(struct usage *usage, struct usage_account *account,
-                             uint64_t id, struct hf_time now, int64_t ms)
+/* Find or create the charge `id`, and let it expire `ms` from now. Returns NULL
+ * if out of memory. */
+static struct charge *extend_charge(struct usage *usage,
+                                    struct usage_account *account, uint64_t id,
+                                    struct hf_time now, int64_t ms)
 {
     struct charge *charge = hf_table_find(&usage->charges, id);
 
@@ -123,7 +138,9 @@ static struct charge *extend(struct usage *usage, struct usage_account *account,
     return charge;
 }
 
-/* To write the record of the same key again adds nothing. */
+/* Return the id of the charge for the outcome that this request records. The id
+ * depends on the key, because overwriting the outcome of the same key adds no
+ * record. */
 static uint64_t record_id(const struct usage *usage,
                           const struct usage_account *account,
                           const struct hf_request *request)
@@ -133,7 +150,8 @@ static uint64_t record_id(const struct usage *usage,
            account->id + request->kind;
 }
 
-/* What a request adds to the records that have no lease. */
+/* Return 1 if the request records the outcome of a job, which is a record
+ * without a lease, and 0 otherwise. */
 static uint64_t result_weight(const struct hf_request *request)
 {
     return request->kind == HF_REQUEST_NOT_STARTED ||
@@ -148,7 +166,7 @@ bool usage_session_is_full(const struct usage *usage,
     struct charge *session =
         hf_table_find(&usage->charges, account->id + lease);
 
-    (void)recount(usage, session);
+    (void)recount_holds(usage, session);
     return count_keys(usage, lease) > HF_SESSION_HOLDS_MAX ||
            (session && session->amounts[USAGE_RECORDS] >= HF_SESSION_HOLDS_MAX);
 }
@@ -185,19 +203,23 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
     session->settled_at = hf_time_add(now, hf_span_ms(LAG_MS));
 }
 
-/* Such a record has a new lease, even if its key has had one before. It counts
- * until the store has ended it, which may be later than `ms` from now. */
+/*
+ * Charge a record that has a lease of its own, such as a minimum hold. Each
+ * such record gets a new lease, even for the same key, and so a new charge. It
+ * counts until the store has ended the lease, which may be later than `ms` from
+ * now.
+ */
 static void add_fixed_lease(struct usage *usage, struct usage_account *account,
                             hf_lease_id lease, int64_t ms)
 {
     if (lease)
-        set_amount(extend(usage, account, account->id + lease,
-                          usage->context->now, ms),
+        set_amount(extend_charge(usage, account, account->id + lease,
+                                 usage->context->now, ms),
                    USAGE_RECORDS, 1);
 }
 
-void usage_note(struct usage *usage, struct usage_account *account,
-                const struct hf_request *request)
+void usage_update(struct usage *usage, struct usage_account *account,
+                  const struct hf_request *request)
 {
     struct hf_time now = usage->context->now;
     uint64_t id = account->id + request->session.lease;
@@ -207,19 +229,22 @@ void usage_note(struct usage *usage, struct usage_account *account,
         request->answer != HF_ANSWER_GRANTED)
         return;
     if (result_weight(request))
-        set_amount(extend(usage, account, record_id(usage, account, request),
-                          now, RESULT_MS),
+        set_amount(extend_charge(usage, account,
+                                 record_id(usage, account, request), now,
+                                 RESULT_MS),
                    USAGE_RESULTS, result_weight(request));
     switch (request->kind) {
     case HF_REQUEST_SESSION_OPEN:
-        session = extend(usage, account, id, now, request->out.open.ttl_ms);
+        session =
+            extend_charge(usage, account, id, now, request->out.open.ttl_ms);
         break;
     case HF_REQUEST_RENEW:
-        session = extend(usage, account, id, now, request->out.renew.ttl_ms);
+        session =
+            extend_charge(usage, account, id, now, request->out.renew.ttl_ms);
         break;
     case HF_REQUEST_ACQUIRE:
         if (!session)
-            session = extend(usage, account, id, now, UNKNOWN_TTL_MS);
+            session = extend_charge(usage, account, id, now, UNKNOWN_TTL_MS);
         add_holds(session, !request->out.acquire.is_repeat, now);
         add_fixed_lease(usage, account, request->fixed_lease,
                         request->out.acquire.hold_min_ms);
@@ -228,19 +253,19 @@ void usage_note(struct usage *usage, struct usage_account *account,
         add_holds(session, -1, now);
         return;
     case HF_REQUEST_SESSION_CLOSE:
-        drop(usage, session);
+        drop_charge(usage, session);
         return;
     case HF_REQUEST_WITHDRAW:
         add_fixed_lease(usage, account, request->fixed_lease, HF_WITHDRAWN_MS);
         return;
     case HF_REQUEST_FORCE:
-        set_amount(
-            extend(usage, account, ~usage->timers.turns, now, HF_FORCE_OPEN_MS),
-            USAGE_RECORDS, 1);
+        set_amount(extend_charge(usage, account, ~usage->timers.turns, now,
+                                 HF_FORCE_OPEN_MS),
+                   USAGE_RECORDS, 1);
         return;
     default:
         return;
     }
     set_amount(session, USAGE_SESSIONS, 1);
-    (void)recount(usage, session);
+    (void)recount_holds(usage, session);
 }

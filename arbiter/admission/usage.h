@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Counts what each identity has left in the store through this arbiter:
- * sessions, their holds, and records that outlast them. It is in memory, so
- * each arbiter counts by itself. But a session may move between arbiters, or
- * outlive one, so its holds are compared with the count of the store. Without
- * memory, something is not counted.
+ * Counts what each identity has created in the store through this arbiter:
+ * sessions, their holds, and records that outlive a session. The counts are
+ * kept in memory, so each arbiter counts separately. A session can move between
+ * arbiters or outlive an arbiter, so its number of holds is corrected with the
+ * store's own count. If memory runs out, the counts are too low.
  */
 #ifndef ARBITER_ADMISSION_USAGE_H
 #define ARBITER_ADMISSION_USAGE_H
@@ -13,7 +13,7 @@
 #include "base/hash_table.h"
 #include "base/timers.h"
 
-/* A limit for each identity. Its option is --identity-NAME. */
+/* A limit that applies to each identity. The option --identity-NAME sets it. */
 struct identity_limit {
     const char *name;
     unsigned int most;
@@ -21,14 +21,15 @@ struct identity_limit {
 
 enum usage_kind { USAGE_SESSIONS, USAGE_RECORDS, USAGE_RESULTS, USAGES };
 
-/* What one identity has in the store. It must not move while it has anything.
- */
+/* What one identity has in the store. The struct must not be moved or freed
+ * while any of its counts is above zero. */
 struct usage_account {
     uint64_t id; /* a hash of the identity */
     uint64_t used[USAGES];
 };
 
-/* Set the first three members, and zero the others. */
+/* To initialize this struct, set the first three members and zero the
+ * others. */
 struct usage {
     const struct arbiter_context *context;
     const struct shard_list *shards;
@@ -39,20 +40,21 @@ struct usage {
     struct hf_timers timers;
 };
 
-/* Returns the limit that the request would exceed, or NULL. */
+/* Return the limit that the request would exceed, or NULL if there is none. */
 const struct identity_limit *usage_check(const struct usage *usage,
                                          const struct usage_account *account,
                                          const struct hf_request *request);
-/* Does the session with this lease have as many holds as it may? */
+/* Has the session with this lease reached HF_SESSION_HOLDS_MAX holds? */
 bool usage_session_is_full(const struct usage *usage,
                            const struct usage_account *account,
                            hf_lease_id lease);
-/* Count what a request that the service has answered has added or removed. */
-void usage_note(struct usage *usage, struct usage_account *account,
-                const struct hf_request *request);
-/* Forget what is gone from the store by now. */
+/* Update the counts with what an answered request has added to the store or
+ * removed from it. */
+void usage_update(struct usage *usage, struct usage_account *account,
+                  const struct hf_request *request);
+/* Stop counting the sessions and records that have expired by now. */
 void usage_expire(struct usage *usage);
-/* Forget everything, so that all accounts are empty. */
+/* Free all memory, and set the counts of all accounts to zero. */
 void usage_clear(struct usage *usage);
 
 #endif

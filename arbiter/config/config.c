@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the arbiter's configuration file, driven by a table of settings. */
 #include "arbiter/config/config.h"
 
 #include <errno.h>
@@ -6,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arbiter/config/config_map.h"
 #include "arbiter/config/issuers.h"
 #include "arbiter/config/persons.h"
 #include "base/fnv.h"
@@ -14,35 +16,37 @@
 #include "base/words.h"
 
 enum { LIST_BYTES_MAX = 4096 };
-/* A NUL, and one byte more than is allowed, so that the parser notices a file
- * that is too long. */
+/* The size of the buffer for the file. It has room for a NUL and for one byte
+ * more than is allowed, so that the parser detects a file that is too long. */
 enum { FILE_ROOM = HF_YAML_BYTES_MAX + 2 };
 
 enum kind { TEXT, LIST, NUMBER, PERSONS, READERS };
 
-/* One setting: "tls.key" is `key` within `tls`. */
+/* Describes one setting. The path "tls.key" means the entry `key` in the
+ * mapping `tls`. */
 struct setting {
     const char *path;
     enum kind kind;
     size_t offset;
-    const char *standard; /* TEXT, LIST */
-    const char *item;     /* LIST: what it is a list of, */
-    size_t list;          /* and its buffer in struct arbiter_config */
-    int64_t least;        /* NUMBER */
+    const char *default_text; /* TEXT, LIST: the default value */
+    const char *item;         /* LIST: what an item is, for error messages */
+    size_t list;   /* LIST: the offset of its buffer in arbiter_config */
+    int64_t least; /* NUMBER: the allowed range, and the default */
     int64_t most;
-    int64_t standard_number;
+    int64_t default_number;
 };
 
 #define AT(member) offsetof(struct arbiter_options, member)
-#define LIST_OF(name, item_, standard_)                                        \
+#define LIST_OF(name, item_, default_)                                         \
     {                                                                          \
         .path = #name, .kind = LIST, .offset = AT(name), .item = item_,        \
-        .list = offsetof(struct arbiter_config, name), .standard = standard_   \
+        .list = offsetof(struct arbiter_config, name),                         \
+        .default_text = default_                                               \
     }
-#define NUMBER_AT(path_, member, least_, most_, standard_)                     \
+#define NUMBER_AT(path_, member, least_, most_, default_)                      \
     {                                                                          \
         .path = path_, .kind = NUMBER, .offset = AT(member), .least = least_,  \
-        .most = most_, .standard_number = standard_                            \
+        .most = most_, .default_number = default_                              \
     }
 
 static const struct setting settings[] = {
@@ -58,11 +62,11 @@ static const struct setting settings[] = {
     {.path = "oidc.client", .offset = AT(oidc.client)},
     {.path = "oidc.algorithm",
      .offset = AT(oidc.algorithm),
-     .standard = "RS256"},
-    {.path = "oidc.claim", .offset = AT(oidc.claim), .standard = "sub"},
+     .default_text = "RS256"},
+    {.path = "oidc.claim", .offset = AT(oidc.claim), .default_text = "sub"},
     {.path = "oidc.scope",
      .offset = AT(oidc.scope),
-     .standard = "openid profile email"},
+     .default_text = "openid profile email"},
     {.path = "tls.certificate", .offset = AT(certificate)},
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
@@ -91,7 +95,7 @@ enum { SETTINGS = sizeof(settings) / sizeof(settings[0]) };
 
 /* ---- values -------------------------------------------------------------- */
 
-static enum hf_err take_list(struct arbiter_config *config,
+static enum hf_err read_list(struct arbiter_config *config,
                              const struct setting *setting,
                              const struct hf_yaml_node *node, const char **to,
                              struct hf_error *error)
@@ -108,7 +112,9 @@ static enum hf_err take_list(struct arbiter_config *config,
             return hf_yaml_error(&config->yaml, item->mark, error,
                                  "%s: each item is %s", node->name,
                                  setting->item);
-        /* The members of etcd: "etcd:" is optional, and counts once. */
+        /* A list for "store" names the members of one etcd cluster. Each item
+         * may begin with "etcd:", but the joined value has that prefix only
+         * once. */
         if (list == &config->store)
             (void)hf_buf_printf(list, "%s%s", list->size ? "," : "etcd:",
                                 item->text +
@@ -125,7 +131,7 @@ static enum hf_err take_list(struct arbiter_config *config,
     return HF_ERR_OK;
 }
 
-static enum hf_err take_number(const struct arbiter_config *config,
+static enum hf_err read_number(const struct arbiter_config *config,
                                const struct setting *setting,
                                const struct hf_yaml_node *node,
                                struct hf_opt_number *to, struct hf_error *error)
@@ -143,11 +149,13 @@ static enum hf_err take_number(const struct arbiter_config *config,
     return HF_ERR_OK;
 }
 
-/* Check the value even if an option has set it already. */
-static enum hf_err take(struct arbiter_config *config,
-                        const struct setting *setting,
-                        const struct hf_yaml_node *node,
-                        struct arbiter_options *options, struct hf_error *error)
+/* Check the value of one setting, and store it in `options`. A value from the
+ * command line is not overwritten, but the file's value is still checked. */
+static enum hf_err read_setting(struct arbiter_config *config,
+                                const struct setting *setting,
+                                const struct hf_yaml_node *node,
+                                struct arbiter_options *options,
+                                struct hf_error *error)
 {
     char *at = (char *)options + setting->offset;
     struct hf_opt_number number = {.is_given = false};
@@ -166,15 +174,16 @@ static enum hf_err take(struct arbiter_config *config,
         return hf_yaml_error(&config->yaml, node->mark, error,
                              "%s takes one value", setting->path);
     if (setting->kind == NUMBER) {
-        err = take_number(config, setting, node, &number, error);
+        err = read_number(config, setting, node, &number, error);
         if (!err && !((struct hf_opt_number *)(void *)at)->is_given)
             memcpy(at, &number, sizeof(number));
         return err;
     }
-    err = setting->kind == LIST ? take_list(config, setting, node, &text, error)
-                                : HF_ERR_OK;
-    if (err)
-        return err;
+    if (setting->kind == LIST) {
+        err = read_list(config, setting, node, &text, error);
+        if (err)
+            return err;
+    }
     if (!*text)
         return hf_yaml_error(&config->yaml, node->name_mark, error,
                              "%s has no value", setting->path);
@@ -185,29 +194,30 @@ static enum hf_err take(struct arbiter_config *config,
 
 /* ---- the file ------------------------------------------------------------ */
 
-/* Does the setting belong to `group` ("" at the top, "tls")? Returns the rest
- * of its path, or NULL. */
-static const char *within(const struct setting *setting, const char *group)
+/* If the setting belongs to `group` (such as "tls", or "" for the top level),
+ * return the rest of its path. Otherwise return NULL. */
+static const char *path_within_group(const struct setting *setting,
+                                     const char *group)
 {
     size_t size = strlen(group);
 
     if (!size)
         return setting->path;
-    return strncmp(setting->path, group, size) == 0 &&
-                   setting->path[size] == '.'
-               ? setting->path + size + 1
-               : NULL;
+    if (strncmp(setting->path, group, size) != 0 || setting->path[size] != '.')
+        return NULL;
+    return setting->path + size + 1;
 }
 
-static enum hf_err unknown(const struct arbiter_config *config,
-                           const char *group, const struct hf_yaml_node *node,
-                           struct hf_error *error)
+static enum hf_err report_unknown_setting(const struct arbiter_config *config,
+                                          const char *group,
+                                          const struct hf_yaml_node *node,
+                                          struct hf_error *error)
 {
     struct hf_spelling spelling;
 
     hf_spelling_begin(&spelling, node->name);
     for (size_t i = 0; i < SETTINGS; i++) {
-        const char *rest = within(&settings[i], group);
+        const char *rest = path_within_group(&settings[i], group);
 
         if (rest && !strchr(rest, '.'))
             hf_spelling_offer(&spelling, rest);
@@ -231,22 +241,22 @@ static enum hf_err read_group(struct arbiter_config *config, const char *group,
         size_t i = 0;
         bool is_group = false;
 
-        /* These have readers of their own. */
+        /* config_map.c and issuers.c read these three settings. */
         if (!*group &&
             hf_word_index("clusters tiers kubernetes", " ", node->name) >= 0)
             continue;
         for (; i < SETTINGS; i++) {
-            const char *rest = within(&settings[i], group);
+            const char *rest = path_within_group(&settings[i], group);
 
             if (rest && strcmp(rest, node->name) == 0 && !strchr(rest, '.'))
                 break;
-            is_group =
-                is_group || (!*group && within(&settings[i], node->name));
+            is_group = is_group ||
+                       (!*group && path_within_group(&settings[i], node->name));
         }
         if (i < SETTINGS)
-            err = take(config, &settings[i], node, options, error);
+            err = read_setting(config, &settings[i], node, options, error);
         else if (!is_group || !*node->name)
-            err = unknown(config, group, node, error);
+            err = report_unknown_setting(config, group, node, error);
         else if (node->kind != HF_YAML_MAP)
             err = hf_yaml_error(&config->yaml, node->mark, error,
                                 "%s takes a mapping of settings", node->name);
@@ -304,9 +314,10 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
             continue;
         if (setting->kind != NUMBER) {
             if (!*(const char **)(void *)at)
-                memcpy(at, &setting->standard, sizeof(setting->standard));
+                memcpy(at, &setting->default_text,
+                       sizeof(setting->default_text));
         } else if (!number->is_given) {
-            number->number = setting->standard_number;
+            number->number = setting->default_number;
         }
     }
     if (!err && config->yaml.root)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the arbiter was told: by its options, else by its configuration file,
- * else by the defaults in config.c.
+ * The settings of the arbiter. A value from the command line overrides one from
+ * the configuration file, which overrides the default in config.c.
  */
 #ifndef ARBITER_CONFIG_H
 #define ARBITER_CONFIG_H
@@ -16,34 +16,42 @@
 
 enum { ARBITER_KUBERNETES_MAX = 16 };
 
-/* Who signs tokens: the provider at which people log in, or a cluster of
- * Kubernetes. Only from the file. Without `issuer` there is none. */
+/* The settings for one issuer of tokens: either the OpenID Connect provider at
+ * which people log in, or a Kubernetes cluster. They can be set only in the
+ * configuration file. `issuer` is NULL if no issuer is configured. */
 struct arbiter_oidc_options {
     const char *issuer;
-    const char *client; /* the audience of the tokens */
+    const char *client; /* the audience that tokens must name */
     const char *algorithm;
-    /* Only for logins. */
-    const char *claim; /* that has the name of the user */
+    /* These two are used only for the login provider. */
+    const char *claim; /* the claim that contains the user's name */
     const char *scope;
-    /* Only for a cluster. */
+    /* The remaining members are used only for a Kubernetes cluster. */
     const char *name;
-    const char *keys; /* the URL of its key set; NULL: ask the issuer */
-    const char *ca;   /* of that server; NULL: those of the system */
-    const struct hf_yaml_node *namespaces; /* a list of those that it admits */
+    /* The URL of the cluster's JSON Web Key Set. If NULL, the URL is found by
+     * OpenID Connect discovery. */
+    const char *keys;
+    /* The CA file for fetching the keys. If NULL, the system's CAs are used. */
+    const char *ca;
+    /* The list of namespaces whose pods may use the arbiter. */
+    const struct hf_yaml_node *namespaces;
 };
 
-/* The members are those of options.def and of the table in config.c. */
+/* All settings. options.def describes those of the command line, and the table
+ * in config.c those of the file. */
 struct arbiter_options {
     const char *config;
     const char *store;
-    const char *listen; /* separated by commas */
+    const char *listen; /* addresses, separated by commas */
     const char *address;
-    const char *arbiters; /* only from the file; separated by commas */
+    /* The addresses of all arbiters, separated by commas. Only the file can set
+     * them. */
+    const char *arbiters;
     const char *classes;
     const char *certificate;
     const char *key;
     const char *client_ca;
-    const char *proxies; /* separated by commas */
+    const char *proxies; /* identities, separated by commas */
     const char *etcd_prefix;
     const char *etcd_state;
     const char *etcd_ca;
@@ -51,8 +59,8 @@ struct arbiter_options {
     const char *etcd_key;
     const char *etcd_user;
     const char *etcd_password_file;
-    const struct hf_yaml_node *persons; /* only from the file; may be NULL */
-    const struct hf_yaml_node *readers; /* the same */
+    const struct hf_yaml_node *persons; /* set only in the file; may be NULL */
+    const struct hf_yaml_node *readers; /* set only in the file; may be NULL */
     struct arbiter_oidc_options oidc;
     struct arbiter_oidc_options kubernetes[ARBITER_KUBERNETES_MAX];
     size_t kubernetes_count;
@@ -66,17 +74,19 @@ struct arbiter_options {
     struct hf_opt_number trail_days;
     struct hf_opt_number trail_size; /* MiB */
     struct hf_opt_span etcd_compact_every;
-    /* "clusters" and "tiers"; `store` is then the first of `stores`. */
+    /* The shard map, from the settings "clusters" and "tiers". If they are
+     * used, `store` equals stores[0]. */
     struct hf_map_config shards;
     const char *stores[HF_CLUSTERS_MAX]; /* in the order of shards.clusters */
-    uint64_t file_hash; /* of the configuration file as it was read */
+    /* A hash of the configuration file's contents, to detect a later change. */
+    uint64_t file_hash;
     bool is_check;
     bool is_dry_run;
     bool is_verbose;
     bool is_unsafe_allowed;
 };
 
-/* The memory behind the settings that came from the file. */
+/* Owns the memory of the settings that came from the configuration file. */
 struct arbiter_config {
     struct hf_yaml yaml;
     struct hf_buf store;
@@ -86,20 +96,21 @@ struct arbiter_config {
 };
 
 /*
- * Add to `options` what the command line has left open. The file may be missing
- * unless --config names it. Errors: CONFIG with file, line and column; DENIED,
- * NOMEM. Call arbiter_config_clear in any case, when the options are no longer
- * used.
+ * Fill in every member of `options` that the command line has not set, from the
+ * configuration file or with its default. The file may be missing, unless
+ * --config names it. Errors: CONFIG (with file, line and column), DENIED,
+ * NOMEM.
+ *
+ * The options point into `config`. Call arbiter_config_clear when they are no
+ * longer needed, also after an error.
  */
 enum hf_err arbiter_config_read(struct arbiter_config *config,
                                 struct arbiter_options *options,
                                 struct hf_error *error);
+/* Free the memory that arbiter_config_read has allocated. */
 void arbiter_config_clear(struct arbiter_config *config);
-/* The path of the configuration file if it has changed since, else NULL. */
+/* Return the path of the configuration file if its contents have changed since
+ * arbiter_config_read, and NULL otherwise. */
 const char *arbiter_config_changed(const struct arbiter_options *options);
-/* The part of arbiter_config_read that is in config_map.c. */
-enum hf_err arbiter_config_map(const struct hf_yaml *yaml,
-                               struct arbiter_options *options,
-                               struct hf_error *error);
 
 #endif

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The settings "clusters" and "tiers". */
+/* Parses and checks the shard map in the settings; see config_map.h. */
 #include <stdio.h>
 #include <string.h>
 
-#include "api/key.h"
-#include "arbiter/config/config.h"
+#include "arbiter/config/config_map.h"
 
-/* Insert an item into a sorted list, so that the order in the file does not
- * matter. False: there is no room. */
-static bool insert(char list[HF_MAP_LIST_SIZE], const char *item)
+#include "api/key.h"
+
+/* Insert an item into a sorted, comma-separated list. Sorting makes the shard
+ * map independent of the order in the file. Returns false if the list would
+ * become too long. */
+static bool insert_sorted(char list[HF_MAP_LIST_SIZE], const char *item)
 {
     char sorted[HF_MAP_LIST_SIZE];
     char one[HF_MAP_LIST_SIZE];
@@ -54,7 +56,7 @@ static enum hf_err read_clusters(const struct hf_yaml *yaml,
             strncmp(node->text, "etcd:", strlen("etcd:")) != 0)
             return hf_yaml_error(yaml, node->mark, error,
                                  "clusters.%s takes etcd:URL,...", node->name);
-        (void)insert(options->shards.clusters, node->name);
+        (void)insert_sorted(options->shards.clusters, node->name);
     }
     for (size_t i = 0; hf_map_next(&names, name, sizeof(name)); i++) {
         const struct hf_yaml_node *node = hf_yaml_find(map, name);
@@ -76,7 +78,8 @@ static bool is_prefix(const struct hf_yaml_node *node)
            !hf_key_check(key, &ignored);
 }
 
-/* A list of some of `clusters`, or of prefixes if that is NULL. */
+/* Read a YAML list into `to`. If `clusters` is not NULL, each item must be one
+ * of those cluster names. Otherwise each item must be a key prefix. */
 static enum hf_err read_list(const struct hf_yaml *yaml,
                              const struct hf_yaml_node *list,
                              const char *clusters, char to[HF_MAP_LIST_SIZE],
@@ -98,7 +101,7 @@ static enum hf_err read_list(const struct hf_yaml *yaml,
             return hf_yaml_error(yaml, node->mark, error,
                                  "tiers.%s has %s twice", list->name,
                                  node->text);
-        if (!insert(to, node->text))
+        if (!insert_sorted(to, node->text))
             return hf_yaml_error(yaml, node->mark, error,
                                  "tiers.%s has more than %d bytes", list->name,
                                  HF_MAP_LIST_SIZE - 1);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and checks the settings "oidc" and "kubernetes"; see issuers.h. */
 #include "arbiter/config/issuers.h"
 
 #include <string.h>
@@ -32,7 +33,8 @@ static enum hf_err check_oidc(const struct arbiter_oidc_options *options,
     return HF_ERR_OK;
 }
 
-/* As Kubernetes names a namespace. It becomes a part of an identity. */
+/* Is this a valid name for a Kubernetes namespace? The check is strict because
+ * the name becomes part of an identity. */
 static bool is_label(const char *name)
 {
     size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
@@ -51,7 +53,8 @@ static bool is_namespace_list(const struct hf_yaml_node *list)
     return true;
 }
 
-/* Where the text of this setting goes; NULL if there is no such setting. */
+/* Return the member of `cluster` that stores the setting `name`, or NULL if
+ * there is no such setting. */
 static const char **member_of(struct arbiter_oidc_options *cluster,
                               const char *name)
 {
@@ -103,7 +106,8 @@ static enum hf_err read_cluster(const struct hf_yaml *yaml,
     return HF_ERR_OK;
 }
 
-/* The issuer in a token says whose it is, so it must not have two meanings. */
+/* Is this issuer already configured? The issuer in a token selects the cluster
+ * or provider that the token is checked against, so issuers must be unique. */
 static bool has_issuer(const struct arbiter_options *options,
                        const char *issuer)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* File paths and network addresses that follow from the settings. */
 #include "arbiter/config/paths.h"
 
 #include <stdio.h>
@@ -60,7 +61,7 @@ bool arbiter_has_own_tls(const struct arbiter_options *options)
     return !options->certificate && !options->key && !options->client_ca;
 }
 
-bool arbiter_split(char *address, uint16_t *port)
+bool arbiter_split_address(char *address, uint16_t *port)
 {
     char *colon = strrchr(address, ':');
     char *end;
@@ -84,7 +85,8 @@ bool arbiter_split(char *address, uint16_t *port)
     return true;
 }
 
-/* The port of the first https address; 0 if there is none. */
+/* Return the port of the first https address in `listen`, or 0 if there is no
+ * such address. */
 static uint16_t https_port(const char *listen)
 {
     const char *at = listen ? strstr(listen, "https:") : NULL;
@@ -100,7 +102,7 @@ static uint16_t https_port(const char *listen)
         return 0;
     memcpy(address, at, size);
     address[size] = '\0';
-    return arbiter_split(address, &port) ? port : 0;
+    return arbiter_split_address(address, &port) ? port : 0;
 }
 
 enum hf_err arbiter_public_address(const struct arbiter_options *options,
@@ -117,7 +119,8 @@ enum hf_err arbiter_public_address(const struct arbiter_options *options,
     }
     if (strlen(options->address) < sizeof(address->name)) {
         memcpy(address->name, options->address, strlen(options->address) + 1);
-        if (arbiter_split(address->name, &address->port) && address->port)
+        if (arbiter_split_address(address->name, &address->port) &&
+            address->port)
             return HF_ERR_OK;
     }
     return hf_error_set(error, HF_ERR_CONFIG,

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Where the arbiter keeps its files, and where others reach it. */
+/*
+ * Derives from the settings where the arbiter keeps its files, and at which
+ * addresses other hosts reach it.
+ */
 #ifndef ARBITER_PATHS_H
 #define ARBITER_PATHS_H
 
@@ -11,33 +14,43 @@
 
 enum { ARBITER_ADDRESS_SIZE = 256 };
 
-/* The absolute path of the database of sqlite:PATH. Error: USAGE. */
+/*
+ * Write the absolute path of the database in the setting "store: sqlite:PATH"
+ * to `to`. Error: USAGE (the store has another form, or the path is too long).
+ */
 enum hf_err arbiter_database(const struct arbiter_options *options,
                              char to[PATH_MAX], struct hf_error *error);
-/* The members of etcd:URL,...; NULL: the store is no cluster. */
+/* Return the member URLs in the setting "store: etcd:URL,...", or NULL if the
+ * store is not etcd. The result points into `options`. */
 const char *arbiter_cluster(const struct arbiter_options *options);
-/* The folder of the arbiter's own certificates, beside the database, or where
- * that would be by default. */
+/* Write the path of the folder of the built-in CA to `to`. The folder is next
+ * to the database, or, with etcd, next to the default path of the database.
+ * Error: USAGE. */
 enum hf_err arbiter_tls_folder(const struct arbiter_options *options,
                                char to[PATH_MAX], struct hf_error *error);
-/* Does it use them, and not the files of somebody else's CA? */
+/* Does the arbiter use its built-in CA? It does unless the settings name
+ * certificate files from an external CA. */
 bool arbiter_has_own_tls(const struct arbiter_options *options);
 
-/* Split "192.0.2.1:443", "[2001:db8::1]:443" or "NAME:443": *address becomes
- * the first part, without brackets. False if it is none of them. */
-bool arbiter_split(char *address, uint16_t *port);
+/* Split "192.0.2.1:443", "[2001:db8::1]:443" or "NAME:443" in place: `address`
+ * is left with the host part, without brackets, and *port is set. Returns false
+ * if the text has none of these forms. */
+bool arbiter_split_address(char *address, uint16_t *port);
 
 struct arbiter_address {
     char name[ARBITER_ADDRESS_SIZE];
-    uint16_t port; /* 0: there is no https */
+    uint16_t port; /* 0 if the arbiter does not listen on https */
 };
 
-/* How other hosts reach the arbiter: see --address. Error: CONFIG. */
+/* Find the name and port at which other hosts reach this arbiter. They come
+ * from --address, or else from the host name and the first https address in
+ * --listen. Error: CONFIG. */
 enum hf_err arbiter_public_address(const struct arbiter_options *options,
                                    struct arbiter_address *address,
                                    struct hf_error *error);
-/* Append the addresses that a host is given, as "NAME:PORT,NAME:PORT": those of
- * all arbiters, or else that of this one. Error: CONFIG. */
+/* Append the arbiter addresses that an enrolled host should use, as
+ * "NAME:PORT,NAME:PORT". These are the setting "arbiters" if it is set, and
+ * otherwise the address of this arbiter. Error: CONFIG. */
 enum hf_err arbiter_all_addresses(const struct arbiter_options *options,
                                   struct hf_buf *to, struct hf_error *error);
 

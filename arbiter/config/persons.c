@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Checks and looks up the settings about identities; see persons.h. */
 #include "arbiter/config/persons.h"
 
 #include <stdlib.h>
@@ -6,15 +7,17 @@
 
 #include "base/words.h"
 
-/* Two names must not look alike in a history, so there are few characters. */
-static bool is_name(const char *name)
+/* Is this a valid name for a person? Only a few characters are allowed, so that
+ * two different names cannot look alike in the audit history. */
+static bool is_person_name(const char *name)
 {
     size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._@-");
 
     return size > 0 && size < HF_PERSON_SIZE && !name[size];
 }
 
-/* A group or a pattern could be anybody. */
+/* Does the node name exactly one identity? Groups and wildcards are refused,
+ * because they could match several people. */
 static bool is_identity(const struct hf_yaml_node *node)
 {
     static const char *const kinds[] = {"unix:", "cert:", "oidc:", "spiffe://"};
@@ -29,7 +32,8 @@ static bool is_identity(const struct hf_yaml_node *node)
     return false;
 }
 
-static bool has(const struct hf_yaml_node *person, const char *identity)
+static bool has_identity(const struct hf_yaml_node *person,
+                         const char *identity)
 {
     for (const struct hf_yaml_node *at = person->first; at; at = at->next) {
         if (strcmp(at->text, identity) == 0)
@@ -43,7 +47,7 @@ static enum hf_err check_person(const struct hf_yaml *yaml,
                                 const struct hf_yaml_node *person,
                                 struct hf_error *error)
 {
-    if (!is_name(person->name))
+    if (!is_person_name(person->name))
         return hf_yaml_error(yaml, person->name_mark, error,
                              "persons: a name has 1 to %d of a-z 0-9 . _ @ -",
                              HF_PERSON_SIZE - 1);
@@ -60,7 +64,7 @@ static enum hf_err check_person(const struct hf_yaml *yaml,
                 "or spiffe://..., and no group or pattern");
         for (const struct hf_yaml_node *other = persons->first; other != person;
              other = other->next) {
-            if (has(other, at->text))
+            if (has_identity(other, at->text))
                 return hf_yaml_error(yaml, at->mark, error,
                                      "persons: %s belongs to %s already; leave "
                                      "out an identity that people share",
@@ -98,13 +102,15 @@ enum hf_err arbiter_readers_check(const struct hf_yaml *yaml,
                arbiter_is_certificate_name(at->text, at->size))
             at = at->next;
     }
-    return !at ? HF_ERR_OK
-               : hf_yaml_error(yaml, at->mark, error,
-                               "readers takes a list of exact names in "
-                               "certificates, such as [cert:prometheus]");
+    if (!at)
+        return HF_ERR_OK;
+    return hf_yaml_error(yaml, at->mark, error,
+                         "readers takes a list of exact names in "
+                         "certificates, such as [cert:prometheus]");
 }
 
-/* Find the member, or append it. */
+/* Return the entry of `list` for this identity, appending an entry if there is
+ * none. The list must have room for it. */
 static struct arbiter_member *member_for(const struct hf_yaml_node *identity,
                                          struct arbiter_member *list,
                                          size_t *count)
@@ -113,7 +119,8 @@ static struct arbiter_member *member_for(const struct hf_yaml_node *identity,
 
     while (i < *count && strcmp(list[i].identity, identity->text) != 0)
         i++;
-    *count += i == *count;
+    if (i == *count)
+        ++*count;
     memcpy(list[i].identity, identity->text, identity->size);
     return &list[i];
 }
@@ -150,7 +157,8 @@ char *arbiter_person(const struct arbiter_member *list, size_t count,
             (strcmp(list[i].identity, identity) != 0 &&
              !(names && hf_class_names(list[i].identity, names))))
             continue;
-        /* One has the name of the user, and another its number. */
+        /* Two people match, for example one by the user's name and one by the
+         * uid. The result is ambiguous. */
         if (found && strcmp(found, list[i].person) != 0)
             return NULL;
         found = list[i].person;
@@ -169,11 +177,15 @@ bool arbiter_is_reader(const struct arbiter_member *list, size_t count,
 
 bool arbiter_is_certificate_name(const char *name, size_t size)
 {
-    size_t kind = hf_begins_with(name, "cert:")       ? strlen("cert:")
-                  : hf_begins_with(name, "spiffe://") ? strlen("spiffe://")
-                                                      : size;
+    size_t prefix_size;
 
-    return kind < size && size < HF_IDENTITY_SIZE &&
+    if (hf_begins_with(name, "cert:"))
+        prefix_size = strlen("cert:");
+    else if (hf_begins_with(name, "spiffe://"))
+        prefix_size = strlen("spiffe://");
+    else
+        return false;
+    return prefix_size < size && size < HF_IDENTITY_SIZE &&
            strcspn(name, "* \t\n") >= size;
 }
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Two settings about identities. `persons` says which are the same human being;
- * it takes two different ones to force a lock. `readers` may only look.
+ * The settings "persons", "readers" and "proxies", which are about identities.
+ * "persons" says which identities belong to the same human being; this matters
+ * because a force-release needs two different people. "readers" lists the
+ * identities that have read-only access.
  */
 #ifndef ARBITER_PERSONS_H
 #define ARBITER_PERSONS_H
@@ -9,42 +11,50 @@
 #include "api/request.h"
 #include "base/yaml.h"
 
-/* The identity of all clients of an http: address. */
+/* The identity that all clients of a plain http: address share. */
 #define ARBITER_ANONYMOUS "anonymous"
 
-/* What the two settings say about one identity. */
+/* What the settings "persons" and "readers" say about one identity. */
 struct arbiter_member {
     char identity[HF_IDENTITY_SIZE];
-    char person[HF_PERSON_SIZE]; /* "": none */
+    char person[HF_PERSON_SIZE]; /* "" if no person has this identity */
     bool is_reader;
 };
 
-/* Errors of both: CONFIG with file, line and column. */
+/* Check the value of the setting "persons". Error: CONFIG (with file, line and
+ * column). */
 enum hf_err arbiter_persons_check(const struct hf_yaml *yaml,
                                   const struct hf_yaml_node *persons,
                                   struct hf_error *error);
+/* Check the value of the setting "readers". Error: CONFIG (with file, line and
+ * column). */
 enum hf_err arbiter_readers_check(const struct hf_yaml *yaml,
                                   const struct hf_yaml_node *readers,
                                   struct hf_error *error);
-/* The settings, which were checked or are NULL, as a list that the caller
- * frees. *count is 0 before. False: out of memory. */
+/* Convert the two settings into an array with one entry for each identity. Each
+ * setting must have passed its check, or be NULL. *count must be 0 on entry.
+ * The caller frees *list. Returns false if out of memory. */
 bool arbiter_members(const struct hf_yaml_node *persons,
                      const struct hf_yaml_node *readers,
                      struct arbiter_member **list, size_t *count);
 
 /*
- * The person that has this identity, or one of the `names` of a Unix user
- * (hf_names_of; may be NULL). The caller frees the text. Returns NULL if there
- * is no such person, or more than one, or no memory.
+ * Return the name of the person who has this identity, or who has one of the
+ * `names` of a Unix user (see hf_names_of; `names` may be NULL). The caller
+ * frees the string. Returns NULL if no person matches, if several match, or if
+ * out of memory.
  */
 char *arbiter_person(const struct arbiter_member *list, size_t count,
                      const char *identity, const char *names);
+/* Is the identity listed in the setting "readers"? */
 bool arbiter_is_reader(const struct arbiter_member *list, size_t count,
                        const char *identity);
 
-/* Are these `size` bytes "cert:NAME" or "spiffe://ID", and no pattern? */
+/* Do the first `size` bytes of `name` have the form "cert:NAME" or
+ * "spiffe://ID", without wildcards or blanks? */
 bool arbiter_is_certificate_name(const char *name, size_t size);
-/* Check the setting "proxies", which may be NULL. Errors: CONFIG. */
+/* Check the comma-separated setting "proxies". `list` may be NULL. Error:
+ * CONFIG. */
 enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error);
 
 #endif

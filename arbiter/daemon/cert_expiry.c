@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Warns of certificates that expire soon; see cert_expiry.h. */
 #include "arbiter/daemon/cert_expiry.h"
 
 #include <string.h>
@@ -8,7 +9,8 @@
 #include "base/utc.h"
 
 #define NS_PER_S INT64_C(1000000000)
-/* FORGET: after its certificate has expired, a host may be gone for good. */
+/* We stop tracking a client FORGET seconds after its certificate has expired,
+ * since the host has probably been retired. */
 enum { DAY = 86400, SOON = 30 * DAY, FORGET = 7 * DAY };
 
 static void warn(const char *whose, int64_t expires, int64_t now,
@@ -50,8 +52,9 @@ void arbiter_expiry_check(struct arbiter_expiry *expiry,
             expiry->clients[i] = expiry->clients[--expiry->count];
 }
 
-void arbiter_expiry_see(struct arbiter_expiry *expiry,
-                        const struct hf_peer *peer, struct hf_wall wall)
+void arbiter_expiry_check_client(struct arbiter_expiry *expiry,
+                                 const struct hf_peer *peer,
+                                 struct hf_wall wall)
 {
     int64_t now = wall.ns / NS_PER_S;
     struct arbiter_expiring seen = {.expires = peer->expires, .warned = now};

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns once a day of each certificate that expires within 30 days, unless it
- * is short-lived (hf_is_short_lived). */
+/*
+ * Logs a warning once a day for each certificate that expires within 30 days.
+ * Short-lived certificates (hf_is_short_lived) are exempt.
+ */
 #ifndef ARBITER_DAEMON_CERT_EXPIRY_H
 #define ARBITER_DAEMON_CERT_EXPIRY_H
 
@@ -8,12 +10,13 @@
 #include "arbiter/net/tls.h"
 #include "arbiter/platform/peer.h"
 
-/* More clients than this are not named; the log would be full of them. */
+/* At most this many clients are tracked, so that the warnings cannot flood the
+ * log. */
 enum { ARBITER_EXPIRING_MAX = 64 };
 
-/* Starts zeroed. All times are in seconds since 1970. */
+/* Initialize this struct with zeros. All times are in seconds since 1970. */
 struct arbiter_expiry {
-    int64_t warned; /* of the arbiter's own certificate */
+    int64_t warned; /* when the arbiter's own certificates were last checked */
     size_t count;
     struct arbiter_expiring {
         char identity[HF_IDENTITY_SIZE];
@@ -22,15 +25,18 @@ struct arbiter_expiry {
     } clients[ARBITER_EXPIRING_MAX];
 };
 
-/* Check the arbiter's own certificates. `tls` may be NULL. `etcd_expires` is
- * for the certificate that the arbiter shows to etcd; 0: it has none. */
+/* Warn if one of the arbiter's own certificates expires soon. `tls` may be
+ * NULL. `etcd_expires` is the expiry of the client certificate that the arbiter
+ * presents to etcd, or 0 if it has none. */
 void arbiter_expiry_check(struct arbiter_expiry *expiry,
                           const struct hf_tls *tls, int64_t etcd_expires,
                           struct hf_wall wall);
-/* Call this for each request. */
-void arbiter_expiry_see(struct arbiter_expiry *expiry,
-                        const struct hf_peer *peer, struct hf_wall wall);
-/* Is it time for arbiter_expiry_check? */
+/* Warn if the certificate of this client expires soon. Call this for every
+ * request. */
+void arbiter_expiry_check_client(struct arbiter_expiry *expiry,
+                                 const struct hf_peer *peer,
+                                 struct hf_wall wall);
+/* Has a day passed since the last call of arbiter_expiry_check? */
 bool arbiter_expiry_is_due(const struct arbiter_expiry *expiry,
                            struct hf_wall wall);
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The daemon's implementation of struct arbiter_platform_ops. The contracts are
+ * in arbiter/platform/platform.h.
+ */
 #include "arbiter/daemon/daemon.h"
 
 #include <inttypes.h>
@@ -28,8 +32,8 @@ static void answer(struct arbiter_platform *platform,
                    const struct hf_http_header *headers,
                    const struct hf_buf *body, struct hf_time now)
 {
-    arbiter_expiry_see(&daemon_of(platform)->expiry, exchange->peer,
-                       platform->sys->wall(platform->sys));
+    arbiter_expiry_check_client(&daemon_of(platform)->expiry, exchange->peer,
+                                platform->sys->wall(platform->sys));
     hf_exchange_answer(exchange, status, headers, body->data, body->size, now);
 }
 
@@ -179,7 +183,8 @@ static void print_connections(const struct daemon *daemon, struct hf_buf *to)
                 "Clients that have connected.", count.accepted);
 }
 
-/* When holdfast-snapshot.service last succeeded on this machine, or 0. */
+/* Return when holdfast-snapshot.service last succeeded on this machine, in
+ * seconds since 1970, or 0 if it never has. */
 static uint64_t snapshot_time(const struct arbiter_options *options)
 {
     const char *folder = options->etcd_state;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of the daemon, which is the platform of its node. */
+/*
+ * The state of the arbiter daemon. The daemon implements struct
+ * arbiter_platform for its node.
+ */
 #ifndef ARBITER_DAEMON_DAEMON_H
 #define ARBITER_DAEMON_DAEMON_H
 
@@ -9,12 +12,12 @@
 #include "arbiter/node/node.h"
 
 struct daemon {
-    struct arbiter_platform platform; /* first */
+    struct arbiter_platform platform; /* must be first; see daemon_of */
     const struct arbiter_options *options;
     bool is_on_etcd;
     struct arbiter_node *node;
 
-    /* The stores of the node's shards, which own them. */
+    /* The stores of the node's shards. The shards own and close them. */
     struct daemon_store {
         struct hf_store *store;
         char label[SHARD_LABEL_SIZE];
@@ -22,22 +25,24 @@ struct daemon {
     size_t store_count;
 
     struct hf_server *server;
-    struct hf_tls *tls;            /* NULL: nothing listens with TLS */
-    struct hf_time tls_checked_at; /* whether its files have changed */
-    /* Why the files could not be read, and when to log that. Code OK: they
-     * could, or it has been logged. */
+    struct hf_tls *tls; /* NULL if no address uses TLS */
+    /* When the certificate files were last checked for changes. */
+    struct hf_time tls_checked_at;
+    /* The error from reloading the certificate files, and when to log it. The
+     * code is OK if there was no error, or if it has been logged. */
     struct hf_error tls_trouble;
     struct hf_time tls_trouble_due;
     struct arbiter_oidc oidc;
-    struct arbiter_oidc kubernetes[ARBITER_KUBERNETES_MAX]; /* as in options */
+    /* In the same order as options->kubernetes. */
+    struct arbiter_oidc kubernetes[ARBITER_KUBERNETES_MAX];
     struct arbiter_expiry expiry;
-    int worker_event; /* an eventfd, with which workers wake the loop */
+    int worker_event; /* an eventfd that worker threads use to wake the loop */
     bool is_draining;
-    uint64_t reloads;         /* of classes and certificates */
-    uint64_t reload_failures; /* of them: nothing was changed */
+    uint64_t reloads;         /* reloads of classes or certificates */
+    uint64_t reload_failures; /* reloads that failed and changed nothing */
 };
 
-/* The functions of daemon->platform. */
+/* The table of functions for daemon->platform.ops. */
 extern const struct arbiter_platform_ops daemon_platform_ops;
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Validates JSON Web Tokens of users and of pods; see jwt.h. */
 #include "arbiter/daemon/jwt.h"
 
 #include <jansson.h>
@@ -8,7 +9,7 @@
 #include <strings.h>
 
 enum { TOKEN_MAX = 12 * 1024, HEADER_MAX = 1024 };
-/* How far the clocks of provider and arbiter may differ. */
+/* The tolerated difference between the clocks of the issuer and the arbiter. */
 enum { SKEW_S = 60 };
 
 static bool is_text(const json_t *value, const char *text)
@@ -16,7 +17,7 @@ static bool is_text(const json_t *value, const char *text)
     return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
 }
 
-static bool has(const json_t *object, const char *name, const char *text)
+static bool has_member(const json_t *object, const char *name, const char *text)
 {
     return is_text(json_object_get(object, name), text);
 }
@@ -24,7 +25,7 @@ static bool has(const json_t *object, const char *name, const char *text)
 static bool lacks_or_has(const json_t *object, const char *name,
                          const char *text)
 {
-    return !json_object_get(object, name) || has(object, name, text);
+    return !json_object_get(object, name) || has_member(object, name, text);
 }
 
 /* ---- keys ---------------------------------------------------------------- */
@@ -39,7 +40,7 @@ json_t *arbiter_jwt_keys_new(const char *text, size_t size,
     for (size_t i = 0; keys && i < json_array_size(all); i++) {
         json_t *key = json_array_get(all, i);
 
-        if (has(key, "kty", algorithm[0] == 'E' ? "EC" : "RSA") &&
+        if (has_member(key, "kty", algorithm[0] == 'E' ? "EC" : "RSA") &&
             lacks_or_has(key, "use", "sig") &&
             lacks_or_has(key, "alg", algorithm))
             (void)json_array_append(keys, key);
@@ -53,8 +54,9 @@ void arbiter_jwt_keys_free(json_t *keys)
     json_decref(keys);
 }
 
-/* The id only selects among the keys that we have. What else a header may say
- * about keys (jku, jwk, x5u) is never looked at. */
+/* Return the key that the token's "kid" selects among the keys that we already
+ * have, or NULL. Header fields that supply or point to a key (jku, jwk, x5u)
+ * are ignored, because the sender controls them. */
 static const json_t *find_key(const json_t *keys, const json_t *header)
 {
     const char *id = json_string_value(json_object_get(header, "kid"));
@@ -62,7 +64,7 @@ static const json_t *find_key(const json_t *keys, const json_t *header)
     if (!id)
         return json_array_size(keys) == 1 ? json_array_get(keys, 0) : NULL;
     for (size_t i = 0; i < json_array_size(keys); i++) {
-        if (has(json_array_get(keys, i), "kid", id))
+        if (has_member(json_array_get(keys, i), "kid", id))
             return json_array_get(keys, i);
     }
     return NULL;
@@ -70,8 +72,9 @@ static const json_t *find_key(const json_t *keys, const json_t *header)
 
 /* ---- the signature ------------------------------------------------------- */
 
-/* The token as libjose takes it, or NULL. */
-static json_t *split(const char *token)
+/* Split a compact token into the JSON form that libjose takes. Returns NULL if
+ * the token is malformed or too long. */
+static json_t *split_token(const char *token)
 {
     const char *first = strchr(token, '.');
     const char *second = first ? strchr(first + 1, '.') : NULL;
@@ -84,7 +87,7 @@ static json_t *split(const char *token)
                      (size_t)(second - first - 1), "signature", second + 1);
 }
 
-static json_t *decode(const json_t *jws, const char *name)
+static json_t *decode_part(const json_t *jws, const char *name)
 {
     const json_t *part = json_object_get(jws, name);
     char text[TOKEN_MAX];
@@ -95,9 +98,10 @@ static json_t *decode(const json_t *jws, const char *name)
                : json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL);
 }
 
-/* libjose would write to standard error. */
-static void ignore(void *with, const char *file, int line, uint64_t code,
-                   const char *format, va_list args)
+/* An error handler that does nothing. libjose's default handler would write to
+ * standard error. */
+static void ignore_jose_error(void *with, const char *file, int line,
+                              uint64_t code, const char *format, va_list args)
 {
     (void)with;
     (void)file;
@@ -114,21 +118,22 @@ static bool is_signed(const json_t *jws, const json_t *key)
 
     if (!jose)
         return false;
-    jose_cfg_set_err_func(jose, ignore, NULL);
+    jose_cfg_set_err_func(jose, ignore_jose_error, NULL);
     is_good = jose_jws_ver(jose, jws, NULL, key, true);
     jose_cfg_decref(jose);
     return is_good;
 }
 
-/* What is wrong, or NULL. So too in the next ones. */
-static const char *judge_header(const struct arbiter_oidc_options *rules,
+/* Return why the token's header is not acceptable, or NULL if it is. The other
+ * check_* functions in this file return their result in the same way. */
+static const char *check_header(const struct arbiter_oidc_options *rules,
                                 const json_t *header)
 {
     const json_t *type = json_object_get(header, "typ");
 
     if (!json_is_object(header))
         return "it is not a signed JWT of up to 12 KB";
-    if (!has(header, "alg", rules->algorithm))
+    if (!has_member(header, "alg", rules->algorithm))
         return "its algorithm is not the configured one";
     if (json_object_get(header, "crit"))
         return "it needs extensions";
@@ -150,15 +155,15 @@ static bool has_audience(const json_t *claims, const char *name)
     return is_named;
 }
 
-static bool is_for(const json_t *claims, const char *client)
+static bool is_for_client(const json_t *claims, const char *client)
 {
     return has_audience(claims, client) &&
            (json_array_size(json_object_get(claims, "aud")) > 1
-                ? has(claims, "azp", client)
+                ? has_member(claims, "azp", client)
                 : lacks_or_has(claims, "azp", client));
 }
 
-static bool is_ahead(const json_t *time, double now_s)
+static bool is_in_future(const json_t *time, double now_s)
 {
     return time &&
            (!json_is_number(time) || json_number_value(time) > now_s + SKEW_S);
@@ -172,13 +177,14 @@ static const char *check_lifetime(const json_t *claims, double now_s)
         return "it has no expiry";
     if (json_number_value(expiry) <= now_s - SKEW_S)
         return "it has expired";
-    if (is_ahead(json_object_get(claims, "nbf"), now_s) ||
-        is_ahead(json_object_get(claims, "iat"), now_s))
+    if (is_in_future(json_object_get(claims, "nbf"), now_s) ||
+        is_in_future(json_object_get(claims, "iat"), now_s))
         return "it is not valid yet, by the arbiter's clock";
     return NULL;
 }
 
-/* A blank would make two names of one. */
+/* Is this usable as the name of a user or group? It must be printable ASCII
+ * without blanks, because blanks separate the entries in a list of names. */
 static bool is_name(const char *name)
 {
     if (!name || !*name || strlen(name) + sizeof("oidc:") > HF_IDENTITY_SIZE)
@@ -188,22 +194,23 @@ static bool is_name(const char *name)
     return !*name;
 }
 
-static const char *judge_claims(const struct arbiter_oidc_options *rules,
-                                const json_t *claims, double now_s)
+static const char *check_login_claims(const struct arbiter_oidc_options *rules,
+                                      const json_t *claims, double now_s)
 {
-    const char *untimely = check_lifetime(claims, now_s);
+    const char *lifetime_error = check_lifetime(claims, now_s);
 
     if (!json_is_object(claims))
         return "its claims cannot be parsed";
-    if (!has(claims, "iss", rules->issuer))
+    if (!has_member(claims, "iss", rules->issuer))
         return "it is from another issuer";
-    if (!is_for(claims, rules->client))
+    if (!is_for_client(claims, rules->client))
         return "it is for another client";
-    /* Keycloak tells its tokens apart here; a logout token has events. */
+    /* Refuse other kinds of token. Keycloak puts the kind into the claim "typ",
+     * and a logout token has the claim "events". */
     if (!lacks_or_has(claims, "typ", "ID") || json_object_get(claims, "events"))
         return "it is not an ID token";
-    if (untimely)
-        return untimely;
+    if (lifetime_error)
+        return lifetime_error;
     if (!is_name(json_string_value(json_object_get(claims, rules->claim))))
         return "it has no usable name in oidc.claim";
     if (strcmp(rules->claim, "email") == 0 &&
@@ -228,23 +235,24 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
                               char identity[HF_IDENTITY_SIZE],
                               struct hf_buf *names, struct hf_error *error)
 {
-    json_t *jws = split(token);
-    json_t *header = decode(jws, "protected");
+    json_t *jws = split_token(token);
+    json_t *header = decode_part(jws, "protected");
     json_t *claims = NULL;
     const json_t *key = find_key(keys, header);
-    const char *wrong = judge_header(rules, header);
+    const char *reason = check_header(rules, header);
     enum hf_err err = HF_ERR_OK;
 
-    if (!wrong && key && is_signed(jws, key)) {
-        claims = decode(jws, "payload");
-        wrong = judge_claims(rules, claims, (double)now.ns / 1e9);
-    } else if (!wrong && key) {
-        wrong = "its signature is wrong";
+    if (!reason && key && is_signed(jws, key)) {
+        claims = decode_part(jws, "payload");
+        reason = check_login_claims(rules, claims, (double)now.ns / 1e9);
+    } else if (!reason && key) {
+        reason = "its signature is wrong";
     }
-    if (wrong) {
+    if (reason) {
         err = hf_error_set(
             error, HF_ERR_DENIED,
-            "the token of your login is refused: %s; run lockctl login", wrong);
+            "the token of your login is refused: %s; run lockctl login",
+            reason);
     } else if (!key) {
         err = hf_error_set(error, HF_ERR_SUSPENDED,
                            "the arbiter does not have the key that signed your "
@@ -265,9 +273,9 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
 
 bool arbiter_jwt_claims_issuer(const char *token, const char *issuer)
 {
-    json_t *jws = split(token);
-    json_t *claims = decode(jws, "payload");
-    bool is_same = has(claims, "iss", issuer);
+    json_t *jws = split_token(token);
+    json_t *claims = decode_part(jws, "payload");
+    bool is_same = has_member(claims, "iss", issuer);
 
     json_decref(claims);
     json_decref(jws);
@@ -285,10 +293,12 @@ static bool is_admitted(const struct arbiter_oidc_options *cluster,
     return false;
 }
 
-/* The subject is "system:serviceaccount:NAMESPACE:ACCOUNT". */
-static const char *name_pod(const struct arbiter_oidc_options *cluster,
-                            const char *subject,
-                            char identity[HF_IDENTITY_SIZE])
+/* Derive `identity` from the token's subject, which has the form
+ * "system:serviceaccount:NAMESPACE:ACCOUNT". Returns why the subject is not
+ * acceptable, or NULL. */
+static const char *identify_pod(const struct arbiter_oidc_options *cluster,
+                                const char *subject,
+                                char identity[HF_IDENTITY_SIZE])
 {
     static const char prefix[] = "system:serviceaccount:";
     const char *namespace, *account;
@@ -314,16 +324,16 @@ static const char *check_pod_claims(const struct arbiter_oidc_options *cluster,
                                     const json_t *claims, double now_s,
                                     char identity[HF_IDENTITY_SIZE])
 {
-    const char *untimely = check_lifetime(claims, now_s);
+    const char *lifetime_error = check_lifetime(claims, now_s);
 
-    if (!has(claims, "iss", cluster->issuer))
+    if (!has_member(claims, "iss", cluster->issuer))
         return "it is from another issuer";
     if (!has_audience(claims, cluster->client))
         return "it is for another audience";
-    if (untimely)
-        return untimely;
-    return name_pod(cluster, json_string_value(json_object_get(claims, "sub")),
-                    identity);
+    if (lifetime_error)
+        return lifetime_error;
+    return identify_pod(
+        cluster, json_string_value(json_object_get(claims, "sub")), identity);
 }
 
 enum hf_err arbiter_jwt_check_pod(const struct arbiter_oidc_options *cluster,
@@ -332,23 +342,23 @@ enum hf_err arbiter_jwt_check_pod(const struct arbiter_oidc_options *cluster,
                                   char identity[HF_IDENTITY_SIZE],
                                   struct hf_error *error)
 {
-    json_t *jws = split(token);
-    json_t *header = decode(jws, "protected");
-    json_t *claims = decode(jws, "payload");
+    json_t *jws = split_token(token);
+    json_t *header = decode_part(jws, "protected");
+    json_t *claims = decode_part(jws, "payload");
     const json_t *key = find_key(keys, header);
-    const char *wrong = judge_header(cluster, header);
+    const char *reason = check_header(cluster, header);
 
-    if (!wrong && key && !is_signed(jws, key))
-        wrong = "its signature is wrong";
-    if (!wrong)
-        wrong =
+    if (!reason && key && !is_signed(jws, key))
+        reason = "its signature is wrong";
+    if (!reason)
+        reason =
             check_pod_claims(cluster, claims, (double)now.ns / 1e9, identity);
     json_decref(claims);
     json_decref(header);
     json_decref(jws);
-    if (wrong)
+    if (reason)
         return hf_error_set(error, HF_ERR_DENIED,
-                            "the token of this pod is refused: %s", wrong);
+                            "the token of this pod is refused: %s", reason);
     if (!key)
         return hf_error_set(error, HF_ERR_SUSPENDED,
                             "the arbiter does not have the key that signed the "

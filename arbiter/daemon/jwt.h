@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks ID tokens and the service-account tokens of Kubernetes, by RFC 8725
- * and OpenID Connect Core 3.1.3.7. libjose
- * verifies the signature; all other rules are here. No I/O.
+ * Validates OpenID Connect ID tokens and Kubernetes service-account tokens,
+ * following RFC 8725 and section 3.1.3.7 of OpenID Connect Core. libjose
+ * verifies the signature, and this module checks everything else. It does no
+ * I/O.
  */
 #ifndef ARBITER_JWT_H
 #define ARBITER_JWT_H
@@ -12,16 +13,18 @@
 
 struct json_t;
 
-/* The keys of a JWK set that can verify this algorithm; NULL if the text is no
- * such set. The second function takes NULL too. */
+/* Parse a JSON Web Key Set, and return those of its keys that can verify
+ * `algorithm`. Returns NULL if the text is not a key set. */
 struct json_t *arbiter_jwt_keys_new(const char *text, size_t size,
                                     const char *algorithm);
+/* Free the result of arbiter_jwt_keys_new. `keys` may be NULL. */
 void arbiter_jwt_keys_free(struct json_t *keys);
 
 /*
- * Set `identity` to "oidc:NAME". Append that to `names`, and " oidc-group:NAME"
- * for each group. `keys` may be NULL. Errors: DENIED; SUSPENDED if the token
- * names a key that is not among `keys`.
+ * Validate an ID token. On success, set `identity` to "oidc:NAME", and append
+ * to `names` that identity and " oidc-group:NAME" for each group. `keys` may be
+ * NULL. Errors: DENIED (the token is invalid), SUSPENDED (its signing key is
+ * not among `keys`).
  */
 enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
                               const struct json_t *keys, const char *token,
@@ -29,13 +32,11 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
                               char identity[HF_IDENTITY_SIZE],
                               struct hf_buf *names, struct hf_error *error);
 
-/* Does the token say that it is from this issuer? That is not checked. */
+/* Does the token claim to be from this issuer? The signature is not checked. */
 bool arbiter_jwt_claims_issuer(const char *token, const char *issuer);
-/*
- * The same as arbiter_jwt_check, for the token of a pod. Sets `identity` to
- * "kubernetes:CLUSTER/NAMESPACE/ACCOUNT". After SUSPENDED that is set too, but
- * is only what the token claims.
- */
+/* Like arbiter_jwt_check, for the token of a pod. Sets `identity` to
+ * "kubernetes:CLUSTER/NAMESPACE/ACCOUNT". The identity is also set after the
+ * error SUSPENDED, but is then only an unverified claim. */
 enum hf_err arbiter_jwt_check_pod(const struct arbiter_oidc_options *cluster,
                                   const struct json_t *keys, const char *token,
                                   struct hf_wall now,

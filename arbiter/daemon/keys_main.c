@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * arbiter-keys ISSUER URL CA: prints the key set of an issuer of tokens, or
- * with exit status 1 the reason why it cannot. Without a URL, the issuer is
- * asked for it. URL and CA may be empty. The arbiter runs it, so that its
- * own loop never waits for a name server or for the provider.
+ * The helper program "arbiter-keys ISSUER URL CA". It prints the JSON Web Key
+ * Set of an issuer of tokens. On failure it prints the reason instead, and
+ * exits with 1. If URL is empty, it is found by OpenID Connect discovery. If CA
+ * is empty, the system's CAs are used. The arbiter runs this as a child
+ * process, so that its event loop never blocks on DNS or on the issuer.
  */
 #include <signal.h>
 #include <stdio.h>

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Turns the settings "listen" and "tls" into listening sockets; see listen.h.
+ */
 #include "arbiter/daemon/listen.h"
 
 #include <stdio.h>
@@ -9,8 +12,10 @@
 #include "arbiter/config/paths.h"
 #include "arbiter/net/tls_ca.h"
 
-/* Everybody on the machine may connect: the kernel says who they are. */
-enum { SOCKET_MODE = 0666, FIRST_HANDED = 3 };
+/* Every user on the machine may connect to the Unix socket, because the kernel
+ * tells us who the client is. FIRST_INHERITED_FD is the first descriptor from
+ * systemd. */
+enum { SOCKET_MODE = 0666, FIRST_INHERITED_FD = 3 };
 
 /* ---- certificates -------------------------------------------------------- */
 
@@ -21,7 +26,8 @@ static enum hf_err own_tls(const struct arbiter_options *options,
     char folder[PATH_MAX];
     char own[PATH_MAX + sizeof(HF_TLS_OWN_FILE)];
     char ca[PATH_MAX + sizeof(HF_TLS_CA_FILE)];
-    /* A host that comes with a join token has no certificate yet. */
+    /* Client certificates are optional, because a host that enrolls with a join
+     * token does not have one yet. */
     struct hf_tls_files files = {
         .chain = own, .key = own, .client_ca = ca, .is_required = false};
     enum hf_err err = arbiter_tls_folder(options, folder, error);
@@ -44,7 +50,8 @@ enum hf_err arbiter_tls(const struct arbiter_options *options,
         .chain = options->certificate,
         .key = options->key,
         .client_ca = options->client_ca,
-        .is_required = !options->kubernetes_count, /* a pod has a token */
+        /* Pods authenticate with a token instead of a certificate. */
+        .is_required = !options->kubernetes_count,
     };
 
     if (arbiter_has_own_tls(options))
@@ -64,7 +71,7 @@ bool arbiter_needs_tls(const struct arbiter_options *options)
 
 /* ---- sockets ------------------------------------------------------------- */
 
-/* `server` NULL: only check the address. */
+/* Listen on one address. If `server` is NULL, only check the address. */
 static enum hf_err listen_at(struct hf_server *server, const char *place,
                              struct hf_tls *tls, struct hf_error *error)
 {
@@ -72,21 +79,23 @@ static enum hf_err listen_at(struct hf_server *server, const char *place,
     bool is_https = strncmp(place, "https:", 6) == 0;
     uint16_t port;
 
-    if (strncmp(place, "unix:", 5) == 0 && place[5])
-        return !server ? HF_ERR_OK
-                       : hf_server_listen_unix(server, place + 5, SOCKET_MODE,
-                                               error);
+    if (strncmp(place, "unix:", 5) == 0 && place[5]) {
+        if (!server)
+            return HF_ERR_OK;
+        return hf_server_listen_unix(server, place + 5, SOCKET_MODE, error);
+    }
     if (is_https || strncmp(place, "http:", 5) == 0) {
         const char *rest = place + (is_https ? 6 : 5);
 
         if (strlen(rest) < sizeof(address)) {
             memcpy(address, rest, strlen(rest) + 1);
-            if (arbiter_split(address, &port))
-                return !server
-                           ? hf_server_check_address(address, port, is_https,
-                                                     error)
-                           : hf_server_listen_tls(server, address, port,
-                                                  is_https ? tls : NULL, error);
+            if (arbiter_split_address(address, &port)) {
+                if (!server)
+                    return hf_server_check_address(address, port, is_https,
+                                                   error);
+                return hf_server_listen_tls(server, address, port,
+                                            is_https ? tls : NULL, error);
+            }
         }
     }
     return hf_error_set(error, HF_ERR_USAGE,
@@ -122,15 +131,16 @@ enum hf_err arbiter_check_listen(const struct arbiter_options *options,
 
         (void)snprintf(address.name, sizeof(address.name), "%.*s", size, rest);
         if (strpbrk(address.name, "/ ") ||
-            !arbiter_split(address.name, &address.port) || !address.port)
+            !arbiter_split_address(address.name, &address.port) ||
+            !address.port)
             err =
                 hf_error_set(error, HF_ERR_CONFIG,
                              "arbiters: \"%.*s\" is not NAME:PORT", size, rest);
         rest += size + (rest[size] == ',');
     }
-    return err || !options->listen
-               ? err
-               : listen_all(NULL, options->listen, NULL, error);
+    if (err || !options->listen)
+        return err;
+    return listen_all(NULL, options->listen, NULL, error);
 }
 
 static bool is_unix(int fd)
@@ -142,13 +152,14 @@ static bool is_unix(int fd)
            address.sa_family == AF_UNIX;
 }
 
-static enum hf_err listen_handed(struct hf_server *server, int count,
-                                 const struct arbiter_options *options,
-                                 struct hf_tls **tls, struct hf_error *error)
+static enum hf_err listen_inherited(struct hf_server *server, int count,
+                                    const struct arbiter_options *options,
+                                    struct hf_tls **tls, struct hf_error *error)
 {
     enum hf_err err = HF_ERR_OK;
 
-    for (int fd = FIRST_HANDED; fd < FIRST_HANDED + count && !err; fd++) {
+    for (int fd = FIRST_INHERITED_FD; fd < FIRST_INHERITED_FD + count && !err;
+         fd++) {
         bool has_tls = !is_unix(fd);
 
         if (has_tls && !*tls)
@@ -170,7 +181,7 @@ enum hf_err arbiter_listen(struct hf_server *server, int handed,
     if (arbiter_needs_tls(options))
         err = arbiter_tls(options, tls, error);
     if (!err)
-        err = listen_handed(server, handed, options, tls, error);
+        err = listen_inherited(server, handed, options, tls, error);
     if (err || (handed && !options->listen))
         return err;
     return listen_all(server, list, *tls, error);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Where the arbiter listens, and with which certificates. */
+/*
+ * Opens the addresses on which the arbiter listens, and loads the certificates
+ * for them.
+ */
 #ifndef ARBITER_DAEMON_LISTEN_H
 #define ARBITER_DAEMON_LISTEN_H
 
@@ -7,24 +10,23 @@
 #include "arbiter/net/server.h"
 #include "arbiter/net/tls.h"
 
-/*
- * Read the certificates of the options, or of the arbiter's own CA, which is
- * created if it does not exist. Errors: USAGE, and those of hf_tls_new and
- * hf_tls_ca_prepare.
- */
+/* Load the certificates that the options name. If they name none, use the
+ * built-in CA, creating it if necessary. The caller frees *tls. Errors: USAGE,
+ * and those of hf_tls_new and hf_tls_ca_prepare. */
 enum hf_err arbiter_tls(const struct arbiter_options *options,
                         struct hf_tls **tls, struct hf_error *error);
-/* Do the addresses include one that needs certificates? */
+/* Does the setting "listen" include an https address? */
 bool arbiter_needs_tls(const struct arbiter_options *options);
 
-/* Check the addresses without opening them. Errors: USAGE, CONFIG. */
+/* Check the addresses in the settings without opening them. Errors: USAGE,
+ * CONFIG. */
 enum hf_err arbiter_check_listen(const struct arbiter_options *options,
                                  struct hf_error *error);
 
 /*
- * Listen on the sockets from systemd, `handed` of them, and on all addresses of
- * the options. *tls is set if certificates are needed; free it after the server
- * was closed, also after an error. Errors: USAGE, and those of
+ * Listen on the `handed` sockets that systemd has passed, and on all addresses
+ * in the options. *tls is set if any of them needs TLS. The caller frees *tls
+ * after closing the server, even after an error. Errors: USAGE, and those of
  * hf_server_listen_* and arbiter_tls.
  */
 enum hf_err arbiter_listen(struct hf_server *server, int handed,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Fetches and caches the signing keys of token issuers; see oidc.h. */
 #include "arbiter/daemon/oidc.h"
 
 #include <errno.h>
@@ -17,17 +18,20 @@
 
 #define FETCH_EVERY hf_span_ms(5 * 60000)
 #define FETCH_AFTER_FAILURE hf_span_ms(60000)
-/* However many tokens name an unknown key. */
+/* The minimum time between two fetches, however many tokens with an unknown key
+ * arrive. */
 #define FETCH_PAUSE hf_span_ms(10000)
-/* Whoever cuts us off from the provider must not keep a withdrawn key alive. */
-#define KEYS_LAST hf_span_ms(60 * 60000)
-#define LOOK_EVERY hf_span_ms(50)
+/* Fetched keys expire after this time. Otherwise an attacker who blocks our
+ * access to the issuer could keep a withdrawn key valid. */
+#define KEYS_LIFETIME hf_span_ms(60 * 60000)
+#define CHILD_POLL_EVERY hf_span_ms(50)
 enum { TEXT_MAX = 512 * 1024 };
 
 /* ---- keys ---------------------------------------------------------------- */
 
-/* Returns 0 or an errno. */
-static int spawn(struct arbiter_oidc *oidc, char *path)
+/* Start arbiter-keys with its output going to oidc->output. Returns 0 or an
+ * errno. */
+static int spawn_fetcher(struct arbiter_oidc *oidc, char *path)
 {
     const struct arbiter_oidc_options *options = oidc->options;
     const char *const words[] = {path, options->issuer,
@@ -57,7 +61,7 @@ static void begin_fetch(struct arbiter_oidc *oidc, struct hf_time now)
     oidc->fetch_at = hf_time_add(now, FETCH_AFTER_FAILURE);
     (void)hf_helper_path("arbiter-keys", path);
     oidc->output = memfd_create("keys", MFD_CLOEXEC);
-    errnum = oidc->output < 0 ? errno : spawn(oidc, path);
+    errnum = oidc->output < 0 ? errno : spawn_fetcher(oidc, path);
     if (!errnum)
         return;
     oidc->child = 0;
@@ -69,14 +73,15 @@ static void begin_fetch(struct arbiter_oidc *oidc, struct hf_time now)
     arbiter_log(ARBITER_ERROR, "%s", error.text);
 }
 
-/* The child has written a key set, or a line that says why not. */
+/* Read the output of the child that has exited. It is either a key set or an
+ * error message. */
 static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
 {
     char *text = calloc(1, TEXT_MAX + 1);
     ssize_t size = text ? pread(oidc->output, text, TEXT_MAX, 0) : -1;
-    const char *said = size > 0 ? text : "no answer";
-    struct json_t *keys =
-        arbiter_jwt_keys_new(said, strlen(said), oidc->options->algorithm);
+    const char *child_output = size > 0 ? text : "no answer";
+    struct json_t *keys = arbiter_jwt_keys_new(
+        child_output, strlen(child_output), oidc->options->algorithm);
 
     if (keys) {
         if (!oidc->keys || oidc->has_failed)
@@ -84,11 +89,11 @@ static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
                         oidc->options->issuer);
         arbiter_jwt_keys_free(oidc->keys);
         oidc->keys = keys;
-        oidc->keys_until = hf_time_add(now, KEYS_LAST);
+        oidc->keys_until = hf_time_add(now, KEYS_LIFETIME);
         oidc->fetch_at = hf_time_add(now, FETCH_EVERY);
     } else {
         arbiter_log(ARBITER_WARNING, "oidc: got no keys: %.*s",
-                    (int)strcspn(said, "\n"), said);
+                    (int)strcspn(child_output, "\n"), child_output);
     }
     oidc->has_failed = !keys;
     free(text);
@@ -104,7 +109,7 @@ struct hf_time arbiter_oidc_tick(struct arbiter_oidc *oidc, struct hf_time now)
         end_fetch(oidc, now);
     if (!oidc->child && hf_time_reached(oidc->fetch_at, now))
         begin_fetch(oidc, now);
-    return oidc->child ? hf_time_add(now, LOOK_EVERY) : oidc->fetch_at;
+    return oidc->child ? hf_time_add(now, CHILD_POLL_EVERY) : oidc->fetch_at;
 }
 
 void arbiter_oidc_clear(struct arbiter_oidc *oidc)
@@ -119,7 +124,8 @@ void arbiter_oidc_clear(struct arbiter_oidc *oidc)
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* NULL if the header has another scheme. */
+/* Return the token in the value of an Authorization header, or NULL if the
+ * scheme is not Bearer. */
 static const char *token_in(const char *header)
 {
     static const char scheme[] = "Bearer ";
@@ -129,7 +135,7 @@ static const char *token_in(const char *header)
                : NULL;
 }
 
-/* NULL if there are none, or they are too old. */
+/* Return the issuer's keys, or NULL if we have none or they have expired. */
 static const struct json_t *usable_keys(const struct arbiter_oidc *oidc,
                                         struct hf_sys *sys)
 {

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The daemon's implementation of struct arbiter_ca_ops. The contracts are in
+ * arbiter/platform/platform.h.
+ */
 #include "arbiter/daemon/own_ca.h"
 
 #include "arbiter/config/paths.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The client side of sd_notify(3), without libsystemd; see sd_notify.h. */
 #include "arbiter/daemon/sd_notify.h"
 
 #include <stddef.h>
@@ -8,7 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* The time between two signs of life, half of what systemd allows. */
+/* Return the interval between watchdog keep-alives, which is half of
+ * WATCHDOG_USEC, or 0 if the watchdog is off. */
 static struct hf_span alive_every(void)
 {
     const char *pid = getenv("WATCHDOG_PID");
@@ -21,7 +23,8 @@ static struct hf_span alive_every(void)
     return (struct hf_span){limit * 500};
 }
 
-/* Returns a connected socket, or -1. */
+/* Connect to the socket that NOTIFY_SOCKET names. Returns the descriptor, or
+ * -1. */
 static int connect_to(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -32,7 +35,7 @@ static int connect_to(const char *path)
         return -1;
     memcpy(address.sun_path, path, size);
     if (path[0] == '@')
-        address.sun_path[0] = '\0'; /* an abstract name */
+        address.sun_path[0] = '\0'; /* a socket in the abstract namespace */
     fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, (struct sockaddr *)&address,
                            (socklen_t)(offsetof(struct sockaddr_un, sun_path) +
@@ -66,7 +69,8 @@ void arbiter_notify_close(struct arbiter_notify *notify)
 
 void arbiter_notify(const struct arbiter_notify *notify, const char *state)
 {
-    /* If systemd does not read, waiting for it would help nobody. */
+    /* Never block. If systemd is not reading, it is better to drop the message
+     * than to stall the event loop. */
     if (notify->fd >= 0)
         (void)send(notify->fd, state, strlen(state),
                    MSG_DONTWAIT | MSG_NOSIGNAL);

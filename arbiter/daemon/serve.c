@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-
+/* The start-up, event loop and shutdown of the daemon; see serve.h. */
 #include "arbiter/daemon/serve.h"
 
 #include <errno.h>
@@ -23,18 +23,22 @@
 #include "arbiter/daemon/store.h"
 #include "arbiter/log/log.h"
 
-/* Descriptors that are not for clients. */
+/* The number of file descriptors that are reserved for uses other than client
+ * connections. */
 enum { FILES_RESERVE = 64 };
-/* Clients have this time to read their last answers. */
+/* The longest time that a graceful shutdown waits for clients to read their
+ * last answers. */
 #define DRAIN_LIMIT hf_span_ms(5000)
-/* How often the certificates are checked for a change, and how long their files
- * may disagree, because one is replaced after the other. */
+/* How often the certificate files are checked for changes, and how long a
+ * failure to load them is not logged. The certificate and its key are replaced
+ * one after the other, so they may briefly not match. */
 #define TLS_CHECK_EVERY hf_span_ms(1000)
 #define TLS_SETTLE_LIMIT hf_span_ms(5000)
 
 /* ---- start --------------------------------------------------------------- */
 
-/* `options` are those of this one store. */
+/* Open one store and add it to the node. In `options`, `store` and
+ * `shards.name` are set for this store. */
 static enum hf_err add_shard(struct daemon *daemon,
                              const struct arbiter_options *options,
                              struct hf_error *error)
@@ -79,7 +83,9 @@ static enum hf_err add_shards(struct daemon *daemon, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Each connection needs a descriptor. Returns how many there may be. */
+/* Raise the limit of open files, since each connection needs a descriptor.
+ * Returns how many connections are possible, which is at most `wanted` unless
+ * the limit is tiny. */
 static unsigned int allow_connections(int64_t wanted)
 {
     struct rlimit files;
@@ -104,7 +110,7 @@ static unsigned int allow_connections(int64_t wanted)
     return (unsigned int)wanted;
 }
 
-static enum hf_err start(struct daemon *daemon, struct hf_error *error)
+static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
 {
     const struct arbiter_options *options = daemon->options;
     struct hf_server_options limits;
@@ -143,7 +149,7 @@ static struct hf_time now_of(const struct daemon *daemon)
 
 /* ---- signals ------------------------------------------------------------- */
 
-static int take_signals(void)
+static int open_signalfd(void)
 {
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     sigset_t set;
@@ -169,8 +175,9 @@ static void report_reload(struct daemon *daemon, const char *what,
     arbiter_log(ARBITER_ERROR, "kept the old %s: %s", what, error->text);
 }
 
-/* Read classes and certificates again. If a file is wrong, all of its kind stay
- * as they were. */
+/* Handle SIGHUP: read the classes and the certificates again. If a class file
+ * has an error, all old classes stay in force, and likewise for the
+ * certificates. */
 static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
 {
     const char *changed = arbiter_config_changed(daemon->options);
@@ -205,8 +212,8 @@ static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
     arbiter_notify(notify, "READY=1");
 }
 
-static void obey(struct daemon *daemon, int signals,
-                 const struct arbiter_notify *notify)
+static void handle_signals(struct daemon *daemon, int signals,
+                           const struct arbiter_notify *notify)
 {
     struct signalfd_siginfo got;
 
@@ -225,10 +232,11 @@ static void obey(struct daemon *daemon, int signals,
 
 /* ---- the loop ------------------------------------------------------------ */
 
-/* Certificates may be replaced at any time. That is routine, so only a lasting
- * failure is logged. Returns when to call this again. */
-static struct hf_time follow_certificates(struct daemon *daemon,
-                                          struct hf_time now)
+/* Reload the certificates when their files change. A failure is logged only if
+ * it persists, because it is normal while the files are being replaced. Returns
+ * when to call this again. */
+static struct hf_time reload_changed_certificates(struct daemon *daemon,
+                                                  struct hf_time now)
 {
     struct hf_time due = hf_time_add(daemon->tls_checked_at, TLS_CHECK_EVERY);
     struct hf_error *trouble = &daemon->tls_trouble;
@@ -250,21 +258,22 @@ static struct hf_time follow_certificates(struct daemon *daemon,
     return hf_time_add(now, TLS_CHECK_EVERY);
 }
 
-static void check_certificates(struct daemon *daemon)
+static void check_certificate_expiry(struct daemon *daemon)
 {
     struct hf_wall wall = daemon->platform.sys->wall(daemon->platform.sys);
     int64_t etcd_expires = 0;
 
     if (!arbiter_expiry_is_due(&daemon->expiry, wall))
         return;
-    if (daemon->is_on_etcd) /* all clusters get the same certificate */
+    if (daemon->is_on_etcd)
+        /* The arbiter presents the same certificate to all clusters. */
         etcd_expires =
             arbiter_cluster_certificate_expires(daemon->stores[0].store);
     arbiter_expiry_check(&daemon->expiry, daemon->tls, etcd_expires, wall);
 }
 
-/* Returns when the next turn is due. */
-static struct hf_time turn(struct daemon *daemon)
+/* Run one turn of the event loop. Returns when the next turn is due. */
+static struct hf_time run_turn(struct daemon *daemon)
 {
     struct hf_time now = now_of(daemon);
     struct hf_exchange *exchange;
@@ -272,14 +281,14 @@ static struct hf_time turn(struct daemon *daemon)
     eventfd_t ignored;
 
     (void)eventfd_read(daemon->worker_event, &ignored);
-    check_certificates(daemon);
+    check_certificate_expiry(daemon);
     while ((exchange = hf_server_next(daemon->server, now)))
         arbiter_node_receive(daemon->node, exchange, now);
     wake_at = arbiter_node_step(daemon->node);
     for (size_t i = 0; i < daemon->store_count; i++)
         arbiter_store_notice(daemon->is_on_etcd, daemon->stores[i].label,
                              daemon->stores[i].store);
-    wake_at = hf_time_min(wake_at, follow_certificates(daemon, now));
+    wake_at = hf_time_min(wake_at, reload_changed_certificates(daemon, now));
     wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->oidc, now));
     for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
         wake_at = hf_time_min(wake_at,
@@ -287,8 +296,8 @@ static struct hf_time turn(struct daemon *daemon)
     return hf_time_min(wake_at, hf_server_wake_at(daemon->server));
 }
 
-static int run(struct daemon *daemon, int signals,
-               struct arbiter_notify *notify)
+static int run_loop(struct daemon *daemon, int signals,
+                    struct arbiter_notify *notify)
 {
     struct pollfd ready[3 + HF_CLUSTERS_MAX] = {
         {.fd = signals, .events = POLLIN},
@@ -305,7 +314,7 @@ static int run(struct daemon *daemon, int signals,
     }
     while (!hf_server_is_drained(daemon->server) ||
            !arbiter_node_hand_over(daemon->node)) {
-        struct hf_time wake_at = turn(daemon);
+        struct hf_time wake_at = run_turn(daemon);
         struct timespec wait;
 
         wake_at =
@@ -318,7 +327,7 @@ static int run(struct daemon *daemon, int signals,
         if (ppoll(ready, 3 + daemon->store_count, &wait, NULL) < 0 &&
             errno != EINTR)
             return EXIT_FAILURE;
-        obey(daemon, signals, notify);
+        handle_signals(daemon, signals, notify);
         if (daemon->is_draining && give_up.ns == HF_TIME_NEVER.ns)
             give_up = hf_time_add(now_of(daemon), DRAIN_LIMIT);
         if (hf_time_reached(give_up, now_of(daemon)))
@@ -327,8 +336,9 @@ static int run(struct daemon *daemon, int signals,
     return EXIT_SUCCESS;
 }
 
-/* The eventfd stays open, because a worker that hangs may still write to it. */
-static void stop(struct daemon *daemon)
+/* Free the daemon's resources. The eventfd stays open, because a worker thread
+ * that hangs may still write to it. */
+static void stop_daemon(struct daemon *daemon)
 {
     if (daemon->server)
         hf_server_close(daemon->server);
@@ -347,7 +357,7 @@ int arbiter_serve(const struct arbiter_options *options)
     struct arbiter_notify notify;
     struct hf_error error;
     struct hf_sys sys;
-    int signals = take_signals();
+    int signals = open_signalfd();
     int status;
 
     for (size_t i = 0; i < options->kubernetes_count; i++)
@@ -356,16 +366,16 @@ int arbiter_serve(const struct arbiter_options *options)
     daemon.platform =
         (struct arbiter_platform){&daemon_platform_ops, &sys, geteuid(), NULL};
     arbiter_notify_open(&notify);
-    if (start(&daemon, &error)) {
+    if (start_daemon(&daemon, &error)) {
         arbiter_log(ARBITER_ERROR, "%s", error.text);
         status = hf_err_status(error.code);
     } else {
         arbiter_log(ARBITER_NOTICE, "ready%s%s", options->listen ? " on " : "",
                     options->listen ? options->listen : "");
         arbiter_notify(&notify, "READY=1");
-        status = run(&daemon, signals, &notify);
+        status = run_loop(&daemon, signals, &notify);
     }
-    stop(&daemon);
+    stop_daemon(&daemon);
     arbiter_notify_close(&notify);
     close(signals);
     return status;

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Opens the arbiter's store, and finds the files that belong to it; see
+ * store.h.
+ */
 #include "arbiter/daemon/store.h"
 
 #include <dirent.h>
@@ -23,14 +27,15 @@
 
 enum { STATE_NAME_SIZE = HF_CLUSTER_NAME_SIZE + sizeof("etcd-.json") };
 
-/* The name of a cluster's state file. `cluster` is "" without a shard map. */
+/* Write the name of a cluster's state file to `to`. `cluster` is "" if there is
+ * no shard map. */
 static void state_name(const char *cluster, char to[STATE_NAME_SIZE])
 {
     snprintf(to, STATE_NAME_SIZE, "etcd%s%s.json", *cluster ? "-" : "",
              cluster);
 }
 
-/* Is this the name of the state file of a cluster in the settings? */
+/* Is `name` the state file of one of the clusters in the settings? */
 static bool is_state_in_use(const struct arbiter_options *options,
                             const char *name)
 {
@@ -50,8 +55,9 @@ static bool is_state_in_use(const struct arbiter_options *options,
     return false;
 }
 
-/* Files of other clusters may stay behind after a move, so one state file of a
- * cluster in the settings is enough. */
+/* Fail if the folder has state files of etcd clusters, but none for a cluster
+ * in the settings. One matching file is enough, because the files of removed
+ * clusters may remain after keys have been moved. */
 static enum hf_err check_state_files(const struct arbiter_options *options,
                                      const char *folder, struct hf_error *error)
 {
@@ -60,7 +66,9 @@ static enum hf_err check_state_files(const struct arbiter_options *options,
     bool is_known = false;
     DIR *files = opendir(folder);
 
-    if (!files) /* opening the store reports that, if it needs the folder */
+    if (!files)
+        /* If the store needs this folder, opening the store reports the
+         * error. */
         return HF_ERR_OK;
     while ((entry = readdir(files))) {
         if (is_state_in_use(options, entry->d_name))
@@ -93,14 +101,17 @@ enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
         return error->code;
     if (arbiter_cluster(options))
         return HF_ERR_OK;
-    /* The setting etcd.state may have vanished together with the store. */
+    /* Also search the database's folder for state files. If the etcd settings
+     * were removed by mistake, etcd.state is probably gone too. */
     if (arbiter_database(options, database, error))
         return error->code;
     return check_state_files(options, dirname(database), error);
 }
 
 #ifdef ARBITER_HAS_ETCD
-/* The state file of a cluster, or NULL. One that is too long fails to open. */
+/* Return the path of the cluster's state file, or NULL if no folder is
+ * configured. A path that is too long is truncated, and fails when it is
+ * opened. */
 static const char *state_file(const struct arbiter_options *options,
                               char to[PATH_MAX])
 {
@@ -188,8 +199,9 @@ static enum hf_err open_cluster(struct hf_sys *sys,
 }
 #endif
 
-/* Empty files, NAME.used, show that the database NAME has existed. One is with
- * the CA, which people save even if they give up the locks. */
+/* An empty marker file NAME.used shows that the database NAME has existed. One
+ * marker is next to the database. The other is in the CA's folder, which
+ * operators tend to restore even if they give up the database. */
 static const char *const marker_folders[] = {"", "tls/", NULL};
 
 enum { MARKER_SIZE = PATH_MAX + sizeof("tls/.used") };
@@ -340,8 +352,9 @@ enum hf_err arbiter_policy_files(const struct arbiter_options *options,
     return HF_ERR_OK;
 }
 
-/* Beside the database or the state file. An arbiter that has neither keeps it
- * with the state of its user, under a name of its own. */
+/* The trail is next to the database or the etcd state file. An arbiter that has
+ * neither puts it into the user's XDG state directory, under a name derived
+ * from its settings. */
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE])
 {
@@ -358,15 +371,18 @@ void arbiter_trail_path(const struct arbiter_options *options,
         snprintf(to, ARBITER_TRAIL_PATH_SIZE, "%s/etcd%s%s.trail", state,
                  *name ? "-" : "", name);
     } else {
+        const char *base = user;
+        const char *below = "";
+
+        if (!user || !*user) {
+            base = home ? home : "";
+            below = "/.local/state";
+        }
         snprintf(text, sizeof(text), "%s %s %s", name,
                  options->listen ? options->listen : "",
                  options->etcd_prefix ? options->etcd_prefix : "");
         snprintf(to, ARBITER_TRAIL_PATH_SIZE,
-                 "%s%s/holdfast-arbiter/%016" PRIx64 ".trail",
-                 user && *user ? user
-                 : home        ? home
-                               : "",
-                 user && *user ? "" : "/.local/state",
+                 "%s%s/holdfast-arbiter/%016" PRIx64 ".trail", base, below,
                  hf_fnv(HF_FNV_START, text, strlen(text)));
         arbiter_log(ARBITER_NOTICE, "keeping the trail in %s", to);
     }

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The store that the arbiter serves: its own database, or an etcd cluster. */
+/*
+ * Opens the store that the arbiter serves, which is its own SQLite database or
+ * an etcd cluster, and hides the differences between the two from the daemon.
+ * It also chooses the paths of the files that belong to a store.
+ */
 #ifndef ARBITER_STORE_H
 #define ARBITER_STORE_H
 
@@ -9,44 +13,50 @@
 #include "arbiter/policy/policy.h"
 
 /*
- * An arbiter stays with its store. Fail if it has state files of etcd clusters,
- * and none of them is for a cluster in `options`. Whether a cluster is still
- * the one that its state file describes is checked by the etcd store. Changes
- * nothing. Errors: CONFIG, which names the file to remove; USAGE.
+ * Check that the settings have not switched the arbiter to another store by
+ * accident. This fails if the arbiter has state files of etcd clusters, and
+ * none of them belongs to a cluster in `options`. (The etcd store itself checks
+ * that a cluster matches its state file.) Nothing is modified. Errors: CONFIG,
+ * whose message names the file to remove; USAGE.
  */
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error);
-/* `ttl_max_ms` is as in hf_owner_options. Errors: those of hf_owner_open and
- * hf_etcd_open, and CONFIG. */
+/* Open the store that `options` name. `ttl_max_ms` is as in struct
+ * hf_owner_options. Errors: CONFIG, and those of hf_owner_open and
+ * hf_etcd_open. */
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
                                int64_t ttl_max_ms, struct hf_store **store,
                                struct hf_error *error);
-/* Leave signs of the arbiter's own database, so that its loss is noticed. Call
- * this once the database and the CA exist. A failure is only logged. */
+/* Create marker files which show that the arbiter's database has existed, so
+ * that a later start notices if the database is lost. Call this once the
+ * database and the CA exist. A failure is only logged. */
 void arbiter_store_mark_used(const struct arbiter_options *options);
-/* Log what the store has to say, after `label`. `is_cluster`: it is on etcd. */
+/* Log the store's next warning, if it has one, with the prefix `label`.
+ * `is_cluster` says whether the store is on etcd. */
 void arbiter_store_notice(bool is_cluster, const char *label,
                           struct hf_store *store);
-/* Set the session key in `to`. Blocks for some seconds at most. A cluster that
- * is only away is no error. Errors: those of hf_secret_need. */
+/* Get the key that signs session ids from the store, and put it into `to`. This
+ * blocks for a few seconds at most. An etcd cluster that is merely unreachable
+ * is not an error. The errors are those of hf_secret_need. */
 enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
                                  struct hf_sys *sys, struct shard_setup *to,
                                  struct hf_error *error);
-/* How many commits have written something since the store was opened. */
+/* Return how many commits have written to the store since it was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 
-/* Open the files in which the arbiter keeps its copy of the policy, beside its
- * database or its state files. Errors: USAGE, CONFIG. */
+/* Open the files that hold the arbiter's copy of the policy. They are next to
+ * its database, or next to its etcd state files. Errors: USAGE, CONFIG. */
 enum hf_err arbiter_policy_files(const struct arbiter_options *options,
                                  struct policy_files *files,
                                  struct hf_error *error);
-/* Where the trail of the store is kept. */
+/* Write the path of the store's trail (its history file) to `to`. */
 enum { ARBITER_TRAIL_PATH_SIZE = PATH_MAX + 64 };
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE]);
 
-/* For a store on etcd: hf_etcd_reload and hf_etcd_certificate_expires. */
+/* These two call hf_etcd_reload and hf_etcd_certificate_expires. The store must
+ * be on etcd. */
 enum hf_err arbiter_cluster_reload(struct hf_store *store,
                                    struct hf_error *error);
 int64_t arbiter_cluster_certificate_expires(const struct hf_store *store);

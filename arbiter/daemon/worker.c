@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A worker thread that parks on a semaphore; see worker.h. */
 #include "arbiter/daemon/worker.h"
 
 #include <pthread.h>
@@ -7,11 +8,12 @@
 #include <stdlib.h>
 #include <sys/eventfd.h>
 
-/* How long `stop` waits for a worker whose disk does not answer. */
+/* How long `stop` waits for the thread, which may be blocked on a disk that
+ * does not respond. */
 #define STOP_LIMIT hf_span_ms(3000)
 
 struct thread_worker {
-    struct arbiter_worker worker; /* first */
+    struct arbiter_worker worker; /* must be first */
     struct hf_sys sys;
     arbiter_worker_function *function;
     void *argument;

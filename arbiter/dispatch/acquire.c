@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ACQUIRE requests, with their implicit sessions and long polls; see acquire.h.
+ */
 #include "arbiter/dispatch/acquire.h"
 
 #include <stdlib.h>
@@ -7,24 +10,32 @@
 #include "api/wire.h"
 #include "base/array.h"
 
-/* The first 202 comes soon, so that the client learns who is in its way. */
+/* The length of the first long poll. It is short, so that the client soon
+ * learns from the 202 who holds the key. */
 #define FIRST_POLL hf_span_ms(500)
-/* How long to wait for the next long poll, or for a client to connect again. */
-#define PATIENCE hf_span_ms(2000)
-/* The same while its connection is open, if the TTL of its session is not
- * known. */
-#define SLOW_POLL hf_span_ms(10000)
-/* How long a client that was sent away may take to ask the other arbiters. */
-#define ASKING_AROUND hf_span_ms(8000)
-/* How long a waiter that has found no faster arbiter stays. This is longer than
- * ASKING_AROUND, so that the other slow arbiters have forgotten the waiter by
- * then. They defer it again, and its request goes on here without a restart. */
-#define STAY hf_span_ms(9000)
+/* How long a wait is kept for a client that has yet to send its next long poll,
+ * or to reconnect. */
+#define RECONNECT_LIMIT hf_span_ms(2000)
+/* How long a wait is kept for the next long poll if the client's connection is
+ * still open. This applies only if the TTL of its session is not known. */
+#define LATE_POLL_LIMIT hf_span_ms(10000)
+/* How long a wait is kept after we have told its client to try the other
+ * arbiters. */
+#define FAILOVER_LIMIT hf_span_ms(8000)
+/*
+ * How long a waiter may stay here after it has found no faster arbiter. This is
+ * longer than FAILOVER_LIMIT, so the other slow arbiters have forgotten the
+ * waiter when it is sent to them again. They then turn it away once more
+ * without starting a wait, and its wait continues here.
+ */
+#define STAY_TIME hf_span_ms(9000)
 
-/* Two requests have the same name if the same client asks for the same grant.
- * Never 0. */
-static uint64_t name_of(const struct dispatcher *dispatcher,
-                        const struct hf_request *request, const uint8_t *grant)
+/* Return the key of an ACQUIRE in dispatcher->acquires: a hash of its grant id,
+ * lock key and identity. All polls of one wait have the same hash. The result
+ * is never 0. */
+static uint64_t acquire_hash_of(const struct dispatcher *dispatcher,
+                                const struct hf_request *request,
+                                const uint8_t *grant)
 {
     const uint8_t *key = dispatcher->context->hash_key;
     const char *identity = request->caller.identity;
@@ -53,9 +64,9 @@ static void fail_for_memory(struct dispatcher *dispatcher,
     pending_free(dispatcher, pending);
 }
 
-static void refuse(struct dispatcher *dispatcher,
-                   struct pending_request *pending,
-                   const struct hf_error *error)
+static void refuse_and_free(struct dispatcher *dispatcher,
+                            struct pending_request *pending,
+                            const struct hf_error *error)
 {
     pending_refuse(dispatcher, pending, 0, error);
     pending_free(dispatcher, pending);
@@ -72,9 +83,12 @@ static void close_own_session(struct dispatcher *dispatcher,
     pending->has_own_session = false;
 }
 
-/* The session may have the key, but the client's job has not started. */
-static void take_back(struct dispatcher *dispatcher,
-                      struct pending_request *pending, bool unless_adopted)
+/* If the arbiter has opened a session for this ACQUIRE, close it and undo any
+ * grant that it got. The client has not learned of such a grant, so its job has
+ * not started. */
+static void take_back_own_session(struct dispatcher *dispatcher,
+                                  struct pending_request *pending,
+                                  bool unless_adopted)
 {
     if (pending->has_own_session)
         pending_take_back(dispatcher, pending, &pending->opened,
@@ -83,22 +97,24 @@ static void take_back(struct dispatcher *dispatcher,
 }
 
 /*
- * The session that was opened here may have the key, and the client was not
- * told. It may have asked another arbiter of the cluster, which found the grant
- * and told it: then its job is running. So only an arbiter that is alone with
- * its store may close the session. Otherwise the store decides.
+ * Give up the session that the arbiter has opened. The session may hold the key
+ * without this arbiter having told the client. With etcd, the client may have
+ * learned of that grant from another arbiter, and may be running its job. So
+ * the session is closed only if the store shows that no other arbiter has
+ * passed it to the client. With its own database, the arbiter always closes it.
  */
 static void abandon_own_session(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
 {
-    take_back(dispatcher, pending, dispatcher->context->is_on_etcd);
+    take_back_own_session(dispatcher, pending, dispatcher->context->is_on_etcd);
 }
 
 /* ---- long polls ---------------------------------------------------------- */
 
-/* The request of a waiter is packed until the service or its client needs it.
- * Admission reads the requests that have seats, so those stay as they are. */
-static void pack(struct pending_request *pending)
+/* Compress the request of a waiter to save memory, until the lock service or
+ * the client needs it again. A request that still has seats is left alone,
+ * because admission control reads it. */
+static void pack_waiter(struct pending_request *pending)
 {
     if (pending->box.request->waiter &&
         !(pending->ticket && admission_has_seats(pending->ticket)))
@@ -115,11 +131,13 @@ static void begin_poll(struct dispatcher *dispatcher,
                                   dispatcher->context->now);
 }
 
-/* Answer 202: the client is still waiting, and has to ask again. */
+/* Answer with 202, which tells the client that it is still waiting and must
+ * poll again. */
 static void reply_still_waiting(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
 {
-    /* The core may have an answer that it has not handed over yet. */
+    /* The lock service may already have stored an answer in the request without
+     * having returned it. Restore that answer after sending BUSY. */
     enum hf_answer answer = pending->box.request->answer;
 
     pending->box.request->answer = HF_ANSWER_BUSY;
@@ -127,7 +145,8 @@ static void reply_still_waiting(struct dispatcher *dispatcher,
     pending->box.request->answer = answer;
 }
 
-/* The request must not be packed. */
+/* Return how long the client is willing to wait for the key. The request must
+ * not be packed. */
 static int64_t wait_ms_of(const struct pending_request *pending)
 {
     return pending->asked ? pending->asked->wait_ms
@@ -146,7 +165,7 @@ void acquire_give_up(struct dispatcher *dispatcher,
                      struct pending_request *pending)
 {
     if (!hf_request_unpack(&pending->box)) {
-        set_timer(dispatcher, pending, PATIENCE);
+        set_timer(dispatcher, pending, RECONNECT_LIMIT);
         return;
     }
     if (pending->stage == PENDING_SUBMITTED ||
@@ -159,29 +178,32 @@ void acquire_give_up(struct dispatcher *dispatcher,
 void acquire_disconnected(struct dispatcher *dispatcher,
                           struct pending_request *pending)
 {
-    pending->told_on = 0;
-    set_timer(dispatcher, pending, PATIENCE);
+    pending->last_poll_connection = 0;
+    set_timer(dispatcher, pending, RECONNECT_LIMIT);
 }
 
-/* Is the client still connected, so that its next poll may only be slow? */
-static bool may_be_slow(const struct dispatcher *dispatcher,
-                        const struct pending_request *pending)
+/* Might the client's next poll just be late? We assume so for a while if its
+ * connection is still open. */
+static bool may_poll_late(const struct dispatcher *dispatcher,
+                          const struct pending_request *pending)
 {
     struct arbiter_platform *platform = dispatcher->context->platform;
     struct hf_span silence =
-        hf_time_since(dispatcher->context->now, pending->told_at);
+        hf_time_since(dispatcher->context->now, pending->last_poll_at);
     struct hf_span limit =
-        pending->ttl_ms ? hf_span_ms(pending->ttl_ms / 3) : SLOW_POLL;
+        pending->ttl_ms ? hf_span_ms(pending->ttl_ms / 3) : LATE_POLL_LIMIT;
 
-    return platform->ops->is_connection_open(platform, pending->told_on) &&
+    return platform->ops->is_connection_open(platform,
+                                             pending->last_poll_connection) &&
            silence.ns < limit.ns;
 }
 
-/* Might another arbiter serve this client better? `why` is then the reason. The
- * request must have an exchange. */
-static bool should_move(const struct dispatcher *dispatcher,
-                        const struct pending_request *pending,
-                        struct hf_error *why)
+/* Should the client try another arbiter, because this arbiter's store is slow
+ * or unreachable? If so, `why` is set to the reason. `pending` must have an
+ * exchange. */
+static bool should_fail_over(const struct dispatcher *dispatcher,
+                             const struct pending_request *pending,
+                             struct hf_error *why)
 {
     struct hf_time now = dispatcher->context->now;
 
@@ -191,50 +213,52 @@ static bool should_move(const struct dispatcher *dispatcher,
            shard_check_speed(pending->shard, why);
 }
 
-/* If the store is slow or out of reach, send the client to another arbiter. Its
- * request stays for a while, so that it keeps its place if it finds none. */
+/* If the store is slow or unreachable, answer with an error that makes the
+ * client try another arbiter, and return true. The wait is kept for a while, so
+ * that the client keeps its place if it comes back. */
 static bool send_away(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
     struct hf_error error;
 
-    if (!pending->exchange || !should_move(dispatcher, pending, &error))
+    if (!pending->exchange || !should_fail_over(dispatcher, pending, &error))
         return false;
     if (pending->stage == PENDING_DEFERRED)
         pending_refuse(dispatcher, pending, 0, &error);
     else
         pending_refuse_unsettled(dispatcher, pending, &error);
-    pending->told_on = 0;
+    pending->last_poll_connection = 0;
     pending->was_sent_away = true;
-    set_timer(dispatcher, pending, ASKING_AROUND);
+    set_timer(dispatcher, pending, FAILOVER_LIMIT);
     return true;
 }
 
-/* The client was sent away, and has come back: no other arbiter was better. */
+/* The client has come back after we sent it away, so no other arbiter was
+ * faster. Do not send it away again because of a slow store for a while. */
 static void let_stay(const struct dispatcher *dispatcher,
                      struct pending_request *pending)
 {
     pending->was_sent_away = false;
     if (hf_time_reached(pending->stays_until, dispatcher->context->now))
-        pending->stays_until = hf_time_add(dispatcher->context->now, STAY);
+        pending->stays_until = hf_time_add(dispatcher->context->now, STAY_TIME);
 }
 
 void acquire_timer(struct dispatcher *dispatcher,
                    struct pending_request *pending)
 {
-    if (!pending->exchange && !may_be_slow(dispatcher, pending)) {
+    if (!pending->exchange && !may_poll_late(dispatcher, pending)) {
         acquire_give_up(dispatcher, pending);
         return;
     }
     if (send_away(dispatcher, pending))
         return;
-    set_timer(dispatcher, pending, PATIENCE);
+    set_timer(dispatcher, pending, RECONNECT_LIMIT);
     if (pending->exchange && hf_request_unpack(&pending->box) &&
         wait_ms_of(pending)) {
-        pending->told_on = pending->exchange->connection;
-        pending->told_at = dispatcher->context->now;
+        pending->last_poll_connection = pending->exchange->connection;
+        pending->last_poll_at = dispatcher->context->now;
         reply_still_waiting(dispatcher, pending);
-        pack(pending);
+        pack_waiter(pending);
     }
 }
 
@@ -246,14 +270,17 @@ static void submit_acquire(struct dispatcher *dispatcher,
     struct hf_request *request = pending->box.request;
 
     request->in.acquire.tell_early = true;
-    /* A client that has chosen no id needs it to ask again. */
+    /* Put the grant id into every 202. A client that let the arbiter choose the
+     * id needs it for its next poll. */
     memcpy(request->out.acquire.grant, request->in.acquire.grant,
            HF_GRANT_ID_SIZE);
     pending->stage = PENDING_SUBMITTED;
     if (pending->exchange && request->in.acquire.wait_ms)
         begin_poll(dispatcher, pending, FIRST_POLL);
-    else if (pending->exchange) /* it may have to be sent away */
-        set_timer(dispatcher, pending, PATIENCE);
+    else if (pending->exchange)
+        /* Check later whether the store is reachable, and send the client to
+         * another arbiter if not. */
+        set_timer(dispatcher, pending, RECONNECT_LIMIT);
 
     pending_submit(dispatcher, pending);
 }
@@ -276,13 +303,14 @@ static void open_session(struct dispatcher *dispatcher,
 }
 
 /*
- * The client repeats an ACQUIRE that is still known here. There must never be
- * two operations for one grant: when the first one is given up it would release
- * what the second one got. So the new exchange takes the place of the old one.
+ * The client has repeated an ACQUIRE that is still in progress here. Move the
+ * exchange of the repetition, `again`, to the existing request. We must never
+ * run two operations for one grant id, because cancelling the first would
+ * release the key that the second has got.
  */
-static void resume(struct dispatcher *dispatcher,
-                   struct pending_request *pending,
-                   struct pending_request *again)
+static void resume_acquire(struct dispatcher *dispatcher,
+                           struct pending_request *pending,
+                           struct pending_request *again)
 {
     if (!hf_request_unpack(&pending->box)) {
         fail_for_memory(dispatcher, again);
@@ -292,8 +320,8 @@ static void resume(struct dispatcher *dispatcher,
         reply_still_waiting(dispatcher, pending);
     pending->exchange = again->exchange;
     pending->exchange->pending = pending;
-    /* Only a sign of life keeps the lease, so that a client that has vanished
-     * is out of the queue after one TTL. */
+    /* The session that the arbiter has opened is renewed only when the client
+     * polls. So a client that has vanished leaves the queue after one TTL. */
     memcpy(again->box.request->secret, pending->box.request->secret,
            HF_SECRET_SIZE);
     again->shard = pending->shard;
@@ -310,7 +338,7 @@ static void resume(struct dispatcher *dispatcher,
         let_stay(dispatcher, pending);
     if (!send_away(dispatcher, pending))
         begin_poll(dispatcher, pending, hf_wire_poll_span(pending->ttl_ms));
-    pack(pending);
+    pack_waiter(pending);
 }
 
 void acquire_begin(struct dispatcher *dispatcher,
@@ -324,16 +352,18 @@ void acquire_begin(struct dispatcher *dispatcher,
 
     if (hf_is_zero(grant, HF_GRANT_ID_SIZE) &&
         context_random(dispatcher->context, grant, HF_GRANT_ID_SIZE, &error)) {
-        refuse(dispatcher, pending, &error);
+        refuse_and_free(dispatcher, pending, &error);
         return;
     }
-    name = name_of(dispatcher, request, grant);
+    name = acquire_hash_of(dispatcher, request, grant);
     earlier = hf_table_find(&dispatcher->acquires, name);
     if (earlier && earlier->stage != PENDING_DEFERRED) {
-        resume(dispatcher, earlier, pending);
+        resume_acquire(dispatcher, earlier, pending);
         return;
     }
-    /* A client that does not wait asks a second arbiter by itself. */
+    /* A client that does not wait for the key is never sent away because the
+     * store is slow. It tries a second arbiter by itself if the answer takes
+     * long. */
     if (!request->in.acquire.wait_ms)
         pending->stays_until = HF_TIME_NEVER;
     if (earlier) {
@@ -341,7 +371,7 @@ void acquire_begin(struct dispatcher *dispatcher,
         let_stay(dispatcher, pending);
     }
     if (shard_check_contact(pending->shard, dispatcher->context->now, &error)) {
-        refuse(dispatcher, pending, &error);
+        refuse_and_free(dispatcher, pending, &error);
         return;
     }
     if (!pending_admit(dispatcher, pending))
@@ -358,14 +388,15 @@ void acquire_begin(struct dispatcher *dispatcher,
         open_session(dispatcher, pending);
         return;
     }
-    /* The TTL tells how often the client expects a 202. */
+    /* Remember the TTL, which determines how often the client expects a 202. */
     if (request->in.acquire.ttl_ms >= HF_TTL_LEAST_MS &&
         request->in.acquire.ttl_ms <= HF_TTL_MOST_MS)
         pending->ttl_ms = request->in.acquire.ttl_ms;
     submit_acquire(dispatcher, pending);
 }
 
-/* The client has given up before it has heard of its grant. */
+/* Release the key, and end its minimum hold, for a client that has cancelled
+ * its wait before it learned of the grant. */
 static void release_grant(struct dispatcher *dispatcher,
                           struct pending_request *pending)
 {
@@ -382,9 +413,9 @@ void acquire_withdraw(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
     struct hf_request *request = pending->box.request;
-    struct pending_request *waiting =
-        hf_table_find(&dispatcher->acquires,
-                      name_of(dispatcher, request, request->in.hold.grant));
+    struct pending_request *waiting = hf_table_find(
+        &dispatcher->acquires,
+        acquire_hash_of(dispatcher, request, request->in.hold.grant));
 
     if (waiting && !hf_request_unpack(&waiting->box)) {
         fail_for_memory(dispatcher, pending);
@@ -393,10 +424,12 @@ void acquire_withdraw(struct dispatcher *dispatcher,
     if (waiting) {
         if (waiting->exchange)
             reply_still_waiting(dispatcher, waiting);
-        /* A release would look like a run in the history. */
+        /* Release the key only if the session belongs to the client. A session
+         * that the arbiter has opened is taken back instead, since a release
+         * would appear in the history as a job that ran. */
         if (waiting->stage == PENDING_GRANTED && !waiting->has_own_session)
             release_grant(dispatcher, waiting);
-        take_back(dispatcher, waiting, false);
+        take_back_own_session(dispatcher, waiting, false);
         acquire_give_up(dispatcher, waiting);
     }
     request->answer = HF_ANSWER_DONE;
@@ -406,8 +439,8 @@ void acquire_withdraw(struct dispatcher *dispatcher,
 
 /* ---- what the service says ----------------------------------------------- */
 
-static void session_opened(struct dispatcher *dispatcher,
-                           struct pending_request *pending)
+static void handle_session_opened(struct dispatcher *dispatcher,
+                                  struct pending_request *pending)
 {
     struct hf_request *request = pending->box.request;
 
@@ -429,9 +462,10 @@ static void session_opened(struct dispatcher *dispatcher,
     submit_acquire(dispatcher, pending);
 }
 
-/* Is it certain that the ACQUIRE has got nothing? A waiter may be passed the
- * key while its arbiter cannot use the store. */
-static bool has_got_nothing(const struct hf_request *request)
+/* Is it certain that the ACQUIRE has not been granted? After an outage it is
+ * not: a key can be handed to a waiter while the waiter's arbiter cannot reach
+ * the store. */
+static bool is_surely_not_granted(const struct hf_request *request)
 {
     enum hf_err code = request->error.code;
 
@@ -443,15 +477,19 @@ static bool has_got_nothing(const struct hf_request *request)
            code != HF_ERR_NOMEM;
 }
 
-/* The arbiter may not have known of an advance when it opened the session. The
- * client has seen nothing of that session, so it need not hear of its end. */
+/*
+ * If the session that the arbiter has just opened is already lost, open
+ * another, once. This happens if the epoch was advanced and this arbiter did
+ * not know yet. The client has never seen the lost session, so it need not be
+ * told. Returns true if a new session is being opened.
+ */
 static bool reopen_session(struct dispatcher *dispatcher,
                            struct pending_request *pending)
 {
     struct hf_request *request = pending->box.request;
 
     if (request->answer != HF_ANSWER_LOST || !pending->has_own_session ||
-        pending->was_reopened || !pending->exchange || pending->told_at.ns)
+        pending->was_reopened || !pending->exchange || pending->last_poll_at.ns)
         return false;
     pending->was_reopened = true;
     pending->has_own_session = false;
@@ -469,12 +507,13 @@ void acquire_answered(struct dispatcher *dispatcher,
     bool is_granted = request->answer == HF_ANSWER_GRANTED;
 
     if (pending->stage == PENDING_OPENING) {
-        session_opened(dispatcher, pending);
+        handle_session_opened(dispatcher, pending);
         return;
     }
     if (reopen_session(dispatcher, pending))
         return;
-    /* The key had been granted to an earlier session, whose answer got lost. */
+    /* The grant belongs to an earlier session of this client, whose answer was
+     * lost. The session that we have opened is then not needed. */
     if (is_granted && strcmp(request->session.id, pending->opened.id) != 0)
         close_own_session(dispatcher, pending);
     if (is_granted && !pending->exchange) {
@@ -483,7 +522,7 @@ void acquire_answered(struct dispatcher *dispatcher,
     }
     if (pending->exchange)
         pending_reply(dispatcher, pending, 0);
-    if (has_got_nothing(request))
+    if (is_surely_not_granted(request))
         close_own_session(dispatcher, pending);
     else if (!is_granted)
         abandon_own_session(dispatcher, pending);

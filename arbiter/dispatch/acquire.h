@@ -1,42 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ACQUIRE through an arbiter differs from other requests in two ways.
+ * Handles ACQUIRE, which differs from the other requests in two ways:
  *
- * - If it names no session, the arbiter opens one first. It renews that session
- *   each time the client asks again, and closes it if the key was not granted.
- *   So `curl` needs only one request for a lock.
- * - A long wait is a series of long polls with the same grant id. After a while
- *   the client is told to ask again (202), and after a lost connection it does
- *   so by itself. Its wait goes on for a moment between two polls, so that it
- *   keeps its place in the queue. If nobody asks again, the wait is given up.
+ * - If it names no session, the arbiter opens a session for it. The arbiter
+ *   renews that session each time the client polls, and closes it if the key is
+ *   not granted. So `curl` needs only one request to take a lock.
+ * - A long wait is a series of long polls with the same grant id. The arbiter
+ *   ends each poll with 202, and the client then repeats its request, as it
+ *   also does after a lost connection. The wait continues for a short time
+ *   between two polls, so that the client keeps its place in the queue. If no
+ *   further poll comes, the wait is cancelled.
  *
- * Only for arbiter/dispatch. Each function may free `pending`.
+ * This module is private to arbiter/dispatch. Each function may free `pending`.
  */
 #ifndef ARBITER_DISPATCH_ACQUIRE_H
 #define ARBITER_DISPATCH_ACQUIRE_H
 
 #include "arbiter/dispatch/pending.h"
 
-/* A new ACQUIRE, or the repetition of one that is in progress. */
+/* Handle an incoming ACQUIRE, which is either new or the next poll of a wait
+ * that is in progress. */
 void acquire_begin(struct dispatcher *dispatcher,
                    struct pending_request *pending);
-/* A RELEASE without a token: the client no longer wants the key for which it is
- * waiting. `pending` is that RELEASE. */
+/* Handle a RELEASE without a token, with which a client cancels its wait for a
+ * key. `pending` is the RELEASE, not the ACQUIRE. */
 void acquire_withdraw(struct dispatcher *dispatcher,
                       struct pending_request *pending);
-/* The service has answered the ACQUIRE, or opened its session. */
+/* Handle the lock service's answer to the ACQUIRE, or to the SESSION_OPEN that
+ * the arbiter sent for it. */
 void acquire_answered(struct dispatcher *dispatcher,
                       struct pending_request *pending);
-/* Its client has disconnected, but may ask again. */
+/* The client of the ACQUIRE has disconnected. Keep its wait for a short time,
+ * since it may reconnect. */
 void acquire_disconnected(struct dispatcher *dispatcher,
                           struct pending_request *pending);
-/* Its timer is due. */
+/* Handle the expiry of pending->timer: end the current long poll, or cancel a
+ * wait whose client has not come back. */
 void acquire_timer(struct dispatcher *dispatcher,
                    struct pending_request *pending);
-/* If its client is in a long poll, tell it to ask again now. */
+/* If the client is in a long poll, answer it with 202 now, so that it polls
+ * again. */
 void acquire_end_poll(struct dispatcher *dispatcher,
                       struct pending_request *pending);
-/* Leave the queue. The request has no exchange. */
+/* Cancel the ACQUIRE and leave the key's queue. `pending` must have no
+ * exchange. */
 void acquire_give_up(struct dispatcher *dispatcher,
                      struct pending_request *pending);
 

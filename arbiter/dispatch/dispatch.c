@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Passes requests to the shards, and their answers to the clients; see
+ * dispatch.h.
+ */
 #include "arbiter/dispatch/dispatch.h"
 
 #include <stdlib.h>
@@ -43,9 +47,12 @@ size_t dispatch_count(const struct dispatcher *dispatcher)
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* Outdated rules can do no harm, since a grant checks them. So one cluster is
- * enough for them; but only that of the policy knows that a class does not
- * exist. */
+/*
+ * Refuse to answer from our copy of the policy if we have lost contact with
+ * etcd. To describe a class, contact with any cluster is enough: outdated rules
+ * do no harm, because a grant checks them again. To say that a class does not
+ * exist, we need contact with the cluster that stores the policy.
+ */
 static enum hf_err check_contact(const struct dispatcher *dispatcher,
                                  const struct hf_request *request,
                                  struct hf_error *error)
@@ -67,10 +74,11 @@ static enum hf_err check_contact(const struct dispatcher *dispatcher,
     return error->code;
 }
 
-/* Read the request, check its sender, and find its shard. Returns 0, or the
- * HTTP status of the refusal in `error`. */
-static int prepare(struct dispatcher *dispatcher,
-                   struct pending_request *pending, struct hf_error *error)
+/* Parse the request, authorize its sender, and choose its shard. Returns 0, or
+ * the HTTP status with which to send `error`. */
+static int parse_and_route(struct dispatcher *dispatcher,
+                           struct pending_request *pending,
+                           struct hf_error *error)
 {
     const struct hf_http_message *message = pending->exchange->request;
     struct hf_request *request = pending->box.request;
@@ -102,19 +110,22 @@ static int prepare(struct dispatcher *dispatcher,
         return 421;
     if (!pending->shard)
         return error->code == HF_ERR_USAGE ? 400 : 503;
-    /* Say whose revision it is, for a WATCH that starts there. */
+    /* Put the cluster's name into the answer. A client that starts a WATCH at
+     * the returned revision needs to know which cluster the revision belongs
+     * to. */
     if (request->kind == HF_REQUEST_EPOCH_SHOW)
         memcpy(request->cluster, pending->shard->config.name,
                sizeof(request->cluster));
     return 0;
 }
 
-/* A question about the past goes to the trail first. */
-static void submit(struct dispatcher *dispatcher,
-                   struct pending_request *pending)
+/* Pass the request to its shard. A TRAIL request goes to the trail first, and
+ * every other request directly to the lock service. */
+static void submit_to_shard(struct dispatcher *dispatcher,
+                            struct pending_request *pending)
 {
     if (pending->box.request->kind == HF_REQUEST_TRAIL)
-        trail_ask(pending->shard->trail, pending->box.request);
+        trail_submit_query(pending->shard->trail, pending->box.request);
     else
         pending_submit(dispatcher, pending);
 }
@@ -145,7 +156,7 @@ void dispatch_request(struct dispatcher *dispatcher,
     exchange->pending = pending;
     pending->ticket = ticket;
     admission_bind(ticket, request);
-    status = prepare(dispatcher, pending, &error);
+    status = parse_and_route(dispatcher, pending, &error);
     if (status) {
         pending_refuse(dispatcher, pending, status, &error);
         pending_free(dispatcher, pending);
@@ -153,12 +164,12 @@ void dispatch_request(struct dispatcher *dispatcher,
         acquire_begin(dispatcher, pending);
     } else if (is_withdrawal(request)) {
         acquire_withdraw(dispatcher, pending);
-    } else if (enrollment_concerns(request)) {
+    } else if (enrollment_handles(request)) {
         if (pending_admit(dispatcher, pending))
             enrollment_begin(dispatcher, pending);
     } else if (pending_admit(dispatcher, pending) &&
                !policy_take(dispatcher->policy, request, pending->shard)) {
-        submit(dispatcher, pending);
+        submit_to_shard(dispatcher, pending);
     }
 }
 
@@ -175,9 +186,9 @@ static bool is_watch(const struct pending_request *pending)
            pending->box.request->kind == HF_REQUEST_WATCH;
 }
 
-/* End an ACQUIRE or a WATCH that has no exchange any more. */
-static void give_up(struct dispatcher *dispatcher,
-                    struct pending_request *pending)
+/* Cancel an ACQUIRE or a WATCH that no longer has an exchange. */
+static void cancel_long_poll(struct dispatcher *dispatcher,
+                             struct pending_request *pending)
 {
     if (is_acquire(pending)) {
         acquire_give_up(dispatcher, pending);
@@ -197,16 +208,16 @@ void dispatch_disconnect(struct dispatcher *dispatcher,
         return;
     exchange->pending = NULL;
     pending->exchange = NULL;
-    /* Other requests go on, and keep their seats while the store works on them.
-     */
+    /* Only waits and watches are cancelled. Other requests continue, and keep
+     * their seats while the store works on them. */
     if (is_acquire(pending))
         acquire_disconnected(dispatcher, pending);
     else if (is_watch(pending))
-        give_up(dispatcher, pending);
+        cancel_long_poll(dispatcher, pending);
 }
 
-/* End the waits and watches of clients whose certificates are revoked. */
-static void dismiss_revoked(struct dispatcher *dispatcher)
+/* End the waits and watches of clients whose certificates have been revoked. */
+static void end_polls_of_revoked(struct dispatcher *dispatcher)
 {
     const struct policy_document *policy = policy_current(dispatcher->policy);
     struct pending_request *next;
@@ -220,18 +231,22 @@ static void dismiss_revoked(struct dispatcher *dispatcher)
             !policy_document_revocation(policy, pending->caller.identity))
             continue;
         if (!pending->exchange) {
-            pending->told_on = 0; /* its next poll will be refused */
+            /* The client is between two polls, and its next poll will be
+             * refused. So do not extend its wait on account of its open
+             * connection. */
+            pending->last_poll_connection = 0;
         } else if (identity_authenticate(dispatcher->context, policy,
                                          pending->exchange, identity,
                                          &error) == 403) {
             pending_refuse(dispatcher, pending, 403, &error);
-            give_up(dispatcher, pending);
+            cancel_long_poll(dispatcher, pending);
         }
     }
 }
 
-/* The arbiter is about to stop: tell everybody who waits to ask again. */
-static void dismiss_all(struct dispatcher *dispatcher)
+/* The arbiter is shutting down: end all long polls, so that their clients
+ * retry. */
+static void end_all_polls(struct dispatcher *dispatcher)
 {
     struct pending_request *next;
     struct hf_error error;
@@ -245,15 +260,15 @@ static void dismiss_all(struct dispatcher *dispatcher)
             acquire_end_poll(dispatcher, pending);
         } else if (is_watch(pending) && pending->exchange) {
             pending_refuse(dispatcher, pending, 503, &error);
-            give_up(dispatcher, pending);
+            cancel_long_poll(dispatcher, pending);
         }
     }
 }
 
 /* ---- answers ------------------------------------------------------------- */
 
-/* The shard that has to see the request after the one that has just answered;
- * NULL if the answer is final. */
+/* Return the shard that the request must go to after the shard that has just
+ * answered, or NULL if the answer is final. */
 static struct shard *next_shard(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
 {
@@ -265,19 +280,20 @@ static struct shard *next_shard(struct dispatcher *dispatcher,
         hf_request_clear(request);
         return next;
     }
-    if (!route_is_joined(request))
+    if (!route_is_merged(request))
         return NULL;
     next = route_to_next_shard(dispatcher->shards, pending->shard, request,
                                &pending->listed);
-    /* A freeze is finished even if its client has gone. */
+    /* A write to all clusters, such as a freeze, is completed even if its
+     * client has disconnected. */
     if (pending->exchange ||
         hf_request_row(request)->effect == HF_EFFECT_WRITES)
         return next;
     return NULL;
 }
 
-static void take_answer(struct dispatcher *dispatcher,
-                        struct hf_request *request)
+static void handle_answer(struct dispatcher *dispatcher,
+                          struct hf_request *request)
 {
     struct pending_request *pending = pending_of(request);
     struct shard *next;
@@ -294,12 +310,12 @@ static void take_answer(struct dispatcher *dispatcher,
     next = next_shard(dispatcher, pending);
     if (next) {
         pending->shard = next;
-        submit(dispatcher, pending);
+        submit_to_shard(dispatcher, pending);
         return;
     }
     if (request->kind == HF_REQUEST_MAP_MOVE)
         probe_refresh(pending->shard->probe);
-    if (pending->exchange && enrollment_concerns(request))
+    if (pending->exchange && enrollment_handles(request))
         enrollment_finish(dispatcher, request);
     if (pending->exchange)
         pending_reply(dispatcher, pending, 0);
@@ -314,7 +330,7 @@ static void take_answer(struct dispatcher *dispatcher,
     pending_free(dispatcher, pending);
 }
 
-/* With --verbose: what the lock service has decided, and why. */
+/* With --verbose, log the decisions of the lock service and their reasons. */
 static void log_trace(const struct arbiter_context *context,
                       const struct shard *shard)
 {
@@ -335,15 +351,16 @@ static void run_shard(struct dispatcher *dispatcher, struct shard *shard)
 
     probe_tick(shard->probe);
     trail_tick(shard->trail);
-    /* The service removes the rows that the client may not see. */
+    /* Rows from the trail go through the lock service, which removes those that
+     * the client may not see. */
     while ((request = trail_next_answer(shard->trail))) {
         if (request->answer == HF_ANSWER_FAILED)
-            take_answer(dispatcher, request);
+            handle_answer(dispatcher, request);
         else
             pending_submit(dispatcher, pending_of(request));
     }
     while ((request = shard_next_answer(shard, dispatcher->context)))
-        take_answer(dispatcher, request);
+        handle_answer(dispatcher, request);
     log_trace(dispatcher->context, shard);
 }
 
@@ -354,13 +371,13 @@ static struct hf_time run_policy(struct dispatcher *dispatcher)
     bool goes_on;
 
     if (policy_take_new_revocations(dispatcher->policy))
-        dismiss_revoked(dispatcher);
+        end_polls_of_revoked(dispatcher);
     while ((request = policy_next_done(dispatcher->policy, &goes_on))) {
         if (goes_on) {
             hf_request_clear(request);
-            submit(dispatcher, pending_of(request));
+            submit_to_shard(dispatcher, pending_of(request));
         } else {
-            take_answer(dispatcher, request);
+            handle_answer(dispatcher, request);
         }
     }
     return wake_at;
@@ -381,7 +398,7 @@ struct hf_time dispatch_tick(struct dispatcher *dispatcher)
         run_shard(dispatcher, &shards->at[i]);
     wake_at = run_policy(dispatcher);
     if (dispatcher->context->is_draining)
-        dismiss_all(dispatcher);
+        end_all_polls(dispatcher);
     for (size_t i = 0; i < shards->count; i++)
         wake_at = hf_time_min(wake_at, shard_wake_at(&shards->at[i]));
     return hf_time_min(wake_at, hf_timers_next(&dispatcher->timers));

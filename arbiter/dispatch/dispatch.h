@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Takes the requests that admission lets through, passes each to the lock
- * service of its shard, and sends the answer back. ACQUIRE needs more than
- * that; see acquire.h.
+ * The dispatcher takes the requests that admission control has let through,
+ * passes each to the lock service of its shard, and sends the answer to the
+ * client. ACQUIRE needs extra handling; see acquire.h.
  */
 #ifndef ARBITER_DISPATCH_DISPATCH_H
 #define ARBITER_DISPATCH_DISPATCH_H
@@ -12,7 +12,8 @@
 
 struct dispatcher;
 
-/* The modules that a dispatcher calls. All of them must outlive it. */
+/* The modules that the dispatcher calls. They must all outlive the
+ * dispatcher. */
 struct dispatch_modules {
     const struct arbiter_context *context;
     struct admission *admission;
@@ -21,22 +22,25 @@ struct dispatch_modules {
     struct replier *replier;
 };
 
-/* NULL: out of memory. */
+/* Create a dispatcher. Returns NULL if out of memory. */
 struct dispatcher *dispatch_new(const struct dispatch_modules *modules);
-/* Close the shards first. Nobody gets an answer. `dispatcher` may be NULL. */
+/* Free the dispatcher, which may be NULL. Requests in progress get no answer.
+ * Close the shards first. */
 void dispatch_free(struct dispatcher *dispatcher);
 
-/* Serve a request whose turn has come. Takes over the ticket. */
+/* Start serving a request that admission_next has returned. The dispatcher
+ * takes over the ticket. */
 void dispatch_request(struct dispatcher *dispatcher,
                       struct hf_exchange *exchange,
                       struct admission_ticket *ticket);
-/* The client of an exchange has disconnected. */
+/* Report that the client of an exchange has disconnected. The dispatcher does
+ * not use the exchange afterwards. */
 void dispatch_disconnect(struct dispatcher *dispatcher,
                          struct hf_exchange *exchange);
-/* Act on the timers that are due, and on all answers that the shards, their
- * trails and the policy have. Returns when to call this again. */
+/* Handle the timers that are due, and all answers from the shards, their trails
+ * and the policy. Returns when to call this again at the latest. */
 struct hf_time dispatch_tick(struct dispatcher *dispatcher);
-/* How many requests are in progress. */
+/* Return the number of requests in progress. */
 size_t dispatch_count(const struct dispatcher *dispatcher);
 
 #endif

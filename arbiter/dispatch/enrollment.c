@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Join tokens, and the enrollment and renewal of hosts; see enrollment.h. */
 #include "arbiter/dispatch/enrollment.h"
 
 #include <stdio.h>
@@ -10,25 +11,32 @@
 #include "arbiter/identity/identity.h"
 #include "base/hex.h"
 
-/* Hosts renew daily, so one may be switched off for nearly as long. */
+/* The lifetime of a host's certificate. Hosts renew daily, so a host can be
+ * switched off for almost this long without losing its enrollment. */
 #define CERTIFICATE_LASTS_MS (INT64_C(90) * 86400000)
-/* For arbiters whose clocks are behind. It helps no thief: a certificate that
- * begins earlier is hit by more revocations, not by fewer. */
+/*
+ * Certificates are backdated by this much, for arbiters whose clocks are
+ * behind. This does not help with a stolen certificate: a revocation covers all
+ * certificates that begin before it, so an earlier start is covered by more
+ * revocations.
+ */
 #define BACKDATE_MS INT64_C(300000)
 
-bool enrollment_concerns(const struct hf_request *request)
+bool enrollment_handles(const struct hf_request *request)
 {
     return request->kind >= HF_REQUEST_JOIN_TOKEN_CREATE &&
            request->kind <= HF_REQUEST_HOST_LIST;
 }
 
-/* Certificates count in whole seconds. */
+/* Return the wall-clock time rounded down to a second, which is the resolution
+ * of the dates in a certificate. */
 static int64_t now_ms(const struct dispatcher *dispatcher)
 {
     return dispatcher->context->wall.ns / 1000000000 * 1000;
 }
 
-/* When the certificates of this name were last revoked, or 0. */
+/* Return when the certificates of this host name were last revoked, or 0 if
+ * never. */
 static int64_t revoked_ms(const struct dispatcher *dispatcher, const char *name)
 {
     const struct hf_revocation *revocation;
@@ -42,7 +50,8 @@ static int64_t revoked_ms(const struct dispatcher *dispatcher, const char *name)
 
 /* ---- names that no join token gets --------------------------------------- */
 
-/* Is `name` a part of this list of addresses, URLs or identities? */
+/* Does `name` occur as a host or user name in this list of addresses, URLs or
+ * identities? */
 static bool is_mentioned(const char *list, const char *name)
 {
     while (list && *list) {
@@ -55,7 +64,9 @@ static bool is_mentioned(const char *list, const char *name)
     return false;
 }
 
-/* If etcd trusts the same CA, it takes the name in a certificate for a user. */
+/* Is this the name of a server, a proxy or an etcd user? No join token may
+ * enroll such a name. If etcd trusts the same CA, it would treat the name in
+ * the certificate as a user name. */
 static bool is_name_of_server(const struct arbiter_options *options,
                               const char *name)
 {
@@ -64,7 +75,8 @@ static bool is_name_of_server(const struct arbiter_options *options,
                                  options->etcd_user, "root,localhost"};
 
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        /* The parts of a path are no servers. */
+        /* Skip the path of a SQLite store, whose components are not server
+         * names. */
         if (lists[i] && strncmp(lists[i], "sqlite:", strlen("sqlite:")) != 0 &&
             is_mentioned(lists[i], name))
             return true;
@@ -95,7 +107,7 @@ static bool has_special_rights(const struct policy_document *policy,
 
 /* ---- the input ----------------------------------------------------------- */
 
-/* Set the hash and the id of the token from its secret. */
+/* Compute the hash and the id of a join token from its secret. */
 static enum hf_err identify_token(const struct dispatcher *dispatcher,
                                   struct hf_enrollment_in *in,
                                   struct hf_error *error)
@@ -167,8 +179,8 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
     return HF_ERR_OK;
 }
 
-/* Has our own CA signed the certificate of this client? Behind a proxy that is
- * not known. */
+/* Has the built-in CA signed this client's certificate? For a client behind a
+ * proxy we cannot tell, and return false. */
 static bool is_renewable(const struct dispatcher *dispatcher,
                          const struct pending_request *pending)
 {
@@ -180,8 +192,9 @@ static bool is_renewable(const struct dispatcher *dispatcher,
            strcmp(identity, pending->caller.identity) == 0;
 }
 
-/* The new certificate begins when the old one did, so that every revocation
- * that hits the old one hits it too, even one that has not arrived here yet. */
+/* Prepare a HOST_RENEW. The new certificate gets the same start time as the old
+ * one. So every revocation that covers the old certificate also covers the new
+ * one, even a revocation that has not reached this arbiter yet. */
 static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
                                    const struct hf_peer *peer,
                                    struct hf_enrollment_in *in,
@@ -189,7 +202,7 @@ static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
 {
     int64_t expires_ms = (int64_t)peer->expires * 1000;
 
-    /* A connection can outlast its certificate. */
+    /* The certificate may have expired since the connection was opened. */
     if (expires_ms <= now_ms(dispatcher))
         return hf_error_set(error, HF_ERR_DENIED,
                             "the certificate has expired; enroll the host "
@@ -202,15 +215,15 @@ static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
     return HF_ERR_OK;
 }
 
-static enum hf_err prepare(const struct dispatcher *dispatcher,
-                           struct pending_request *pending,
-                           struct hf_error *error)
+static enum hf_err prepare_input(const struct dispatcher *dispatcher,
+                                 struct pending_request *pending,
+                                 struct hf_error *error)
 {
     struct hf_request *request = pending->box.request;
     struct hf_enrollment_in *in = &request->in.enrollment;
 
-    /* Without the policy, no name is known to be reserved or revoked. */
-    if (policy_need(dispatcher->policy, error))
+    /* The policy is needed to tell whether a name is reserved or revoked. */
+    if (policy_require(dispatcher->policy, error))
         return error->code;
     if (request->kind == HF_REQUEST_JOIN_TOKEN_CREATE)
         return prepare_token(dispatcher, in, error);
@@ -237,11 +250,11 @@ void enrollment_begin(struct dispatcher *dispatcher,
         !is_renewable(dispatcher, pending)) {
         pending_reply(dispatcher, pending, 0);
         pending_free(dispatcher, pending);
-    } else if (prepare(dispatcher, pending, &error)) {
+    } else if (prepare_input(dispatcher, pending, &error)) {
         pending_refuse(dispatcher, pending, 0, &error);
         pending_free(dispatcher, pending);
     } else {
-        /* The records are in the cluster that has the policy. */
+        /* The enrollment records are in the same cluster as the policy. */
         pending->shard = &shards[policy_home(dispatcher->policy) - shards];
         pending_submit(dispatcher, pending);
     }

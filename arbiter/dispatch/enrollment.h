@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the arbiter does for the requests JOIN_TOKEN_* and HOST_*, before and
- * after the lock service has changed their records (src/core/op_enrollment.c).
- * Only for arbiter/dispatch. See docs/internals/enrollment.md.
+ * The arbiter's part in the requests JOIN_TOKEN_* and HOST_*. It prepares their
+ * input, and signs certificates after the lock service has changed their
+ * records (src/core/op_enrollment.c). This module is private to
+ * arbiter/dispatch. See docs/internals/enrollment.md.
  */
 #ifndef ARBITER_DISPATCH_ENROLLMENT_H
 #define ARBITER_DISPATCH_ENROLLMENT_H
 
 #include "arbiter/dispatch/pending.h"
 
-bool enrollment_concerns(const struct hf_request *request);
-/* Complete the input of an admitted request and submit it, or answer and free
- * it. */
+/* Is this one of the requests that this module handles? */
+bool enrollment_handles(const struct hf_request *request);
+/* Check and complete the input of an admitted request, and submit it to the
+ * lock service. If the lock service is not needed, or the input is invalid,
+ * this answers the request and frees `pending`. */
 void enrollment_begin(struct dispatcher *dispatcher,
                       struct pending_request *pending);
-/* Complete the answer of the lock service, or turn it into an error. */
+/* Complete the lock service's answer, for example with a signed certificate. If
+ * that fails, the answer becomes FAILED. */
 void enrollment_finish(const struct dispatcher *dispatcher,
                        struct hf_request *request);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Creates, submits, answers and frees pending requests; see pending.h. */
 #include "arbiter/dispatch/pending.h"
 
 #include <stdlib.h>
@@ -80,11 +81,11 @@ void pending_cancel(struct dispatcher *dispatcher,
                       dispatcher->context->now, dispatcher->context->wall);
 }
 
-/* NULL: out of memory. */
-static struct pending_request *new_for(struct dispatcher *dispatcher,
-                                       struct pending_request *from,
-                                       enum hf_request_kind kind,
-                                       const struct hf_session_ref *session)
+/* Create a follow-up request on behalf of the client of `from`; see
+ * pending_submit_for. Returns NULL if out of memory. */
+static struct pending_request *
+new_follow_up(struct dispatcher *dispatcher, struct pending_request *from,
+              enum hf_request_kind kind, const struct hf_session_ref *session)
 {
     char *identity = strdup(from->caller.identity);
     struct pending_request *pending = identity ? pending_new(dispatcher) : NULL;
@@ -123,7 +124,8 @@ void pending_submit_for(struct dispatcher *dispatcher,
                         struct pending_request *from, enum hf_request_kind kind,
                         const struct hf_session_ref *session)
 {
-    struct pending_request *pending = new_for(dispatcher, from, kind, session);
+    struct pending_request *pending =
+        new_follow_up(dispatcher, from, kind, session);
 
     if (pending)
         pending_submit(dispatcher, pending);
@@ -136,7 +138,7 @@ void pending_take_back(struct dispatcher *dispatcher,
 {
     const struct hf_request *acquire = from->box.request;
     struct pending_request *pending =
-        new_for(dispatcher, from, HF_REQUEST_SESSION_CLOSE, session);
+        new_follow_up(dispatcher, from, HF_REQUEST_SESSION_CLOSE, session);
     struct hf_request *close;
 
     if (!pending)
@@ -164,7 +166,8 @@ void pending_reply(struct dispatcher *dispatcher,
     struct hf_request *request = pending->box.request;
     struct hf_session_ref session = request->session;
 
-    /* Without the grant, the client has no use for the session. */
+    /* Reveal a session that the arbiter has opened only together with a grant.
+     * Without a grant the client has no use for the session. */
     if (pending->has_own_session && request->answer != HF_ANSWER_GRANTED)
         memset(&request->session, 0, sizeof(request->session));
     reply_answer(dispatcher->replier, detach_exchange(pending), status,

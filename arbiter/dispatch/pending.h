@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A request that the arbiter is working on. Only for arbiter/dispatch. */
+/*
+ * A pending request is a request that the arbiter is working on. This header
+ * also defines the dispatcher, which owns them all. It is private to
+ * arbiter/dispatch.
+ */
 #ifndef ARBITER_DISPATCH_PENDING_H
 #define ARBITER_DISPATCH_PENDING_H
 
@@ -15,92 +19,116 @@ struct dispatcher {
     struct shard_list *shards;
     struct replier *replier;
 
-    struct pending_request *all; /* newest first */
+    struct pending_request *all; /* a linked list, newest first */
     size_t count;
-    struct hf_table acquires; /* those that are an ACQUIRE, by their `name` */
+    struct hf_table acquires; /* the pending ACQUIREs, by their `name` */
     struct hf_timers timers;
 };
 
 enum pending_stage {
-    PENDING_SUBMITTED, /* the service has the request */
-    PENDING_OPENING,   /* it is opening a session for an ACQUIRE */
-    PENDING_GRANTED,   /* an ACQUIRE whose answer nobody has got yet */
-    PENDING_DEFERRED   /* an ACQUIRE that begins only if its client returns */
+    PENDING_SUBMITTED, /* the lock service has the request */
+    PENDING_OPENING,   /* a session is being opened for an ACQUIRE */
+    /* An ACQUIRE has been granted, but its client has not been told yet. */
+    PENDING_GRANTED,
+    /* An ACQUIRE was sent away to other arbiters before it was submitted. It
+     * starts only if its client comes back. */
+    PENDING_DEFERRED
 };
 
 struct pending_request {
-    struct hf_request_box box;       /* first, see pending_of */
-    struct hf_exchange *exchange;    /* NULL: nobody waits for the answer */
+    struct hf_request_box box;    /* must be first; see pending_of */
+    struct hf_exchange *exchange; /* NULL if no client waits for the answer */
     struct admission_ticket *ticket; /* may be NULL */
     struct shard *shard;
-    struct hf_request *listed; /* a joined request: the parts so far */
+    /* For a request that goes to several shards, the merged answers so far. */
+    struct hf_request *listed;
     struct caller_texts caller;
     struct pending_request *next;
     struct pending_request **link;
 
-    /* The rest is for an ACQUIRE. */
-    uint64_t name; /* in dispatcher->acquires; 0: it is no ACQUIRE */
+    /* The remaining members are used only for an ACQUIRE. */
+    /* The request's key in dispatcher->acquires. It is 0 for all other kinds of
+     * request. */
+    uint64_t name;
     enum pending_stage stage;
-    bool has_own_session; /* the arbiter has opened `opened` for it */
-    bool was_reopened;    /* the first one was of an epoch that had ended */
-    bool was_sent_away;   /* and its client has not asked again since */
+    bool has_own_session; /* the arbiter has opened the session `opened` */
+    /* The arbiter has opened a second session, because the first belonged to an
+     * epoch that had ended. */
+    bool was_reopened;
+    /* The client was told to try another arbiter, and has not come back yet. */
+    bool was_sent_away;
     struct hf_session_ref opened;
-    int64_t ttl_ms;              /* of its session; 0: not known */
-    struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
-    struct hf_timer timer;       /* to end the long poll, or to give up */
-    uint64_t told_on;            /* the connection of its last 202 */
-    struct hf_time told_at;
-    /* Before this time, the client is not sent away because etcd is slow. */
+    int64_t ttl_ms; /* the TTL of the session, or 0 if unknown */
+    /* The input of the ACQUIRE, saved while the request is being used for the
+     * SESSION_OPEN. */
+    struct hf_acquire_in *asked;
+    struct hf_timer timer; /* ends the long poll, or cancels the wait */
+    /* The connection on which the last 202 was sent, and when. The number is 0
+     * if we do not expect another poll on that connection. */
+    uint64_t last_poll_connection;
+    struct hf_time last_poll_at;
+    /* Until this time, a slow etcd is no reason to send the client to another
+     * arbiter. */
     struct hf_time stays_until;
 };
 
+/* Return the pending request that owns `request`. */
 static inline struct pending_request *pending_of(struct hf_request *request)
 {
     return (struct pending_request *)request->box;
 }
 
-/* With an empty request. NULL: out of memory. */
+/* Create a pending request that contains an empty hf_request. Returns NULL if
+ * out of memory. */
 struct pending_request *pending_new(struct dispatcher *dispatcher);
-/* Also ends its ticket. The service must not have the request. */
+/* Free a pending request and end its admission ticket. The request must not be
+ * in the lock service. */
 void pending_free(struct dispatcher *dispatcher,
                   struct pending_request *pending);
 
-/* Check the request against the limits of its client. False: it was refused,
- * and has been freed. */
+/* Check the request against the load and the limits of its client. If it fails
+ * the check, this answers and frees the request, and returns false. */
 bool pending_admit(struct dispatcher *dispatcher,
                    struct pending_request *pending);
 /* Pass the request to the lock service of its shard. */
 void pending_submit(struct dispatcher *dispatcher,
                     struct pending_request *pending);
-/* Take it back from the service. It must not be packed. */
+/* Cancel the request in the lock service. The request must not be packed. */
 void pending_cancel(struct dispatcher *dispatcher,
                     struct pending_request *pending);
 /*
- * Submit a RENEW, SESSION_CLOSE or END_MIN_HOLD of `session`, or a RELEASE of
- * what `from` was granted, in the name of the client of `from`. Nobody waits
- * for the answer. The new request takes over the ticket of `from`. Without
- * memory nothing is submitted, and the lease ends by itself.
+ * Submit a follow-up request on behalf of the client of `from`: a RENEW,
+ * SESSION_CLOSE or END_MIN_HOLD for `session`, or a RELEASE of the hold that
+ * `from` was granted. Its answer is not sent to anyone. The new request takes
+ * over the ticket of `from`. If out of memory, nothing is submitted, and the
+ * lease eventually expires.
  */
 void pending_submit_for(struct dispatcher *dispatcher,
                         struct pending_request *from, enum hf_request_kind kind,
                         const struct hf_session_ref *session);
 
-/* The same for a SESSION_CLOSE that takes back what the ACQUIRE `from` may have
- * got, with its minimum hold. With `unless_adopted` it leaves the session alone
- * if another arbiter has given it to the client. */
+/*
+ * Like pending_submit_for, but submit a SESSION_CLOSE that undoes any grant
+ * that the ACQUIRE `from` has got, including its minimum hold. With
+ * `unless_adopted`, the session stays open if another arbiter has passed it to
+ * the client.
+ */
 void pending_take_back(struct dispatcher *dispatcher,
                        struct pending_request *from,
                        const struct hf_session_ref *session,
                        bool unless_adopted);
 
-/* Send the answer that the request contains, or an error. Afterwards the
- * request has no exchange. A `status` of 0 stands for the usual one. */
+/* Send the answer that the request contains, and detach the exchange. If
+ * `status` is 0, the HTTP status is derived from the answer. */
 void pending_reply(struct dispatcher *dispatcher,
                    struct pending_request *pending, int status);
+/* Send `error` as the answer, and detach the exchange. If `status` is 0, the
+ * HTTP status is derived from the error's code. */
 void pending_refuse(struct dispatcher *dispatcher,
                     struct pending_request *pending, int status,
                     const struct hf_error *error);
-/* The same, and say that the request may still take effect. */
+/* Like pending_refuse, for an ACQUIRE that is still in progress. The answer
+ * tells the client that the request may yet take effect. */
 void pending_refuse_unsettled(struct dispatcher *dispatcher,
                               struct pending_request *pending,
                               const struct hf_error *error);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-
+/* Decides whether a client may send a request; see permit.h. */
 #include "arbiter/dispatch/permit.h"
 
 #include <string.h>
@@ -8,7 +8,9 @@
 #include "arbiter/identity/identity.h"
 #include "base/array.h"
 
-/* An old etcd can grant a lock twice, and only a fence would notice. */
+/* With --allow-unsafe-etcd, refuse a lock whose class needs correctness but has
+ * no fence. An old version of etcd can grant a lock twice, and only a fence
+ * would prevent the damage. */
 static bool is_too_risky(const struct arbiter_context *context,
                          const struct hf_classes *classes,
                          const struct hf_request *request,
@@ -27,7 +29,8 @@ static bool is_too_risky(const struct arbiter_context *context,
                         class->name);
 }
 
-/* Only the client knows which user of another host it is. */
+/* Return the uid that a client on another host claims to have. The arbiter
+ * cannot verify it. */
 static uint32_t claimed_uid(const struct hf_request *request)
 {
     if (request->kind == HF_REQUEST_ACQUIRE ||
@@ -50,10 +53,12 @@ static enum hf_err check_class(const struct hf_classes *classes,
 }
 
 /*
- * As identity_authenticate, but with two exceptions. A host that enrolls has no
- * identity yet. And a job must not die because the keys of its cluster cannot
- * be fetched: the id of a session is signed together with its identity and
- * secret, and the lock service refuses it unless all three fit.
+ * Like identity_authenticate, with two exceptions. First, a host that enrolls
+ * has no identity yet. Second, a pod whose token cannot be verified may still
+ * use its session, so that its job is not killed just because the signing keys
+ * of its Kubernetes cluster cannot be fetched. This is safe because a session
+ * id is signed together with the identity and the session's secret, and the
+ * lock service refuses the request unless all three match.
  */
 static int authenticate(const struct arbiter_context *context,
                         const struct policy_document *document,
@@ -72,7 +77,8 @@ static int authenticate(const struct arbiter_context *context,
     }
     if (exchange->pod.state != HF_POD_UNCHECKED)
         return status;
-    /* A release without a token cancels a wait, which needs no session. */
+    /* A release without a token is refused here too. It cancels a wait without
+     * any check of the session, so nothing would prove the identity. */
     if (!identity_is_proved_by_session(request->kind) ||
         !request->session.id[0] ||
         hf_is_zero(request->secret, HF_SECRET_SIZE) ||
@@ -124,7 +130,7 @@ int permit_request(const struct arbiter_context *context,
     }
     if ((names_class || is_personal ||
          request->kind == HF_REQUEST_CLASS_LIST) &&
-        policy_need(policy, error))
+        policy_require(policy, error))
         return 503;
     if (names_class && check_class(classes, request->class_name, error))
         return 404;

@@ -1,20 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who asks, and may that client make this kind of request? The rules of a class
- * are checked later, by src/core/policy.c. */
+/*
+ * Authorization: identifies the sender of a request, and checks that it may
+ * send this kind of request. The rules of a class are checked later, in
+ * src/core/policy.c.
+ */
 #ifndef ARBITER_DISPATCH_PERMIT_H
 #define ARBITER_DISPATCH_PERMIT_H
 
 #include "arbiter/policy/policy.h"
 
-/* The texts that the `caller` of a request points to, from malloc. */
+/* Owns the strings that the `caller` member of a request points to. Each is
+ * from malloc. */
 struct caller_texts {
     char *identity;
-    char *names;  /* NULL unless a class has rules about names */
-    char *person; /* may be NULL; a copy, since the policy may change */
+    /* The client's user and group names. It is NULL if they were not needed. */
+    char *names;
+    /* The person that the identity belongs to, or NULL. It is a copy, because
+     * the policy can change while the request runs. */
+    char *person;
 };
 
-/* Set request->caller. Returns 0, or the HTTP status of the refusal in `error`.
- * In either case the caller frees what *texts has. */
+/* Authenticate and authorize the request, and set request->caller. Returns 0,
+ * or the HTTP status with which to send `error`. In both cases the caller frees
+ * the strings in *texts. */
 int permit_request(const struct arbiter_context *context,
                    const struct policy *policy,
                    const struct hf_exchange *exchange,

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Routes requests to shards, and merges the answers of several shards; see
+ * route.h and docs/internals/shards.md.
+ */
 #include "arbiter/dispatch/route.h"
 
 #include <stdlib.h>
@@ -6,7 +10,8 @@
 
 #include "api/page.h"
 
-/* Every cluster has every freeze, so that keys stay frozen when they move. */
+/* Must the request go to every cluster? Freezes are stored in all clusters, so
+ * that a key stays frozen when it moves to another cluster. */
 static bool is_for_all(const struct hf_request *request)
 {
     const struct hf_request_row *row = hf_request_row(request);
@@ -15,18 +20,19 @@ static bool is_for_all(const struct hf_request *request)
            (row->effect == HF_EFFECT_WRITES || !request->key[0]);
 }
 
-bool route_is_joined(const struct hf_request *request)
+bool route_is_merged(const struct hf_request *request)
 {
     return hf_request_row(request)->route == HF_ROUTE_MERGE ||
            is_for_all(request);
 }
 
-/* The first shard from `from` on that may have keys of the request, or NULL. */
+/* Return the first shard, starting at `from`, that may own keys of the request,
+ * or NULL. */
 static struct shard *by_key(struct shard_list *shards, struct shard *from,
                             const struct hf_request *request)
 {
     bool is_prefix =
-        !request->whole && (!request->key[0] || route_is_joined(request) ||
+        !request->whole && (!request->key[0] || route_is_merged(request) ||
                             hf_request_row(request)->route == HF_ROUTE_PREFIX);
 
     for (; from < shards->at + shards->count; from++) {
@@ -34,8 +40,10 @@ static struct shard *by_key(struct shard_list *shards, struct shard *from,
 
         if (is_for_all(request))
             return from;
-        /* A list must also show what has not been drained yet. */
-        if (route_is_joined(request) && !probe_report(from->probe)->is_settled)
+        /* While a move is in progress, a list must ask this shard in any case.
+         * It may still have holds on keys that our map assigns to another
+         * shard. */
+        if (route_is_merged(request) && !probe_report(from->probe)->is_settled)
             return from;
         if (is_prefix ? hf_map_may_own(&config->map, config->name, request->key)
                       : hf_map_owns(&config->map, config->name, request->key))
@@ -44,7 +52,8 @@ static struct shard *by_key(struct shard_list *shards, struct shard *from,
     return NULL;
 }
 
-/* Each cluster signs the ids of its sessions with a secret of its own. */
+/* Return the shard that has issued the request's session id, or NULL. Each
+ * cluster signs its session ids with its own secret. */
 static struct shard *by_session(struct shard_list *shards,
                                 const struct hf_request *request)
 {
@@ -68,8 +77,9 @@ static struct shard *by_name(struct shard_list *shards, const char *name,
     return NULL;
 }
 
-/* An arbiter with an old map must not serve even a cluster that was restored to
- * that map. */
+/* Does any cluster have a shard map that differs from ours? Our map may then be
+ * outdated, and we must grant nothing, even in a cluster that agrees with us:
+ * that cluster may have been restored from a snapshot with the old map. */
 static bool has_other_map(const struct shard_list *shards,
                           struct hf_error *error)
 {
@@ -84,8 +94,11 @@ static bool has_other_map(const struct shard_list *shards,
     return false;
 }
 
-/* During and after a move there may be clusters that we do not have. */
-static bool knows_all(const struct shard_list *shards, struct hf_error *error)
+/* Can we be sure that a session which no shard recognizes does not exist? Not
+ * if a cluster is unreachable, or if a move may have added clusters that this
+ * arbiter does not know. */
+static bool can_check_all_sessions(const struct shard_list *shards,
+                                   struct hf_error *error)
 {
     for (size_t i = 0; i < shards->count; i++) {
         const struct probe_report *probe = probe_report(shards->at[i].probe);
@@ -117,9 +130,12 @@ struct shard *route_request(struct shard_list *shards,
 
     if (request->cluster[0])
         return by_name(shards, request->cluster, error);
-    /* "Gone" would stop a job that an arbiter with the right map can renew. */
+    /* Do not report an unknown session as gone if we might be wrong. The client
+     * would stop its job, although an arbiter with the current map could renew
+     * the session. */
     of_session = by_session(shards, request);
-    if (request->session.id[0] && !of_session && !knows_all(shards, error))
+    if (request->session.id[0] && !of_session &&
+        !can_check_all_sessions(shards, error))
         return NULL;
     if (shards->count == 1 || hf_request_row(request)->route == HF_ROUTE_ANY)
         return shards->at;
@@ -137,7 +153,7 @@ struct shard *route_request(struct shard_list *shards,
     }
     if (of_session)
         return of_session;
-    if (request->session.id[0] || route_is_joined(request) ||
+    if (request->session.id[0] || route_is_merged(request) ||
         !by_key(shards, shard + 1, request))
         return shard;
     (void)hf_error_set(error, HF_ERR_USAGE,
@@ -149,8 +165,9 @@ struct shard *route_request(struct shard_list *shards,
     return NULL;
 }
 
-/* Did a request about the holder of one key find none? */
-static bool has_missed(const struct hf_request *request)
+/* Was this a request about the holder of one key, and did the shard find no
+ * holder? */
+static bool found_no_holder(const struct hf_request *request)
 {
     enum hf_err code = request->error.code;
 
@@ -173,7 +190,8 @@ struct shard *route_to_former_owner(struct shard_list *shards,
                                     const struct shard *asked,
                                     const struct hf_request *request)
 {
-    if (request->cluster[0] || request->session.id[0] || !has_missed(request) ||
+    if (request->cluster[0] || request->session.id[0] ||
+        !found_no_holder(request) ||
         !hf_map_owns(&asked->config.map, asked->config.name, request->key))
         return NULL;
     for (size_t i = 0; i < shards->count; i++) {
@@ -187,7 +205,8 @@ struct shard *route_to_former_owner(struct shard_list *shards,
     return NULL;
 }
 
-/* The same freeze in several clusters is listed once. */
+/* Merge one cluster's freezes into `sum`. A freeze that several clusters have
+ * is listed once, with the number of clusters that lack it. */
 static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
                         size_t clusters)
 {
@@ -228,8 +247,8 @@ static bool add_list(struct hf_request *sum, const struct hf_request *part)
     return true;
 }
 
-static bool merge(struct hf_request *sum, const struct hf_request *part,
-                  size_t clusters)
+static bool merge_answer(struct hf_request *sum, const struct hf_request *part,
+                         size_t clusters)
 {
     sum->kind = part->kind;
     if (part->kind == HF_REQUEST_LIST)
@@ -252,7 +271,7 @@ struct shard *route_to_next_shard(struct shard_list *shards,
     }
     if (!*sum)
         *sum = calloc(1, sizeof(**sum));
-    if (!*sum || !merge(*sum, request, shards->count)) {
+    if (!*sum || !merge_answer(*sum, request, shards->count)) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
                            "out of memory for the list");

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Authenticates the sender of a request; see identity.h. */
 #include "arbiter/identity/identity.h"
 
 #include <stdio.h>
@@ -15,13 +16,17 @@
     "not authenticated: the arbiter needs a client certificate, "              \
     "or a connection to its Unix socket"
 
-/* For so long a connection may go on with a token that has expired. */
+/* How often the token of a pod is verified again on the same connection. An
+ * expired token may therefore be accepted for this much longer. */
 #define POD_CHECK_EVERY hf_span_ms(10000)
 
 enum { NAMES_BYTES_MAX = 512 * 1024 };
 
-/* A blank separates the names of a client, so it becomes %20. */
-static int name_certificate(const char *name, char to[HF_IDENTITY_SIZE])
+/* Write the identity "cert:NAME". Blanks separate the entries in a client's
+ * list of names, so blanks and '%' are percent-encoded. Returns the length,
+ * like snprintf. */
+static int format_certificate_identity(const char *name,
+                                       char to[HF_IDENTITY_SIZE])
 {
     int size = snprintf(to, HF_IDENTITY_SIZE, "cert:");
 
@@ -44,13 +49,14 @@ bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
         if (peer->spiffe)
             size = snprintf(to, HF_IDENTITY_SIZE, "%s", peer->spiffe);
         else if (peer->name)
-            size = name_certificate(peer->name, to);
+            size = format_certificate_identity(peer->name, to);
         break;
     case HF_PEER_TCP:
         size = snprintf(to, HF_IDENTITY_SIZE, ARBITER_ANONYMOUS);
         break;
     }
-    /* A name that was cut off could be that of somebody else. */
+    /* Refuse a truncated name, because it could equal the name of another
+     * client. */
     return size > 0 && size < HF_IDENTITY_SIZE;
 }
 
@@ -102,7 +108,8 @@ bool identity_is_unenrolled(const struct hf_exchange *exchange)
            exchange->pod.state != HF_POD_VERIFIED;
 }
 
-/* Returns 0 or 403. `issued` is when its certificate became valid. */
+/* Return 403 if a revocation covers the certificate of `identity` that became
+ * valid at `issued`, and 0 otherwise. */
 static int check_revoked(const struct policy_document *policy,
                          const char *identity, time_t issued,
                          struct hf_error *error)
@@ -119,10 +126,10 @@ static int check_revoked(const struct policy_document *policy,
     return 403;
 }
 
-static int name_forwarded(const struct arbiter_context *context,
-                          const struct policy_document *policy,
-                          const char *header, char to[HF_IDENTITY_SIZE],
-                          struct hf_error *error)
+static int authenticate_forwarded(const struct arbiter_context *context,
+                                  const struct policy_document *policy,
+                                  const char *header, char to[HF_IDENTITY_SIZE],
+                                  struct hf_error *error)
 {
     struct arbiter_platform *platform = context->platform;
     time_t issued = 0;
@@ -163,9 +170,10 @@ int identity_authenticate(const struct arbiter_context *context,
     }
     if (is_named && check_revoked(policy, to, exchange->peer->issued, error))
         return 403;
-    /* A proxy never acts in its own name: all its clients would share it. */
+    /* A proxy must always forward the identity of its client. If it could use
+     * its own identity, all its clients would share that identity. */
     if (is_named && hf_word_index(context->options->proxies, ",", to) >= 0)
-        return name_forwarded(context, policy, header, to, error);
+        return authenticate_forwarded(context, policy, header, to, error);
     if (header) {
         (void)hf_error_set(
             error, HF_ERR_DENIED,
@@ -212,15 +220,17 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
 {
     enum hf_request_kind kind = request->kind;
 
-    /* What the page reads. Each of these leaves out reserved keys. */
-    if (strcmp(identity, ARBITER_ANONYMOUS) == 0)
-        return kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
-                       kind == HF_REQUEST_EXPECT_LIST ||
-                       kind == HF_REQUEST_FORCE_LIST ||
-                       kind == HF_REQUEST_FREEZE_LIST
-                   ? HF_ERR_OK
-                   : hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
-    /* It can own a session only from before it became a reader. That job keeps
+    /* Anonymous clients may send only the requests that the web page needs. The
+     * answers to these requests omit reserved keys. */
+    if (strcmp(identity, ARBITER_ANONYMOUS) == 0) {
+        if (kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
+            kind == HF_REQUEST_EXPECT_LIST || kind == HF_REQUEST_FORCE_LIST ||
+            kind == HF_REQUEST_FREEZE_LIST)
+            return HF_ERR_OK;
+        return hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
+    }
+    /* A reader may still renew, release and close a session. It can only have
+     * opened that session before it became a reader, and the job should keep
      * its lock. */
     if (hf_request_row(request)->effect != HF_EFFECT_WRITES ||
         kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_SESSION_CLOSE ||

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Writes log lines to standard error without ever blocking; see log.h. */
 #include "arbiter/log/log.h"
 
 #include <poll.h>
@@ -12,10 +13,12 @@
 
 #include "base/err.h"
 
-/* Lines, and how many of them the log itself has told of. */
+/* How many lines were dropped, and how many of those drops have been reported
+ * in the log itself. */
 static uint64_t dropped, reported;
 
-/* systemd says which socket or pipe leads to the journal. */
+/* Is standard error the journal? systemd puts the device and inode numbers of
+ * the journal's stream into JOURNAL_STREAM. */
 static bool is_journal(void)
 {
     const char *stream = getenv("JOURNAL_STREAM");
@@ -29,8 +32,9 @@ static bool is_journal(void)
     return strcmp(stream, ours) == 0;
 }
 
-/* A line is shorter than PIPE_BUF, so it fits if there is room at all.
- * O_NONBLOCK is no choice: other processes may share the open file. */
+/* Write a line if that is possible without blocking. A line is shorter than
+ * PIPE_BUF, so it fits whenever poll reports any room. We cannot set O_NONBLOCK
+ * instead, because other processes may share the open file description. */
 static bool write_line(enum arbiter_priority priority, const char *text)
 {
     struct pollfd log = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -51,7 +55,8 @@ void arbiter_log(enum arbiter_priority priority, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    (void)hf_error_set(&line, HF_ERR_OK, "%s", text); /* makes it safe */
+    /* hf_error_set replaces control characters. */
+    (void)hf_error_set(&line, HF_ERR_OK, "%s", text);
     if (dropped > reported) {
         (void)snprintf(
             text, sizeof(text),

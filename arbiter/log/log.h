@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The arbiter's log: one line for each event on standard error. If that is the
- * systemd journal, each line begins with its priority, as sd-daemon(3) says.
+ * The arbiter's log, which writes one line for each event to standard error. If
+ * standard error is connected to the systemd journal, each line begins with its
+ * priority, as described in sd-daemon(3).
  */
 #ifndef ARBITER_LOG_LOG_H
 #define ARBITER_LOG_LOG_H
@@ -10,11 +11,13 @@
 
 #include "arbiter/platform/platform.h"
 
-/* Control characters become '?', so a client cannot write lines of its own. Do
- * not log ids of sessions and grants: whoever knows them could use them. */
+/* Write one line. Control characters are replaced by '?', so that text from a
+ * client cannot forge log lines. Never log the id of a session or of a grant,
+ * because anyone who reads such an id could use it. */
 void arbiter_log(enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* The log never waits for its reader. So many lines were lost that way. */
+/* Return how many lines have been dropped. The log never blocks: it drops a
+ * line if its reader is too slow. */
 uint64_t arbiter_log_dropped(void);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* One connection of the HTTP server: its state, and its buffered I/O. */
 #include "arbiter/net/conn.h"
 
 #include <errno.h>
@@ -14,8 +15,14 @@ static void leave_state(struct hf_conn *conn)
 {
     struct hf_conn_list *list = &conn->server->states[conn->state];
 
-    *(conn->before ? &conn->before->after : &list->first) = conn->after;
-    *(conn->after ? &conn->after->before : &list->last) = conn->before;
+    if (conn->before)
+        conn->before->after = conn->after;
+    else
+        list->first = conn->after;
+    if (conn->after)
+        conn->after->before = conn->before;
+    else
+        list->last = conn->before;
     if (conn->state == HF_CONN_IDLE)
         conn->server->count.idle--;
     else if (conn->state == HF_CONN_WAITING)
@@ -31,7 +38,10 @@ static void enter_state(struct hf_conn *conn, enum hf_conn_state state,
     conn->since = now;
     conn->before = list->last;
     conn->after = NULL;
-    *(list->last ? &list->last->after : &list->first) = conn;
+    if (list->last)
+        list->last->after = conn;
+    else
+        list->first = conn;
     list->last = conn;
     if (state == HF_CONN_IDLE)
         conn->server->count.idle++;
@@ -39,8 +49,8 @@ static void enter_state(struct hf_conn *conn, enum hf_conn_state state,
         conn->server->count.waiting++;
 }
 
-static void move(struct hf_conn *conn, enum hf_conn_state state,
-                 struct hf_time now)
+static void move_to_state(struct hf_conn *conn, enum hf_conn_state state,
+                          struct hf_time now)
 {
     leave_state(conn);
     enter_state(conn, state, now);
@@ -59,40 +69,47 @@ static enum hf_conn_state state_of(const struct hf_conn *conn)
     return HF_CONN_IDLE;
 }
 
-void hf_conn_settle(struct hf_conn *conn, struct hf_time now)
+void hf_conn_update_state(struct hf_conn *conn, struct hf_time now)
 {
     enum hf_conn_state state = state_of(conn);
 
     if (!conn->is_lost && state != conn->state)
-        move(conn, state, now);
+        move_to_state(conn, state, now);
+}
+
+static enum hf_conn_rank rank_of(const struct hf_conn *conn)
+{
+    if (conn->has_asked || conn->is_lost)
+        return HF_RANK_KNOWN;
+    if (conn->server->newcomers[conn->peer.source] < HF_CROWD)
+        return HF_RANK_NEW;
+    return HF_RANK_CROWD;
 }
 
 void hf_conn_set_ready(struct hf_conn *conn)
 {
-    struct hf_server *server = conn->server;
-    struct hf_conn_list *list =
-        &server->ready[conn->has_asked || conn->is_lost ? HF_RANK_KNOWN
-                       : server->newcomers[conn->peer.source] < HF_CROWD
-                           ? HF_RANK_NEW
-                           : HF_RANK_CROWD];
+    struct hf_conn_list *list = &conn->server->ready[rank_of(conn)];
 
     if (conn->is_ready)
         return;
     conn->is_ready = true;
     conn->next_ready = NULL;
-    *(list->last ? &list->last->next_ready : &list->first) = conn;
+    if (list->last)
+        list->last->next_ready = conn;
+    else
+        list->first = conn;
     list->last = conn;
 }
 
-/* ---- from beginning to end ---------------------------------------------- */
+/* ---- opening and closing ------------------------------------------------- */
 
 struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
                             struct hf_tls *tls, struct hf_time now)
 {
     struct hf_conn *conn = calloc(1, sizeof(*conn));
-    /* Edge-triggered, so that no system call is needed for each request to say
-     * what we wait for. EPOLLOUT is added when it is needed: a Unix socket
-     * would report it each time that the client has read something. */
+    /* The socket is registered edge-triggered, so that requests need no
+     * epoll_ctl calls. EPOLLOUT is added only while output is buffered, because
+     * a Unix socket would report it every time the client reads something. */
     struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET,
                                 .data = {.ptr = conn}};
 
@@ -127,24 +144,26 @@ void hf_conn_free(struct hf_conn *conn)
     free(conn);
 }
 
-void hf_conn_lose(struct hf_conn *conn)
+void hf_conn_close(struct hf_conn *conn)
 {
     if (conn->is_lost)
         return;
     if (conn->tls)
         hf_tls_conn_end(conn->tls);
     leave_state(conn);
-    /* Closing is not enough while a child has a copy of the descriptor. */
+    /* close(2) alone would leave the socket in the epoll set while a child
+     * process has a copy of the descriptor. */
     (void)epoll_ctl(conn->server->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
     (void)close(conn->fd);
     conn->is_lost = true;
     conn->server->count.connections--;
-    conn->server->newcomers[conn->peer.source] -= !conn->has_asked;
+    if (!conn->has_asked)
+        conn->server->newcomers[conn->peer.source]--;
     conn->server->unsent -= hf_conn_unsent(conn);
     (void)hf_table_remove(&conn->server->waited, conn->exchange.connection);
     if (conn->counter)
         --*conn->counter;
-    /* Its place is free for somebody who waits to be accepted. */
+    /* There is room for a new connection now, so end any pause in accepting. */
     conn->server->resume_at = (struct hf_time){0};
     hf_conn_set_ready(conn);
 }
@@ -175,7 +194,8 @@ static ssize_t write_some(struct hf_conn *conn, const void *from, size_t size)
     return done < 0 ? -errno : done;
 }
 
-/* Write until the socket is full. Returns what was written, or -errno. */
+/* Write until everything is sent or the socket is full. Returns the number of
+ * bytes written, or -errno. */
 static ssize_t write_all(struct hf_conn *conn, const char *from, size_t size)
 {
     size_t total = 0;
@@ -197,7 +217,8 @@ size_t hf_conn_unsent(const struct hf_conn *conn)
     return conn->out.size - conn->sent;
 }
 
-/* Ask to be woken when the client has read something, or no longer. */
+/* Turn EPOLLOUT on or off. It wakes the server when the client has read some of
+ * the output. */
 static void watch_writes(struct hf_conn *conn, bool is_watched)
 {
     struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET |
@@ -205,7 +226,7 @@ static void watch_writes(struct hf_conn *conn, bool is_watched)
                                 .data = {.ptr = conn}};
 
     if (epoll_ctl(conn->server->epoll, EPOLL_CTL_MOD, conn->fd, &event) != 0)
-        hf_conn_lose(conn);
+        hf_conn_close(conn);
 }
 
 void hf_conn_send(struct hf_conn *conn, const struct hf_buf *bytes,
@@ -220,7 +241,7 @@ void hf_conn_send(struct hf_conn *conn, const struct hf_buf *bytes,
         done = write_all(conn, bytes->data, bytes->size);
     if (done < 0 || hf_buf_add(&conn->out, bytes->data + done,
                                bytes->size - (size_t)done)) {
-        hf_conn_lose(conn);
+        hf_conn_close(conn);
         return;
     }
     conn->server->unsent += bytes->size - (size_t)done;
@@ -228,7 +249,7 @@ void hf_conn_send(struct hf_conn *conn, const struct hf_buf *bytes,
         watch_writes(conn, true);
     else if (is_first)
         hf_buf_clear(&conn->out);
-    hf_conn_settle(conn, now);
+    hf_conn_update_state(conn, now);
 }
 
 void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
@@ -240,7 +261,7 @@ void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
         return;
     done = write_all(conn, conn->out.data + conn->sent, unsent);
     if (done < 0) {
-        hf_conn_lose(conn);
+        hf_conn_close(conn);
         return;
     }
     if (done == 0)
@@ -252,7 +273,7 @@ void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
         conn->sent = 0;
         hf_buf_clear(&conn->out);
         watch_writes(conn, false);
-        hf_conn_settle(conn, now);
+        hf_conn_update_state(conn, now);
         return;
     }
     if (conn->sent >= unsent) {
@@ -260,19 +281,19 @@ void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
         conn->out.size = unsent;
         conn->sent = 0;
     }
-    /* The client does read, so its time begins again. */
-    move(conn, HF_CONN_SENDING, now);
+    /* The client is making progress, so restart its send timeout. */
+    move_to_state(conn, HF_CONN_SENDING, now);
 }
 
-void hf_conn_end(struct hf_conn *conn, struct hf_time now)
+void hf_conn_shut_down(struct hf_conn *conn, struct hf_time now)
 {
     if (conn->is_lost || conn->state == HF_CONN_ENDING)
         return;
     if (conn->tls)
         hf_tls_conn_end(conn->tls);
-    /* With close(2), the kernel would throw our answer away if the client is
-     * still sending. */
+    /* Use shutdown(2) here. After close(2), the kernel would discard our answer
+     * if the client is still sending. */
     (void)shutdown(conn->fd, SHUT_WR);
-    move(conn, HF_CONN_ENDING, now);
+    move_to_state(conn, HF_CONN_ENDING, now);
     hf_conn_set_ready(conn);
 }

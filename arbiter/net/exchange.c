@@ -1,20 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Sends answers: those of the server's caller (hf_exchange_* in server.h), and
+ * those that the server gives by itself (exchange.h).
+ */
+#include "arbiter/net/exchange.h"
+
 #include <string.h>
 #include <sys/socket.h>
 
 #include "arbiter/net/conn.h"
 #include "base/json.h"
 
-/* Larger answers are rare, so their memory is not kept. */
+/* The scratch buffer is freed after an answer that made it larger than this,
+ * since such answers are rare. */
 enum { SCRATCH_KEPT = 65536 };
 
-/* Send what was written to the scratch buffer of the server. */
+/* Send the contents of the server's scratch buffer, and empty the buffer. */
 static void send_scratch(struct hf_conn *conn, struct hf_time now)
 {
     struct hf_buf *scratch = &conn->server->scratch;
 
     if (scratch->failed)
-        hf_conn_lose(conn);
+        hf_conn_close(conn);
     else if (scratch->size > 0)
         hf_conn_send(conn, scratch, now);
     if (scratch->capacity > SCRATCH_KEPT)
@@ -32,7 +39,8 @@ static void send_answer(struct hf_conn *conn, int status,
 
     if (!request || !request->is_kept || conn->server->is_draining)
         conn->is_last = true;
-    /* A header with a line end is a bug of the caller. */
+    /* USAGE means that a header contains a byte such as a newline, which is a
+     * bug in the caller. */
     hf_assert(hf_http_add_response(&conn->server->scratch, status, headers,
                                    body_size, !conn->is_last) != HF_ERR_USAGE);
     if (has_body)
@@ -40,14 +48,15 @@ static void send_answer(struct hf_conn *conn, int status,
     send_scratch(conn, now);
 }
 
-/* The caller has done its part. */
-static void finish(struct hf_conn *conn, struct hf_time now)
+/* Take the answered exchange back from the caller, so that the connection can
+ * read its next request. */
+static void finish_exchange(struct hf_conn *conn, struct hf_time now)
 {
     conn->is_with_caller = false;
     conn->may_wait = false;
     conn->exchange.request = NULL;
     conn->exchange.pending = NULL;
-    hf_conn_settle(conn, now);
+    hf_conn_update_state(conn, now);
     hf_conn_set_ready(conn);
 }
 
@@ -59,7 +68,7 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
 
     hf_assert(conn->is_with_caller);
     send_answer(conn, status, headers, body, body_size, now);
-    finish(conn, now);
+    finish_exchange(conn, now);
 }
 
 void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
@@ -72,7 +81,7 @@ void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
     hf_http_reader_drop_body(&conn->reader);
     if (!conn->is_lost)
         (void)hf_table_add(&server->waited, exchange->connection, conn);
-    hf_conn_settle(conn, now);
+    hf_conn_update_state(conn, now);
     if (server->count.waiting > 0 &&
         server->count.waiting + server->options.connections_reserve >
             server->options.connections_max)
@@ -94,23 +103,32 @@ bool hf_exchange_count(struct hf_exchange *exchange, unsigned int *counter,
 
 /* ---- answers of the server itself --------------------------------------- */
 
+static enum hf_err error_of_status(int status)
+{
+    if (status == 403)
+        return HF_ERR_DENIED;
+    if (status < 500)
+        return HF_ERR_USAGE;
+    if (status == 503)
+        return HF_ERR_OVERLOADED;
+    return HF_ERR_UNAVAILABLE;
+}
+
 void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
                         struct hf_time now)
 {
     static const struct hf_http_header headers[] = {
         {"Content-Type", "application/problem+json"}, {0}};
-    static const struct hf_http_header later[] = {
+    static const struct hf_http_header retry_headers[] = {
         {"Content-Type", "application/problem+json"},
         {"Retry-After", "1"},
         {0}};
-    const char *code = hf_err_name(status == 403   ? HF_ERR_DENIED
-                                   : status < 500  ? HF_ERR_USAGE
-                                   : status == 503 ? HF_ERR_OVERLOADED
-                                                   : HF_ERR_UNAVAILABLE);
+    const char *code = hf_err_name(error_of_status(status));
     struct hf_buf body = HF_BUF_INIT(1024);
     struct hf_json json;
 
-    /* The same members as in the refusals of an arbiter. */
+    /* The body has the same JSON members as the errors that the arbiter
+     * sends. */
     hf_json_begin(&json, &body);
     hf_json_object(&json, NULL);
     hf_json_text(&json, "title", code);
@@ -120,10 +138,10 @@ void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
     hf_json_object_end(&json);
     conn->is_last = true;
     if (hf_json_end(&json)) {
-        hf_conn_lose(conn);
+        hf_conn_close(conn);
     } else {
-        send_answer(conn, status, status == 503 ? later : headers, body.data,
-                    body.size, now);
+        send_answer(conn, status, status == 503 ? retry_headers : headers,
+                    body.data, body.size, now);
         hf_conn_set_ready(conn);
     }
     hf_buf_clear(&body);
@@ -138,10 +156,11 @@ void hf_exchange_continue(struct hf_conn *conn, struct hf_time now)
 
 void hf_conn_shed(struct hf_conn *conn, struct hf_time now)
 {
-    conn->server->count.shed += conn->state != HF_CONN_ENDING;
+    if (conn->state != HF_CONN_ENDING)
+        conn->server->count.shed++;
     if (conn->is_with_caller)
         hf_exchange_refuse(conn, 503, "too many clients are waiting", now);
-    hf_conn_lose(conn);
+    hf_conn_close(conn);
 }
 
 size_t hf_exchange_groups(const struct hf_exchange *exchange, gid_t *to,

@@ -1,4 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The listening sockets of the HTTP server: opens them (hf_server_listen_* in
+ * server.h), accepts connections, and makes room when there are too many.
+ */
+#include "arbiter/net/listen.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,15 +20,19 @@
 #include <unistd.h>
 
 #include "arbiter/net/conn.h"
+#include "arbiter/net/exchange.h"
 
 /*
- * BACKLOG: a thousand jobs may start in the same second. ACCEPT_MAX: accept so
- * many before others have their turn. FIRST_HANDED: see sd_listen_fds(3).
+ * BACKLOG is large because a thousand jobs may start in the same second.
+ * ACCEPT_MAX is how many connections are accepted at once, before the existing
+ * connections are served again. FIRST_INHERITED_FD is the first descriptor that
+ * systemd passes; see sd_listen_fds(3).
  */
-enum { BACKLOG = 4096, ACCEPT_MAX = 64, FIRST_HANDED = 3 };
+enum { BACKLOG = 4096, ACCEPT_MAX = 64, FIRST_INHERITED_FD = 3 };
 
-/* How long to wait before accepting again when nothing could be closed. */
-#define PAUSE hf_span_ms(100)
+/* How long to stop accepting when the server is full and no connection can be
+ * closed to make room. */
+#define ACCEPT_PAUSE hf_span_ms(100)
 
 union address {
     struct sockaddr any;
@@ -33,7 +43,8 @@ union address {
 
 /* ---- addresses ---------------------------------------------------------- */
 
-/* Returns its size, or 0 if it is invalid. */
+/* Parse a numeric IPv4 or IPv6 address. Returns the size of the socket address,
+ * or 0 if the text is invalid. */
 static socklen_t parse_address(const char *text, uint16_t port,
                                union address *to)
 {
@@ -101,7 +112,8 @@ static enum hf_err add_listener(struct hf_server *server, int fd,
     return HF_ERR_OK;
 }
 
-static enum hf_err explain(int errnum, const char *what, struct hf_error *error)
+static enum hf_err listen_error(int errnum, const char *what,
+                                struct hf_error *error)
 {
     return hf_error_set_errno(
         error,
@@ -109,7 +121,8 @@ static enum hf_err explain(int errnum, const char *what, struct hf_error *error)
         errnum, "cannot listen on %s", what);
 }
 
-/* Remove a socket that nobody listens on. Returns 0 or an errno. */
+/* Remove the file of a Unix socket if no process listens on it. Returns 0 if
+ * the path is now free, or else an errno. */
 static int remove_stale(const union address *address, socklen_t size)
 {
     struct stat found;
@@ -125,13 +138,13 @@ static int remove_stale(const union address *address, socklen_t size)
         return errno;
     errnum = connect(fd, &address->any, size) == 0 ? EADDRINUSE : errno;
     (void)close(fd);
-    /* EAGAIN: somebody does listen, and is busy. */
+    /* EAGAIN means that a process is listening, but its backlog is full. */
     if (errnum != ECONNREFUSED)
         return errnum == EAGAIN ? EADDRINUSE : errnum;
     return unlink(address->un.sun_path) == 0 ? 0 : errno;
 }
 
-/* Returns the socket or -errno. */
+/* Create a listening Unix socket. Returns its descriptor, or -errno. */
 static int open_unix(const union address *address, socklen_t size, mode_t mode)
 {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -139,8 +152,9 @@ static int open_unix(const union address *address, socklen_t size, mode_t mode)
 
     if (fd < 0)
         return -errno;
-    /* The file gets this mode without what the umask forbids, so nobody can
-     * connect too early. Then chmod adds the rest. */
+    /* bind creates the file with the mode from fchmod, reduced by the umask, so
+     * the file is never more open than `mode`. chmod then restores the bits
+     * that the umask has removed. */
     if (fchmod(fd, mode) == 0 && bind(fd, &address->any, size) == 0 &&
         chmod(address->un.sun_path, mode) == 0 && listen(fd, BACKLOG) == 0)
         return fd;
@@ -167,7 +181,7 @@ enum hf_err hf_server_listen_unix(struct hf_server *server, const char *path,
     if (fd == 0)
         fd = open_unix(&address, sizeof(address.un), mode);
     if (fd < 0)
-        return explain(-fd, path, error);
+        return listen_error(-fd, path, error);
     copy = strdup(path);
     err = copy ? add_listener(server, fd, NULL, copy, error)
                : hf_error_set(error, HF_ERR_NOMEM, "%s: out of memory", path);
@@ -179,7 +193,7 @@ enum hf_err hf_server_listen_unix(struct hf_server *server, const char *path,
     return err;
 }
 
-/* Accepted sockets inherit all of these. */
+/* Set the TCP options of a listening socket. Accepted sockets inherit them. */
 static void set_tcp_options(int fd)
 {
     static const struct {
@@ -187,9 +201,9 @@ static void set_tcp_options(int fd)
         int name;
         int value;
     } options[] = {
-        /* Without this, an answer can wait 40 ms for an acknowledgement. */
+        /* Without this, Nagle's algorithm can delay an answer by 40 ms. */
         {IPPROTO_TCP, TCP_NODELAY, 1},
-        /* Notice within a minute that the machine of a client is gone. */
+        /* TCP keepalives detect a dead client machine within a minute. */
         {SOL_SOCKET, SO_KEEPALIVE, 1},
         {IPPROTO_TCP, TCP_KEEPIDLE, 30},
         {IPPROTO_TCP, TCP_KEEPINTVL, 10},
@@ -201,8 +215,8 @@ static void set_tcp_options(int fd)
                          &options[i].value, sizeof(options[i].value));
 }
 
-static enum hf_err check_plain(const union address *address,
-                               struct hf_error *error)
+static enum hf_err check_loopback_only(const union address *address,
+                                       struct hf_error *error)
 {
     char text[64] = "";
 
@@ -221,7 +235,7 @@ enum hf_err hf_server_check_address(const char *text, uint16_t port,
     if (parse_address(text, port, &address) == 0)
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s is not an IPv4 or IPv6 address", text);
-    return has_tls ? HF_ERR_OK : check_plain(&address, error);
+    return has_tls ? HF_ERR_OK : check_loopback_only(&address, error);
 }
 
 static enum hf_err add_tcp(struct hf_server *server, int fd, struct hf_tls *tls,
@@ -231,8 +245,8 @@ static enum hf_err add_tcp(struct hf_server *server, int fd, struct hf_tls *tls,
     socklen_t size = sizeof(address);
 
     if (getsockname(fd, &address.any, &size) != 0)
-        return explain(errno, "a socket", error);
-    if (!tls && check_plain(&address, error))
+        return listen_error(errno, "a socket", error);
+    if (!tls && check_loopback_only(&address, error))
         return error->code;
     set_tcp_options(fd);
     return add_listener(server, fd, tls, NULL, error);
@@ -255,11 +269,12 @@ enum hf_err hf_server_listen_tls(struct hf_server *server, const char *text,
     fd = socket(address.any.sa_family,
                 SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
-        return explain(errno, what, error);
-    /* Otherwise a restart has to wait for old connections. */
+        return listen_error(errno, what, error);
+    /* Without SO_REUSEADDR, a restarted arbiter could not bind until its old
+     * connections have left TIME_WAIT. */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
     if (bind(fd, &address.any, size) != 0 || listen(fd, BACKLOG) != 0)
-        err = explain(errno, what, error);
+        err = listen_error(errno, what, error);
     else
         err = add_tcp(server, fd, tls, error);
     if (err)
@@ -314,7 +329,7 @@ enum hf_err hf_server_listen_fd(struct hf_server *server, int fd,
 
 /* ---- accepting ---------------------------------------------------------- */
 
-bool hf_listener_is_one(const struct hf_server *server, const void *what)
+bool hf_is_listener(const struct hf_server *server, const void *what)
 {
     for (unsigned int i = 0; i < server->listener_count; i++)
         if (what == &server->listeners[i])
@@ -339,16 +354,16 @@ void hf_listener_resume(struct hf_server *server)
     watch_all(server, EPOLLIN);
 }
 
-/* Clients queue in the kernel meanwhile. */
+/* Stop accepting for a while. New clients wait in the kernel's backlog. */
 static void pause_all(struct hf_server *server, struct hf_time now)
 {
     if (!server->is_paused)
         watch_all(server, 0);
     server->is_paused = true;
-    server->resume_at = hf_time_add(now, PAUSE);
+    server->resume_at = hf_time_add(now, ACCEPT_PAUSE);
 }
 
-static void learn_peer(struct hf_conn *conn, const union address *address)
+static void identify_peer(struct hf_conn *conn, const union address *address)
 {
     struct ucred who = {.uid = (uid_t)-1, .gid = (gid_t)-1};
     socklen_t size = sizeof(who);
@@ -371,18 +386,22 @@ static void learn_peer(struct hf_conn *conn, const union address *address)
     conn->server->newcomers[conn->peer.source]++;
 }
 
-/* A client that needs longer than this for a request may have to make room. */
-#define SLOW hf_span_ms(1000)
-/* How many silent connections are searched for a source that floods us. */
+/* When the server is full, it may close a connection that has spent longer than
+ * this on sending its request. */
+#define SLOW_REQUEST hf_span_ms(1000)
+/* How many connections in the state RECEIVING make_room examines to find a
+ * source that floods the server. */
 enum { SILENT_SEARCHED = 128 };
 
-/* Close the connection that matters least. False: all of them matter. */
+/* Close the least important connection, to make room for a new one. Returns
+ * false if no connection may be closed. */
 static bool make_room(struct hf_server *server, struct hf_time now)
 {
     static const enum hf_conn_state order[] = {
         HF_CONN_ENDING, HF_CONN_IDLE, HF_CONN_RECEIVING, HF_CONN_WAITING};
 
-    /* Before anybody else's, those of a source that only connects. */
+    /* The first choice is a connection from a source that has opened many
+     * connections without sending a request on them. */
     struct hf_conn *silent = server->states[HF_CONN_RECEIVING].first;
 
     for (int i = 0; silent && i < SILENT_SEARCHED;
@@ -397,11 +416,12 @@ static bool make_room(struct hf_server *server, struct hf_time now)
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
         struct hf_conn *conn = server->states[order[i]].first;
 
-        /* Its next request has just arrived. */
+        /* Skip idle connections whose next request has just arrived. */
         while (conn && order[i] == HF_CONN_IDLE && conn->can_read)
             conn = conn->after;
-        if (!conn || (order[i] == HF_CONN_RECEIVING &&
-                      !hf_time_reached(hf_time_add(conn->since, SLOW), now)))
+        if (!conn ||
+            (order[i] == HF_CONN_RECEIVING &&
+             !hf_time_reached(hf_time_add(conn->since, SLOW_REQUEST), now)))
             continue;
         hf_conn_shed(conn, now);
         return true;
@@ -419,7 +439,8 @@ void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
         int fd;
 
         if (server->count.connections >= server->options.connections_max) {
-            /* Only the first one certainly exists. */
+            /* Make room only in the first iteration. epoll has told us that one
+             * client is waiting, but there may be no second one. */
             if (i == 0 && !make_room(server, now))
                 pause_all(server, now);
             if (i > 0 || server->is_paused)
@@ -428,8 +449,10 @@ void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
         fd = accept4(listener->fd, &address.any, &size,
                      SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (fd < 0) {
-            /* No descriptors or memory are left. Other errors concern a client
-             * that has gone already. */
+            /*
+             * These errors mean that we are out of descriptors or memory. Any
+             * other error only concerns a client that has already disconnected.
+             */
             if ((errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                  errno == ENOMEM) &&
                 !make_room(server, now))
@@ -439,11 +462,11 @@ void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
         server->count.accepted++;
         conn = hf_conn_new(server, fd, listener->tls, now);
         if (conn)
-            learn_peer(conn, &address);
+            identify_peer(conn, &address);
     }
 }
 
-void hf_listener_empty_all(struct hf_server *server, struct hf_time now)
+void hf_listener_accept_backlog(struct hf_server *server, struct hf_time now)
 {
     for (unsigned int i = 0; i < server->listener_count; i++) {
         uint64_t before;
@@ -462,12 +485,14 @@ void hf_listener_close_all(struct hf_server *server)
         struct hf_listener *listener = &server->listeners[i];
         struct stat found;
 
-        /* Another server may have taken the path. */
+        /* Remove the socket file only if it is still ours. Another server may
+         * have replaced it. */
         if (listener->path && lstat(listener->path, &found) == 0 &&
             found.st_dev == listener->device && found.st_ino == listener->inode)
             (void)unlink(listener->path);
         free(listener->path);
-        /* systemd keeps a copy of the sockets that it has passed. */
+        /* close(2) alone would leave the socket in the epoll set, because
+         * systemd keeps a copy of each socket that it has passed to us. */
         (void)epoll_ctl(server->epoll, EPOLL_CTL_DEL, listener->fd, NULL);
         (void)close(listener->fd);
     }

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The event loop of the HTTP server: polls the connections, reads their
+ * requests, and enforces the time limits.
+ */
 #include "arbiter/net/server.h"
 
 #include <errno.h>
@@ -9,8 +13,11 @@
 #include <unistd.h>
 
 #include "arbiter/net/conn.h"
+#include "arbiter/net/exchange.h"
+#include "arbiter/net/listen.h"
 
-/* One turn, until hf_server_next returns NULL, is some 10 ms at most. */
+/* These limits keep one turn (the calls of hf_server_next until it returns
+ * NULL) to about 10 ms. */
 enum {
     EVENTS_MAX = 128,
     TURN_POLLS = 16,
@@ -18,21 +25,23 @@ enum {
     HANDSHAKE_STEPS = 128
 };
 
-/* After the last answer, a client has this time to close the connection. */
+/* How long a client may take to close the connection after the last answer. */
 #define ENDING_LIMIT hf_span_ms(2000)
 
 void hf_server_options_init(struct hf_server_options *options)
 {
     *options = (struct hf_server_options){
-        /* Envoy limits all headers to 60 KiB, but real ones have under 4. */
+        /* Envoy allows 60 KiB of headers, but real requests have less than 4
+         * KiB. */
         .limits = {.head_bytes_max = 16384, .body_bytes_max = 65536},
         .connections_max = 10000,
         .connections_reserve = 1000,
         .unsent_bytes_max = HF_OUT_MAX,
-        /* For a TLS handshake on a slow line: longer than clients wait. */
+        /* This allows for a TLS handshake on a slow link. It is longer than our
+         * clients wait for an answer. */
         .request_limit = hf_span_ms(30000),
-        /* Longer than renewals are apart, so that each holder keeps its
-         * connection. */
+        /* This is longer than the interval between renewals, so that a lock
+         * holder keeps its connection. */
         .idle_limit = hf_span_ms(120000),
         .send_limit = hf_span_ms(15000),
     };
@@ -57,8 +66,8 @@ enum hf_err hf_server_new(const struct hf_server_options *options,
     return HF_ERR_OK;
 }
 
-/* Take the first connection that has something to do, while its rank has some
- * of this turn left. */
+/* Dequeue the next connection that has work to do. Queues that have used up
+ * their budget for this turn are skipped. Returns NULL if there is none. */
 static struct hf_conn *next_ready(struct hf_server *server)
 {
     for (int rank = 0; rank < HF_RANKS; rank++) {
@@ -67,9 +76,10 @@ static struct hf_conn *next_ready(struct hf_server *server)
 
         if (!conn || server->spent[rank] >= TURN_STEPS)
             continue;
-        server->spent[rank] += conn->tls && !conn->has_asked && !conn->is_lost
-                                   ? HANDSHAKE_STEPS
-                                   : 1;
+        if (conn->tls && !conn->has_asked && !conn->is_lost)
+            server->spent[rank] += HANDSHAKE_STEPS;
+        else
+            server->spent[rank]++;
         list->first = conn->next_ready;
         if (!list->first)
             list->last = NULL;
@@ -99,7 +109,7 @@ void hf_server_close(struct hf_server *server)
     hf_listener_close_all(server);
     for (int state = 0; state < HF_CONN_STATES; state++)
         while (server->states[state].first)
-            hf_conn_lose(server->states[state].first);
+            hf_conn_close(server->states[state].first);
     for (begin_turn(server); has_ready(server); begin_turn(server))
         hf_conn_free(next_ready(server));
     if (server->gone)
@@ -148,9 +158,9 @@ static struct hf_span limit_of(const struct hf_server *server,
     return HF_SPAN_FOREVER;
 }
 
-/* When the time of the first connection there is over. */
-static struct hf_time end_of(const struct hf_server *server,
-                             enum hf_conn_state state)
+/* Return when the oldest connection in this state times out. */
+static struct hf_time next_timeout(const struct hf_server *server,
+                                   enum hf_conn_state state)
 {
     const struct hf_conn *first = server->states[state].first;
 
@@ -165,14 +175,14 @@ struct hf_time hf_server_wake_at(const struct hf_server *server)
     if (has_ready(server))
         return (struct hf_time){0};
     for (int state = 0; state < HF_CONN_STATES; state++)
-        at = hf_time_min(at, end_of(server, state));
+        at = hf_time_min(at, next_timeout(server, state));
     return at;
 }
 
-static void end_late(struct hf_server *server, struct hf_time now)
+static void close_timed_out(struct hf_server *server, struct hf_time now)
 {
     for (int state = 0; state < HF_CONN_STATES; state++)
-        while (hf_time_reached(end_of(server, state), now)) {
+        while (hf_time_reached(next_timeout(server, state), now)) {
             struct hf_conn *conn = server->states[state].first;
 
             if (state != HF_CONN_ENDING && state != HF_CONN_IDLE)
@@ -183,13 +193,13 @@ static void end_late(struct hf_server *server, struct hf_time now)
             if (server->states[state].first != conn)
                 continue;
             if (state == HF_CONN_RECEIVING && conn->is_last)
-                hf_conn_end(conn, now);
+                hf_conn_shut_down(conn, now);
             else
-                hf_conn_lose(conn);
+                hf_conn_close(conn);
         }
 }
 
-/* ---- too many ----------------------------------------------------------- */
+/* ---- shutting down ------------------------------------------------------- */
 
 void hf_server_drain(struct hf_server *server, struct hf_time now)
 {
@@ -197,9 +207,10 @@ void hf_server_drain(struct hf_server *server, struct hf_time now)
                                                 HF_CONN_RECEIVING};
 
     server->is_draining = true;
-    hf_listener_empty_all(server, now);
+    hf_listener_accept_backlog(server, now);
     hf_listener_close_all(server);
-    /* See whether a request has just arrived; if not, `receive` closes. */
+    /* Try one more read on each of these connections, since a request may just
+     * have arrived. If none has, read_request closes the connection. */
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
         for (struct hf_conn *conn = server->states[states[i]].first; conn;
              conn = conn->after) {
@@ -216,9 +227,11 @@ bool hf_server_is_drained(const struct hf_server *server)
 
 /* ---- one connection ----------------------------------------------------- */
 
-/* Hand a complete request to the caller. */
-static bool ask(struct hf_conn *conn, const struct hf_http_message *request,
-                struct hf_time now)
+/* Prepare the exchange for a complete request. Returns true if the exchange is
+ * to be returned to the caller, and false if the client was refused. */
+static bool deliver_request(struct hf_conn *conn,
+                            const struct hf_http_message *request,
+                            struct hf_time now)
 {
     if (conn->tls && !conn->is_known) {
         enum hf_err err = hf_tls_conn_peer(conn->tls, &conn->peer);
@@ -231,26 +244,29 @@ static bool ask(struct hf_conn *conn, const struct hf_http_message *request,
             return false;
         }
         if (err) {
-            hf_conn_lose(conn);
+            hf_conn_close(conn);
             return false;
         }
         conn->is_known = true;
     }
     conn->server->count.requests++;
-    conn->server->newcomers[conn->peer.source] -= !conn->has_asked;
+    if (!conn->has_asked)
+        conn->server->newcomers[conn->peer.source]--;
     conn->has_asked = conn->is_with_caller = true;
     conn->exchange.request = request;
     conn->exchange.asked_at = now;
-    conn->exchange.news = HF_EXCHANGE_REQUEST;
-    hf_conn_settle(conn, now);
-    /* If the client has left already, that is the next news. */
+    conn->exchange.event = HF_EXCHANGE_REQUEST;
+    hf_conn_update_state(conn, now);
+    /* If the client has already hung up, process the connection again, so that
+     * the caller gets GONE next. */
     if (conn->is_hung_up)
         hf_conn_set_ready(conn);
     return true;
 }
 
-/* Read until there is a request. */
-static bool receive(struct hf_conn *conn, struct hf_time now)
+/* Read from the socket until a request is complete. Returns true if there is a
+ * request for the caller. */
+static bool read_request(struct hf_conn *conn, struct hf_time now)
 {
     struct hf_server *server = conn->server;
     const struct hf_http_limits *limits = &server->options.limits;
@@ -264,7 +280,7 @@ static bool receive(struct hf_conn *conn, struct hf_time now)
     for (int reads = 0;; reads++) {
         got = hf_http_read(&conn->reader, &request);
         if (got == HF_HTTP_WHOLE)
-            return ask(conn, request, now);
+            return deliver_request(conn, request, now);
         if (got == HF_HTTP_BAD) {
             server->count.refused++;
             hf_exchange_refuse(conn, conn->reader.status, conn->reader.why,
@@ -275,7 +291,9 @@ static bool receive(struct hf_conn *conn, struct hf_time now)
             hf_exchange_continue(conn, now);
         if (!conn->can_read || conn->is_lost)
             break;
-        if (reads == 2) { /* others have their turn in between */
+        if (reads == 2) {
+            /* Continue later, so that one connection cannot starve the
+             * others. */
             server->spent[HF_RANK_KNOWN] += 16;
             hf_conn_set_ready(conn);
             break;
@@ -287,37 +305,40 @@ static bool receive(struct hf_conn *conn, struct hf_time now)
         }
         if (done <= 0 ||
             hf_http_reader_add(&conn->reader, server->in, (size_t)done)) {
-            hf_conn_lose(conn);
+            hf_conn_close(conn);
             return false;
         }
-        /* A short read means that the socket is empty. More bytes, or the end,
-         * are a new event. */
+        /* After a short read the socket is empty. epoll reports a new event
+         * when more bytes arrive or the client closes. */
         if (!conn->tls && (size_t)done < room && !conn->is_hung_up)
             conn->can_read = false;
     }
-    hf_conn_settle(conn, now);
+    hf_conn_update_state(conn, now);
     if (server->is_draining && hf_http_reader_is_empty(&conn->reader))
-        hf_conn_end(conn, now);
+        hf_conn_shut_down(conn, now);
     return false;
 }
 
-/* Throw away what a client still sends after the last answer. */
-static void discard(struct hf_conn *conn)
+/* Read and discard what a client still sends after the last answer. */
+static void discard_input(struct hf_conn *conn)
 {
     ssize_t done = recv(conn->fd, conn->server->in, sizeof(conn->server->in),
                         MSG_DONTWAIT);
 
     if (done > 0)
-        hf_conn_set_ready(conn); /* others have their turn in between */
+        /* Read the rest later, so that other connections are served in
+         * between. */
+        hf_conn_set_ready(conn);
     else if (done == 0 || (errno != EAGAIN && errno != EINTR))
-        hf_conn_lose(conn);
+        hf_conn_close(conn);
 }
 
-/* Do what is possible. Returns whether there is news for the caller. */
-static bool run(struct hf_conn *conn, struct hf_time now)
+/* Do the I/O that is possible on this connection. Returns true if there is a
+ * new request for the caller. */
+static bool serve_connection(struct hf_conn *conn, struct hf_time now)
 {
     if (conn->state == HF_CONN_ENDING) {
-        discard(conn);
+        discard_input(conn);
         return false;
     }
     hf_conn_flush(conn, now);
@@ -325,32 +346,34 @@ static bool run(struct hf_conn *conn, struct hf_time now)
         return false;
     if (conn->is_with_caller) {
         if (conn->is_hung_up)
-            hf_conn_lose(conn);
+            hf_conn_close(conn);
         return false;
     }
     if (hf_conn_unsent(conn) > 0)
         return false;
     if (conn->is_last) {
-        hf_conn_end(conn, now);
+        hf_conn_shut_down(conn, now);
         return false;
     }
-    return receive(conn, now);
+    return read_request(conn, now);
 }
 
 /* ---- the loop ----------------------------------------------------------- */
 
-/* Ask the kernel what has happened. */
+/* Fetch a batch of events from epoll, queue their connections for processing,
+ * and accept new clients. */
 static void poll_all(struct hf_server *server, struct hf_time now)
 {
     struct epoll_event events[EVENTS_MAX];
     int count = epoll_wait(server->epoll, events, EVENTS_MAX, 0);
 
     server->polls = count < EVENTS_MAX ? TURN_POLLS : server->polls + 1;
-    /* Nothing may be freed before all events were seen. */
+    /* Handle the events of connections first. Accepting a client can close
+     * other connections, whose events must have been seen by then. */
     for (int i = 0; i < count; i++) {
         struct hf_conn *conn = events[i].data.ptr;
 
-        if (hf_listener_is_one(server, events[i].data.ptr))
+        if (hf_is_listener(server, events[i].data.ptr))
             continue;
         if (events[i].events & ~(uint32_t)EPOLLOUT)
             conn->can_read = true;
@@ -359,16 +382,17 @@ static void poll_all(struct hf_server *server, struct hf_time now)
         hf_conn_set_ready(conn);
     }
     for (int i = 0; i < count; i++)
-        if (hf_listener_is_one(server, events[i].data.ptr))
+        if (hf_is_listener(server, events[i].data.ptr))
             hf_listener_accept(server, events[i].data.ptr, now);
 }
 
-/* Do what is due at this time. Returns whether that gave us something to do. */
-static bool pass_time(struct hf_server *server, struct hf_time now)
+/* Enforce the time limits and the limit of buffered output, and end a pause in
+ * accepting. Returns true if this gave an idle server new work. */
+static bool enforce_limits(struct hf_server *server, struct hf_time now)
 {
     bool was_busy = has_ready(server);
 
-    end_late(server, now);
+    close_timed_out(server, now);
     while (server->unsent > server->options.unsent_bytes_max &&
            server->states[HF_CONN_SENDING].first)
         hf_conn_shed(server->states[HF_CONN_SENDING].first, now);
@@ -389,21 +413,22 @@ struct hf_exchange *hf_server_next(struct hf_server *server, struct hf_time now)
     for (;;) {
         conn = next_ready(server);
         if (!conn) {
-            /* First hear the clients: one may have done its part in time. */
+            /* Poll before enforcing the time limits, so that a client whose
+             * data arrived in time is not closed. */
             if (server->polls < TURN_POLLS) {
                 poll_all(server, now);
-            } else if (!pass_time(server, now)) {
+            } else if (!enforce_limits(server, now)) {
                 begin_turn(server);
                 return NULL;
             }
         } else if (!conn->is_lost) {
-            if (run(conn, now))
+            if (serve_connection(conn, now))
                 return &conn->exchange;
         } else if (!conn->is_with_caller) {
             hf_conn_free(conn);
         } else {
             server->gone = conn;
-            conn->exchange.news = HF_EXCHANGE_GONE;
+            conn->exchange.event = HF_EXCHANGE_GONE;
             return &conn->exchange;
         }
     }

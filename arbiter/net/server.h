@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An HTTP/1.1 server on Unix sockets, TLS and loopback. It knows nothing of
- * locks: requests come out of hf_server_next, and the caller answers each one
- * when it likes. Single-threaded, no callbacks, never blocks; time is an
- * argument. Errors of a client end its connection and concern nobody else. The
- * program must ignore SIGPIPE, because OpenSSL does not prevent it.
+ * An HTTP/1.1 server for Unix sockets, TLS, and plain TCP on loopback. It knows
+ * nothing about locks: hf_server_next returns requests, and the caller answers
+ * each of them whenever it is ready. The server is single-threaded, has no
+ * callbacks, never blocks, and gets the time as an argument. An error on one
+ * connection closes only that connection. The program must ignore SIGPIPE,
+ * because OpenSSL's writes can raise it.
  *
  *     for (;;) {
  *         while ((exchange = hf_server_next(server, now)))
- *             switch (exchange->news) ...
+ *             switch (exchange->event) ...
  *         wait until hf_server_fd is readable or hf_server_wake_at is reached
  *     }
  */
@@ -31,129 +32,128 @@ struct hf_tls;
 struct hf_server_options {
     struct hf_http_limits limits;
     /*
-     * When this many clients are connected, a new one takes the place of the
-     * one that has been idle for longest, else of one that needs more than a
-     * second for its request, else of the exchange that has been waiting for
-     * longest (hf_exchange_may_wait). Otherwise it has to queue.
+     * The limit of open connections. At this limit a new client replaces
+     * another connection: the one that has been idle for longest, or else one
+     * that has spent more than a second on sending its request, or else the
+     * oldest long poll (hf_exchange_may_wait). If there is no such connection,
+     * the new client waits in the kernel's backlog.
      */
     unsigned int connections_max;
-    /* Of these, places that waiting exchanges never take. */
+    /* How many of the connections_max connections are never given to long
+     * polls. */
     unsigned int connections_reserve;
-    /* Of all answers. Beyond it, who has read nothing for longest is cut off.
-     */
+    /* The limit for the buffered output of all connections together. Beyond it,
+     * the server closes the connection whose client has read nothing for
+     * longest. */
     size_t unsent_bytes_max;
-    struct hf_span request_limit; /* to connect and send a complete request */
-    struct hf_span idle_limit;    /* between two requests */
-    struct hf_span send_limit;    /* without the client reading anything */
+    struct hf_span request_limit; /* for the handshake and a whole request */
+    struct hf_span idle_limit;    /* for the pause between two requests */
+    struct hf_span send_limit;    /* for a client that reads no output */
 };
 
-/* Sensible values, each with its reason (server.c). */
+/* Set all options to their defaults. server.c gives the reasons for them. */
 void hf_server_options_init(struct hf_server_options *options);
 
-/* Errors: NOMEM, UNAVAILABLE (no descriptors are left). */
+/* Create a server that does not listen yet. The options are copied. Errors:
+ * NOMEM, UNAVAILABLE (out of descriptors). */
 enum hf_err hf_server_new(const struct hf_server_options *options,
                           struct hf_server **server, struct hf_error *error);
-/* Closes all connections, without answers; removes its Unix sockets. */
+/* Close all connections without answering them, remove the Unix sockets that
+ * the server created, and free it. `server` may be NULL. */
 void hf_server_close(struct hf_server *server);
 
 /* ---- where it listens --------------------------------------------------- */
 
-/*
- * Errors of these functions: USAGE (the address is invalid), DENIED, CONFIG
- * (the address cannot be used, or somebody listens there), NOMEM, UNAVAILABLE.
- */
-/* Replaces a socket that nobody listens on. `mode` as in chmod(2). */
+/* The functions in this section have these errors: USAGE (the address is
+ * invalid), DENIED, CONFIG (the address cannot be used, or is in use), NOMEM,
+ * UNAVAILABLE. */
+/* Listen on a Unix socket with the permissions `mode`. An existing socket file
+ * is replaced if no process listens on it. */
 enum hf_err hf_server_listen_unix(struct hf_server *server, const char *path,
                                   mode_t mode, struct hf_error *error);
-/*
- * `address` is numeric, IPv4 or IPv6. `tls` is borrowed until the server is
- * closed. Without it, only 127.0.0.0/8 and ::1 are accepted. Port 0 takes any
- * free port.
- */
+/* Listen on a numeric IPv4 or IPv6 address. Port 0 selects any free port. `tls`
+ * must outlive the server. If `tls` is NULL, the server speaks plain HTTP, and
+ * the address must be in 127.0.0.0/8 or be ::1. */
 enum hf_err hf_server_listen_tls(struct hf_server *server, const char *address,
                                  uint16_t port, struct hf_tls *tls,
                                  struct hf_error *error);
-/* Would that function accept the address? Nothing is opened. */
+/* Check whether hf_server_listen_tls would accept the address, without opening
+ * a socket. */
 enum hf_err hf_server_check_address(const char *address, uint16_t port,
                                     bool has_tls, struct hf_error *error);
-/*
- * Take over a listening socket, also if this fails. `tls` as above, and NULL
- * for a Unix socket. The file of a Unix socket is not removed.
- */
+/* Serve the listening socket `fd`. The server takes over `fd`, even if this
+ * fails. `tls` is as for hf_server_listen_tls, and must be NULL for a Unix
+ * socket. The server does not remove the file of such a socket. */
 enum hf_err hf_server_listen_fd(struct hf_server *server, int fd,
                                 struct hf_tls *tls, struct hf_error *error);
-/*
- * How many sockets did systemd hand to this process (LISTEN_FDS)? The first is
- * descriptor 3. Removes the variables, so that children do not believe them.
- */
+/* Return how many sockets systemd has passed to this process (LISTEN_FDS). The
+ * first is descriptor 3. This also removes the LISTEN_* variables from the
+ * environment, so that child processes do not inherit them. */
 int hf_server_handed(void);
 
 /* ---- the loop ----------------------------------------------------------- */
 
 /*
- * Do what can be done without waiting, and return an exchange with news, or
- * NULL. Call it until it returns NULL, which it does after a bounded amount of
- * work, whatever clients send.
+ * Do the I/O that is possible without blocking, and return the next exchange
+ * that has an event, or NULL. Call this until it returns NULL. That happens
+ * after a bounded amount of work, whatever the clients send; we call such a
+ * series of calls a "turn".
  */
 struct hf_exchange *hf_server_next(struct hf_server *server,
                                    struct hf_time now);
+/* Return a descriptor that is readable when hf_server_next has I/O to do. */
 int hf_server_fd(const struct hf_server *server);
-/* Has passed already if hf_server_next has something to do. */
+/* Return when hf_server_next must be called even if hf_server_fd is not
+ * readable. The time is in the past if there is work to do now. */
 struct hf_time hf_server_wake_at(const struct hf_server *server);
 
-/*
- * Stop listening, close idle connections, and the others after their answers.
- * The caller goes on with the loop until hf_server_is_drained, and answers
- * those that wait.
- */
+/* Begin a graceful shutdown: stop listening, close idle connections, and close
+ * each other connection after its answer. The caller keeps running its loop,
+ * and answers the open exchanges, until hf_server_is_drained. */
 void hf_server_drain(struct hf_server *server, struct hf_time now);
+/* Have all connections been closed after hf_server_drain? */
 bool hf_server_is_drained(const struct hf_server *server);
 
-/* Is the connection of an earlier exchange that could wait still open? */
+/* Is this connection still open? It works only for a connection on which
+ * hf_exchange_may_wait was called; for others it returns false. */
 bool hf_server_is_open(const struct hf_server *server, uint64_t connection);
 
 struct hf_server_count {
-    unsigned int connections; /* all of them */
+    unsigned int connections; /* open connections, in any state */
     unsigned int idle;
     unsigned int waiting; /* exchanges marked with hf_exchange_may_wait */
-    uint64_t accepted;    /* these are totals */
+    uint64_t accepted;    /* this and the following count since the start */
     uint64_t requests;
     uint64_t refused; /* invalid requests */
-    uint64_t late;    /* closed because a limit of time had passed */
-    uint64_t shed;    /* closed to make room */
+    uint64_t late;    /* connections closed because of a timeout */
+    uint64_t shed;    /* connections closed to make room for others */
 };
+/* Copy the server's statistics to *count. */
 void hf_server_count(const struct hf_server *server,
                      struct hf_server_count *count);
 
-/*
- * The groups of the client of a Unix socket, as of when it connected. Returns
- * how many there are; at most `max` are written. 0 for other clients.
- */
+/* Write the supplementary groups that the client of a Unix socket had when it
+ * connected to `to`, and return their number. Returns 0 for other clients, and
+ * if there are more than `max` groups. */
 size_t hf_exchange_groups(const struct hf_exchange *exchange, gid_t *to,
                           size_t max);
 
 /* ---- answers ------------------------------------------------------------ */
 
-/*
- * This ends the caller's use of the exchange. `headers` may be NULL. If an
- * answer cannot be sent, the connection is closed, which is all that could be
- * done about it.
- */
+/* Send the answer. The caller must not use the exchange afterwards. `headers`
+ * may be NULL. No error is returned: if the answer cannot be sent, the server
+ * closes the connection. */
 void hf_exchange_answer(struct hf_exchange *exchange, int status,
                         const struct hf_http_header *headers, const void *body,
                         size_t body_size, struct hf_time now);
-/*
- * The answer may take long, and the client can cope with being cut off: it may
- * be told to come back later (503) to make room for others. The body of the
- * request is freed.
- */
+/* Mark the exchange as a long poll: its answer may take long, and its client
+ * can retry. The server may answer it with 503 to make room for other clients.
+ * This frees the body of the request. */
 void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now);
 
-/*
- * Count the connection in *counter for as long as it is open, unless it is
- * counted already. False: *counter has reached `most`, and the connection is
- * closed after this answer.
- */
+/* Count the connection in *counter for as long as it is open, unless it is
+ * already counted. Returns false if *counter has reached `most`; the connection
+ * is then closed after this answer. */
 bool hf_exchange_count(struct hf_exchange *exchange, unsigned int *counter,
                        unsigned int most);
 

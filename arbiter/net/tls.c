@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The server side of TLS, with OpenSSL; see tls.h. */
 #include "arbiter/net/tls.h"
 
 #include <errno.h>
@@ -14,19 +15,17 @@
 #include "arbiter/net/tls_name.h"
 #include "base/fnv.h"
 
-/*
- * A client that comes back within this time need not prove again who it is,
- * which halves the cost of a connection. Its certificate must still be valid.
- */
+/* For this long a client can resume its TLS session, which halves the cost of a
+ * new connection. Its certificate must still be valid when it resumes. */
 enum { RESUME_SECONDS = 3600 };
 
 struct hf_tls {
     SSL_CTX *context;
     char *chain;
     char *key;
-    char *client_ca; /* or NULL */
+    char *client_ca; /* may be NULL */
     bool is_required;
-    uint64_t version; /* of the files, when they were last read */
+    uint64_t version; /* version_of_files when they were last read */
 };
 
 struct hf_tls_conn {
@@ -36,9 +35,10 @@ struct hf_tls_conn {
 
 /* ---- files -------------------------------------------------------------- */
 
-/* Why OpenSSL refused a file. Its first error is the most precise one. */
-static enum hf_err refuse(const char *path, const char *what,
-                          struct hf_error *error)
+/* Set `error` for a file that OpenSSL has rejected. The message uses the first
+ * error in OpenSSL's queue, which is the most specific. */
+static enum hf_err file_error(const char *path, const char *what,
+                              struct hf_error *error)
 {
     unsigned long code = ERR_peek_error();
     const char *why = ERR_reason_error_string(code);
@@ -50,7 +50,8 @@ static enum hf_err refuse(const char *path, const char *what,
                         why ? why : "no reason given");
 }
 
-/* OpenSSL's own messages do not tell a missing file from a broken one. */
+/* Check that the file can be opened. OpenSSL's own messages do not distinguish
+ * a missing file from a malformed one. */
 static enum hf_err check_readable(const char *path, struct hf_error *error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
@@ -63,8 +64,9 @@ static enum hf_err check_readable(const char *path, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static enum hf_err load_own(const struct hf_tls *tls, SSL_CTX *context,
-                            struct hf_error *error)
+static enum hf_err load_server_certificate(const struct hf_tls *tls,
+                                           SSL_CTX *context,
+                                           struct hf_error *error)
 {
     enum hf_err err = check_readable(tls->chain, error);
 
@@ -72,16 +74,19 @@ static enum hf_err load_own(const struct hf_tls *tls, SSL_CTX *context,
         err = check_readable(tls->key, error);
     if (err)
         return err;
-    /* Or OpenSSL asks for the password of a key on the terminal. */
+    /* Supply an empty password. Otherwise OpenSSL would prompt on the terminal
+     * for the password of an encrypted key. */
     SSL_CTX_set_default_passwd_cb_userdata(context, (void *)(uintptr_t) "");
     if (SSL_CTX_use_certificate_chain_file(context, tls->chain) != 1)
-        return refuse(tls->chain, "this is not a certificate in PEM", error);
-    /* This also compares the key with the certificate. */
+        return file_error(tls->chain, "this is not a certificate in PEM",
+                          error);
+    /* This call also checks that the key matches the certificate. */
     if (SSL_CTX_use_PrivateKey_file(context, tls->key, SSL_FILETYPE_PEM) != 1)
-        return refuse(tls->key,
-                      "this is not the private key of the certificate, in PEM "
-                      "and without a password",
-                      error);
+        return file_error(
+            tls->key,
+            "this is not the private key of the certificate, in PEM "
+            "and without a password",
+            error);
     return HF_ERR_OK;
 }
 
@@ -99,8 +104,8 @@ static enum hf_err load_client_ca(const struct hf_tls *tls, SSL_CTX *context,
     names = SSL_load_client_CA_file(tls->client_ca);
     if (!names || SSL_CTX_load_verify_file(context, tls->client_ca) != 1) {
         sk_X509_NAME_pop_free(names, X509_NAME_free);
-        return refuse(tls->client_ca, "this is not a certificate in PEM",
-                      error);
+        return file_error(tls->client_ca, "this is not a certificate in PEM",
+                          error);
     }
     SSL_CTX_set_client_CA_list(context, names);
     SSL_CTX_set_verify(
@@ -111,7 +116,7 @@ static enum hf_err load_client_ca(const struct hf_tls *tls, SSL_CTX *context,
     return HF_ERR_OK;
 }
 
-/* A number that changes with any of the files. */
+/* Return a hash of the files' metadata, which changes when any file changes. */
 static uint64_t version_of_files(const struct hf_tls *tls)
 {
     const char *const paths[] = {tls->chain, tls->key, tls->client_ca};
@@ -140,7 +145,8 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     enum hf_err err;
 
-    /* Before they are read, so that a change meanwhile is noticed. */
+    /* Record the version before reading the files, so that a change during the
+     * read causes another reload. */
     tls->version = version_of_files(tls);
     if (!context ||
         SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
@@ -154,22 +160,24 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION |
                                            SSL_OP_NO_COMPRESSION |
                                            SSL_OP_CIPHER_SERVER_PREFERENCE);
-    /* Idle connections then need no buffers. */
+    /* With RELEASE_BUFFERS, idle connections hold no buffers. */
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS |
                                         SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    /* Sessions are in tickets, which the clients keep. A reload makes new keys
-     * for the tickets, so a removed CA is forgotten at once. */
+    /* The server caches no TLS sessions; clients keep them as session tickets.
+     * A reload creates new ticket keys, so a client of a CA that was removed
+     * cannot resume its session. */
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_timeout(context, RESUME_SECONDS);
-    err = load_own(tls, context, error);
+    err = load_server_certificate(tls, context, error);
     if (!err)
         err = load_client_ca(tls, context, error);
     if (err) {
         SSL_CTX_free(context);
         return err;
     }
-    /* Existing connections keep the old one alive. */
+    /* OpenSSL counts references, so existing connections keep the old context
+     * alive. */
     SSL_CTX_free(tls->context);
     tls->context = context;
     return HF_ERR_OK;
@@ -255,8 +263,9 @@ void hf_tls_conn_free(struct hf_tls_conn *conn)
     free(conn);
 }
 
-/* The result of a call that transferred nothing. */
-static ssize_t result(const struct hf_tls_conn *conn, int code)
+/* Convert the result of a failed SSL_read_ex or SSL_write_ex to -errno, or to 0
+ * if the client has closed the connection. */
+static ssize_t result_of_failure(const struct hf_tls_conn *conn, int code)
 {
     int kind = SSL_get_error(conn->ssl, code);
 
@@ -281,7 +290,7 @@ ssize_t hf_tls_conn_read(struct hf_tls_conn *conn, void *to, size_t size)
 
     ERR_clear_error();
     code = SSL_read_ex(conn->ssl, to, size, &done);
-    return code > 0 ? (ssize_t)done : result(conn, code);
+    return code > 0 ? (ssize_t)done : result_of_failure(conn, code);
 }
 
 ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
@@ -292,7 +301,7 @@ ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
 
     ERR_clear_error();
     code = SSL_write_ex(conn->ssl, from, size, &done);
-    return code > 0 ? (ssize_t)done : result(conn, code);
+    return code > 0 ? (ssize_t)done : result_of_failure(conn, code);
 }
 
 void hf_tls_conn_end(struct hf_tls_conn *conn)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The server's side of TLS, version 1.2 or later, with OpenSSL: certificates
- * from files, and connections on sockets that do not block. Only tls.c uses
- * OpenSSL. It knows nothing of HTTP.
+ * The server side of TLS 1.2 or later, implemented with OpenSSL. It reads
+ * certificates from files, and runs TLS on non-blocking sockets. It knows
+ * nothing about HTTP, and its callers need no OpenSSL headers.
  */
 #ifndef ARBITER_NET_TLS_H
 #define ARBITER_NET_TLS_H
@@ -15,60 +15,67 @@
 #include "arbiter/platform/peer.h"
 #include "base/err.h"
 
-/* PEM files. The paths are copied. */
+/* The paths of the PEM files. hf_tls_new copies the strings. */
 struct hf_tls_files {
-    const char *chain;     /* the server's certificate, then its issuers */
-    const char *key;       /* the private key of the certificate */
-    const char *client_ca; /* who signs client certificates; NULL: none asked */
-    bool is_required;      /* refuse clients that have no certificate */
+    const char *chain; /* the server's certificate, then its issuers */
+    const char *key;   /* the private key of the certificate */
+    /* The CAs that sign client certificates. If NULL, clients are not asked for
+     * a certificate. */
+    const char *client_ca;
+    bool is_required; /* refuse clients that have no certificate */
 };
 
 struct hf_tls;
 
-/*
- * Errors, each with the name of the file: CONFIG (missing, not PEM, the key is
- * not that of the certificate), DENIED (not readable), NOMEM.
- */
+/* Read the files and create a TLS configuration. Errors, whose messages name
+ * the file: CONFIG (it is missing or not PEM, or the key does not match the
+ * certificate), DENIED (it is not readable), NOMEM. */
 enum hf_err hf_tls_new(const struct hf_tls_files *files, struct hf_tls **tls,
                        struct hf_error *error);
-/*
- * Read the files again. New connections use what they contain now; existing
- * ones are left alone. After an error (as above) nothing has changed.
- */
+/* Read the files again. New connections use the new contents, and existing
+ * connections are not affected. The errors are those of hf_tls_new; after an
+ * error the old certificates stay in use. */
 enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error);
-/* Has a file been rewritten, replaced or swapped by a link since the last try
- * to read it? This takes a stat(2) for each. */
+/* Has any of the files changed since the last attempt to read them? This also
+ * detects a replaced file and a changed symbolic link. It costs one stat(2) for
+ * each file. */
 bool hf_tls_has_changed(const struct hf_tls *tls);
-/* Seconds since 1970 at which the server's own certificate becomes valid, and
- * at which it expires. */
+/* Return when the server's certificate becomes valid, and when it expires, in
+ * seconds since 1970. */
 int64_t hf_tls_issued(const struct hf_tls *tls);
 int64_t hf_tls_expires(const struct hf_tls *tls);
-/* Connections may outlive it. */
+/* Free the configuration. Connections that use it may stay open. `tls` may be
+ * NULL. */
 void hf_tls_free(struct hf_tls *tls);
 
 /* ---- connections: for net/server ---------------------------------------- */
 
 struct hf_tls_conn;
 
-/* The caller keeps the socket and closes it. NULL: out of memory. */
+/* Start the server side of TLS on the socket `fd`. The caller still owns the
+ * socket and must close it. Returns NULL if out of memory. */
 struct hf_tls_conn *hf_tls_conn_new(struct hf_tls *tls, int fd);
+/* Free the TLS state of a connection. `conn` may be NULL. */
 void hf_tls_conn_free(struct hf_tls_conn *conn);
 /*
- * Like recv(2) and send(2), but they return -errno: -EAGAIN if the socket has
- * to become readable or writable first, -EPROTO for everything that is wrong
- * with TLS. They also do the handshake. After -EAGAIN, write the same bytes
- * again (they may have moved, and more may follow).
+ * These work like recv(2) and send(2), and also perform the handshake. On
+ * failure they return -errno: -EAGAIN if the socket must become readable or
+ * writable first, and -EPROTO for any TLS error. After -EAGAIN from a write,
+ * the next write must begin with the same bytes; they may be at another
+ * address, and more bytes may follow them.
  */
 ssize_t hf_tls_conn_read(struct hf_tls_conn *conn, void *to, size_t size);
 ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
                           size_t size);
-/* Tell the client that nothing follows, without waiting. After this only the
- * names are left. */
+/* Send close_notify, without waiting for the client's reply. The connection
+ * cannot be read or written afterwards, but the names from hf_tls_conn_peer
+ * stay valid. */
 void hf_tls_conn_end(struct hf_tls_conn *conn);
 /*
- * Fill in the names, after the handshake. The text belongs to the connection.
- * Errors: NOMEM, DENIED (the certificate has expired since the session that it
- * resumes, or its names are not acceptable).
+ * After the handshake, copy the names and dates of the client certificate to
+ * `peer`. The strings belong to the connection. Errors: NOMEM; DENIED (the
+ * names are not acceptable, or the client has resumed a TLS session whose
+ * certificate has since expired).
  */
 enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The built-in certificate authority, with OpenSSL; see tls_ca.h. */
 #include "arbiter/net/tls_ca.h"
 
 #include <errno.h>
@@ -22,10 +23,12 @@
 #include "base/file.h"
 
 /*
- * OWN_DAYS: there is no reason to change the certificate of the arbiter often:
- * whoever steals it also gets the authority beside it. HOST_DAYS: an expired
- * certificate stops all jobs of a host, which does more harm than a stolen one
- * that can only take locks. EARLY: for hosts whose clock is slow.
+ * OWN_DAYS, the lifetime of the arbiter's certificate, is long because rotation
+ * would not help: whoever can steal its key can also steal the CA's key from
+ * the same folder. HOST_DAYS is long because an expired certificate stops all
+ * jobs of a host, which does more harm than a stolen certificate that can only
+ * take locks. Certificates are backdated by EARLY_SECONDS for hosts whose
+ * clocks are behind.
  */
 enum {
     CA_DAYS = 7300,
@@ -38,7 +41,7 @@ enum {
 
 #define BEGIN_CERTIFICATE "-----BEGIN CERTIFICATE-----"
 
-/* A certificate with its key. Starts zeroed. */
+/* A certificate and its private key. Initialize both to NULL. */
 struct pair {
     X509 *certificate;
     EVP_PKEY *key;
@@ -51,9 +54,9 @@ static void pair_clear(struct pair *pair)
     *pair = (struct pair){NULL, NULL};
 }
 
-/* After a failure of OpenSSL with valid input, only memory can be the reason.
- */
-static enum hf_err failed(struct hf_error *error, const char *what)
+/* Report a failure of OpenSSL as NOMEM. Our input to OpenSSL is valid, so lack
+ * of memory is the only possible cause. */
+static enum hf_err openssl_error(struct hf_error *error, const char *what)
 {
     unsigned long code = ERR_get_error();
     const char *why = ERR_reason_error_string(code);
@@ -65,7 +68,8 @@ static enum hf_err failed(struct hf_error *error, const char *what)
 
 /* ---- certificates -------------------------------------------------------- */
 
-static bool extend(X509 *certificate, X509 *issuer, int nid, const char *value)
+static bool add_extension(X509 *certificate, X509 *issuer, int nid,
+                          const char *value)
 {
     X509V3_CTX context;
     X509_EXTENSION *extension;
@@ -81,7 +85,7 @@ static bool extend(X509 *certificate, X509 *issuer, int nid, const char *value)
 static bool set_serial(X509 *certificate)
 {
     BIGNUM *number = BN_new();
-    /* 20 bytes at most, and positive (RFC 5280). */
+    /* RFC 5280 requires a positive serial number of at most 20 bytes. */
     bool is_done =
         number && BN_rand(number, 159, -1, 0) == 1 &&
         BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate));
@@ -99,15 +103,16 @@ static bool is_address(const char *name)
     return address != NULL;
 }
 
-/* What the certificate is for. */
+/* Describes a certificate that is to be issued. */
 struct purpose {
     const char *common_name;
-    const char *extended; /* or NULL */
+    const char *extended; /* the extended key usage, or NULL */
     const char *host;     /* name or address of a server, or NULL */
     int days;
     bool is_ca;
-    /* Seconds since 1970, instead of `days` from yesterday. A revocation goes
-     * by the time from which a certificate is valid. */
+    /* The period of validity, in seconds since 1970. If `from` is 0, it begins
+     * EARLY_SECONDS ago; if `until` is 0, it ends in `days`. Host certificates
+     * set `from`, because revocations are compared with that time. */
     time_t from;
     time_t until;
 };
@@ -123,7 +128,8 @@ static bool set_lifetime(X509 *certificate, const struct purpose *purpose)
            ASN1_TIME_set(X509_getm_notAfter(certificate), until);
 }
 
-static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
+static bool fill_certificate(X509 *certificate, const struct purpose *purpose,
+                             X509 *issuer)
 {
     X509_NAME *name = X509_get_subject_name(certificate);
     char names[HF_HOST_NAME_SIZE + 8];
@@ -138,42 +144,47 @@ static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
                (const unsigned char *)purpose->common_name, -1, -1, 0) == 1 &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) ==
                1 &&
-           extend(certificate, issuer, NID_basic_constraints,
-                  purpose->is_ca ? "critical,CA:TRUE,pathlen:0"
-                                 : "critical,CA:FALSE") &&
-           extend(certificate, issuer, NID_key_usage,
-                  purpose->is_ca ? "critical,keyCertSign,cRLSign"
-                                 : "critical,digitalSignature") &&
-           extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
-           extend(certificate, issuer, NID_authority_key_identifier,
-                  "keyid:always") &&
-           (!purpose->extended || extend(certificate, issuer, NID_ext_key_usage,
-                                         purpose->extended)) &&
+           add_extension(certificate, issuer, NID_basic_constraints,
+                         purpose->is_ca ? "critical,CA:TRUE,pathlen:0"
+                                        : "critical,CA:FALSE") &&
+           add_extension(certificate, issuer, NID_key_usage,
+                         purpose->is_ca ? "critical,keyCertSign,cRLSign"
+                                        : "critical,digitalSignature") &&
+           add_extension(certificate, issuer, NID_subject_key_identifier,
+                         "hash") &&
+           add_extension(certificate, issuer, NID_authority_key_identifier,
+                         "keyid:always") &&
+           (!purpose->extended ||
+            add_extension(certificate, issuer, NID_ext_key_usage,
+                          purpose->extended)) &&
            (!purpose->host ||
-            extend(certificate, issuer, NID_subject_alt_name, names));
+            add_extension(certificate, issuer, NID_subject_alt_name, names));
 }
 
-/* Certify to->key, or a new key if that is NULL. `by` NULL: it signs itself. */
-static enum hf_err make(const struct purpose *purpose, const struct pair *by,
-                        struct pair *to, struct hf_error *error)
+/* Issue to->certificate for to->key, generating the key first if it is NULL.
+ * `by` is the issuer, or NULL for a self-signed certificate. */
+static enum hf_err issue_certificate(const struct purpose *purpose,
+                                     const struct pair *by, struct pair *to,
+                                     struct hf_error *error)
 {
     if (!to->key)
         to->key = EVP_EC_gen("P-256");
     to->certificate = X509_new();
     if (to->key && to->certificate &&
         X509_set_pubkey(to->certificate, to->key) == 1 &&
-        fill(to->certificate, purpose,
-             by ? by->certificate : to->certificate) &&
+        fill_certificate(to->certificate, purpose,
+                         by ? by->certificate : to->certificate) &&
         X509_sign(to->certificate, by ? by->key : to->key, EVP_sha256()) > 0)
         return HF_ERR_OK;
     pair_clear(to);
-    return failed(error, "a certificate");
+    return openssl_error(error, "a certificate");
 }
 
 /* ---- files --------------------------------------------------------------- */
 
-/* Append what `write` puts into a BIO. */
-static enum hf_err take_bio(BIO *bio, bool is_written, struct hf_buf *to)
+/* If `is_written`, append the contents of a memory BIO to `to`. Frees the BIO
+ * in any case. */
+static enum hf_err append_bio(BIO *bio, bool is_written, struct hf_buf *to)
 {
     char *data = NULL;
     long size = bio ? BIO_get_mem_data(bio, &data) : 0;
@@ -189,24 +200,25 @@ static enum hf_err add_certificate(X509 *certificate, struct hf_buf *to)
 {
     BIO *bio = BIO_new(BIO_s_mem());
 
-    return take_bio(bio, bio && PEM_write_bio_X509(bio, certificate) == 1, to);
+    return append_bio(bio, bio && PEM_write_bio_X509(bio, certificate) == 1,
+                      to);
 }
 
 static enum hf_err add_key(EVP_PKEY *key, struct hf_buf *to)
 {
     BIO *bio = BIO_new(BIO_s_secmem());
 
-    return take_bio(bio,
-                    bio && PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL,
-                                                         0, NULL, NULL) == 1,
-                    to);
+    return append_bio(bio,
+                      bio && PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL,
+                                                           0, NULL, NULL) == 1,
+                      to);
 }
 
 static enum hf_err add_pair(const struct pair *pair, struct hf_buf *to,
                             struct hf_error *error)
 {
     return add_certificate(pair->certificate, to) || add_key(pair->key, to)
-               ? failed(error, "a file")
+               ? openssl_error(error, "a file")
                : HF_ERR_OK;
 }
 
@@ -217,23 +229,24 @@ void hf_tls_pem_clear(struct hf_buf *pem)
     hf_buf_clear(pem);
 }
 
-static enum hf_err save(int folder, const char *path, const char *name,
-                        const struct pair *pair, struct hf_error *error)
+static enum hf_err save_pair(int folder, const char *path, const char *name,
+                             const struct pair *pair, struct hf_error *error)
 {
     struct hf_buf bytes = HF_BUF_INIT(PEM_MAX);
     enum hf_err err;
-    int errnum;
+    int errnum = 0;
 
     err = add_pair(pair, &bytes, error);
-    errnum =
-        err ? 0 : hf_file_write(folder, name, &bytes, 0600, HF_FILE_DURABLE);
+    if (!err)
+        errnum = hf_file_write(folder, name, &bytes, 0600, HF_FILE_DURABLE);
     hf_tls_pem_clear(&bytes);
     return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                        "cannot write %s/%s", path, name)
                   : err;
 }
 
-/* Read the next certificate and its key. False: `pair` is empty. */
+/* Read the next certificate and its private key. Returns false, and leaves
+ * `pair` empty, if either is missing or they do not match. */
 static bool read_pair(BIO *from, struct pair *pair)
 {
     pair->certificate = from ? PEM_read_bio_X509(from, NULL, NULL, NULL) : NULL;
@@ -245,12 +258,15 @@ static bool read_pair(BIO *from, struct pair *pair)
     return pair->key != NULL;
 }
 
-/* Read the first pair of a file. With `all`, read the last one instead, and
- * append every certificate to `all`. A file that does not exist leaves `pair`
- * empty. */
-static enum hf_err load(int folder, const char *path, const char *name,
-                        struct pair *pair, struct hf_buf *all,
-                        struct hf_error *error)
+/*
+ * Read a certificate and its key from a file. If `all` is NULL, `pair` gets the
+ * first pair in the file. Otherwise it gets the last pair, and every
+ * certificate in the file is appended to `all`. A missing file is not an error,
+ * and leaves `pair` empty.
+ */
+static enum hf_err load_pair(int folder, const char *path, const char *name,
+                             struct pair *pair, struct hf_buf *all,
+                             struct hf_error *error)
 {
     int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     int errnum = fd < 0 ? errno : 0;
@@ -287,7 +303,8 @@ static enum hf_err load(int folder, const char *path, const char *name,
                                     path, name);
 }
 
-/* Open the folder and keep others out until it is closed. */
+/* Create the folder if necessary, open it, and take an exclusive flock on it.
+ * Returns the descriptor, or -1 after setting `error`. */
 static int open_folder(const char *path, struct hf_error *error)
 {
     int fd;
@@ -316,7 +333,7 @@ static enum hf_err make_authority(const char *name, struct pair *to,
     const struct purpose purpose = {
         .common_name = name, .days = CA_DAYS, .is_ca = true};
 
-    return make(&purpose, NULL, to, error);
+    return issue_certificate(&purpose, NULL, to, error);
 }
 
 enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
@@ -331,21 +348,24 @@ enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
     return err;
 }
 
-static enum hf_err need_authority(int folder, const char *path,
-                                  struct pair *authority,
-                                  struct hf_error *error)
+static enum hf_err ensure_authority(int folder, const char *path,
+                                    struct pair *authority,
+                                    struct hf_error *error)
 {
     enum hf_err err =
-        load(folder, path, HF_TLS_CA_FILE, authority, NULL, error);
+        load_pair(folder, path, HF_TLS_CA_FILE, authority, NULL, error);
 
     if (err || authority->certificate)
         return err;
     err = make_authority(HF_TLS_CA_NAME, authority, error);
-    return err ? err : save(folder, path, HF_TLS_CA_FILE, authority, error);
+    return err ? err
+               : save_pair(folder, path, HF_TLS_CA_FILE, authority, error);
 }
 
-/* Is this certificate still good for the name? */
-static bool suits(X509 *own, const struct pair *authority, const char *name)
+/* Can the arbiter keep this certificate? It must be for `name`, be signed by
+ * the CA, and not expire soon. */
+static bool is_still_usable(X509 *own, const struct pair *authority,
+                            const char *name)
 {
     time_t soon = time(NULL) + RENEW_DAYS * 86400;
     bool is_named = is_address(name)
@@ -358,9 +378,10 @@ static bool suits(X509 *own, const struct pair *authority, const char *name)
            X509_cmp_time(X509_get0_notAfter(own), &soon) > 0;
 }
 
-static enum hf_err need_own(int folder, const char *path,
-                            const struct pair *authority, const char *name,
-                            struct hf_error *error)
+static enum hf_err ensure_server_certificate(int folder, const char *path,
+                                             const struct pair *authority,
+                                             const char *name,
+                                             struct hf_error *error)
 {
     const struct purpose purpose = {
         .common_name = "Holdfast arbiter",
@@ -376,13 +397,13 @@ static enum hf_err need_own(int folder, const char *path,
                             "address: \"%.80s\" is not the name or IP address "
                             "of a host",
                             name);
-    err = load(folder, path, HF_TLS_OWN_FILE, &own, NULL, error);
-    if (!err &&
-        (!own.certificate || !suits(own.certificate, authority, name))) {
+    err = load_pair(folder, path, HF_TLS_OWN_FILE, &own, NULL, error);
+    if (!err && (!own.certificate ||
+                 !is_still_usable(own.certificate, authority, name))) {
         pair_clear(&own);
-        err = make(&purpose, authority, &own, error);
+        err = issue_certificate(&purpose, authority, &own, error);
         if (!err)
-            err = save(folder, path, HF_TLS_OWN_FILE, &own, error);
+            err = save_pair(folder, path, HF_TLS_OWN_FILE, &own, error);
     }
     pair_clear(&own);
     return err;
@@ -397,9 +418,9 @@ enum hf_err hf_tls_ca_prepare(const char *path, const char *name,
 
     if (folder < 0)
         return error->code;
-    err = need_authority(folder, path, &authority, error);
+    err = ensure_authority(folder, path, &authority, error);
     if (!err)
-        err = need_own(folder, path, &authority, name, error);
+        err = ensure_server_certificate(folder, path, &authority, name, error);
     pair_clear(&authority);
     (void)close(folder);
     return err;
@@ -407,8 +428,9 @@ enum hf_err hf_tls_ca_prepare(const char *path, const char *name,
 
 /* ---- hosts --------------------------------------------------------------- */
 
-/* As `load`, for the CA, which must exist. Its file is only ever replaced as a
- * whole, so this takes no lock, and never waits for another process. */
+/* Like load_pair, for the CA's file, which must exist. The file is only ever
+ * replaced atomically, so this takes no lock and never waits for another
+ * process. */
 static enum hf_err load_authority(const char *path, struct pair *authority,
                                   struct hf_buf *all, struct hf_error *error)
 {
@@ -418,7 +440,7 @@ static enum hf_err load_authority(const char *path, struct pair *authority,
     if (folder < 0)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errno, "cannot open %s",
                                   path);
-    err = load(folder, path, HF_TLS_CA_FILE, authority, all, error);
+    err = load_pair(folder, path, HF_TLS_CA_FILE, authority, all, error);
     (void)close(folder);
     if (!err && !authority->key)
         err = hf_error_set(error, HF_ERR_CONFIG, "%s has no CA", path);
@@ -442,11 +464,11 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
     hf_assert(hf_is_host_name(host));
     err = load_authority(path, &authority, &trusted, error);
     if (!err)
-        err = make(&purpose, &authority, &pair, error);
+        err = issue_certificate(&purpose, &authority, &pair, error);
     if (!err &&
         (add_certificate(pair.certificate, to) ||
          hf_buf_add(to, trusted.data, trusted.size) || add_key(pair.key, to)))
-        err = failed(error, "a certificate");
+        err = openssl_error(error, "a certificate");
     hf_buf_clear(&trusted);
     pair_clear(&authority);
     pair_clear(&pair);
@@ -523,12 +545,13 @@ enum hf_err hf_tls_ca_fingerprint(const char *path, uint8_t to[HF_SHA256_SIZE],
     enum hf_err err = load_authority(path, &authority, NULL, error);
 
     if (!err && X509_digest(authority.certificate, EVP_sha256(), to, NULL) != 1)
-        err = failed(error, "a fingerprint");
+        err = openssl_error(error, "a fingerprint");
     pair_clear(&authority);
     return err;
 }
 
-/* NULL: it is not a point on the curve. */
+/* Convert the host's public key for OpenSSL. Returns NULL if it is not a point
+ * on the curve P-256. */
 static EVP_PKEY *public_key_of(const struct hf_host *host)
 {
     char curve[] = "P-256";
@@ -549,7 +572,8 @@ static EVP_PKEY *public_key_of(const struct hf_host *host)
     return key;
 }
 
-/* Cut PEM text into its certificates. False: no memory, or one is too long. */
+/* Append each certificate in the PEM text to out->certificates. Returns false
+ * if out of memory, or if a certificate is too long. */
 static bool split_certificates(const char *pem, struct hf_enrollment_out *out)
 {
     while (*pem) {
@@ -588,11 +612,11 @@ enum hf_err hf_tls_ca_certify(const char *path, struct hf_enrollment_out *out,
                             "the public key is not a point on the curve P-256");
     err = load_authority(path, &authority, &trusted, error);
     if (!err)
-        err = make(&purpose, &authority, &pair, error);
+        err = issue_certificate(&purpose, &authority, &pair, error);
     if (!err && (add_certificate(pair.certificate, &own) ||
                  !split_certificates(own.data, out) ||
                  !split_certificates(trusted.data, out)))
-        err = failed(error, "a certificate");
+        err = openssl_error(error, "a certificate");
     hf_buf_clear(&own);
     hf_buf_clear(&trusted);
     pair_clear(&authority);
@@ -617,14 +641,15 @@ enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
     struct pair pair = {NULL, NULL};
     enum hf_err err;
 
-    err = read_pair(bio, &authority)
-              ? make(&purpose, &authority, &pair, error)
-              : hf_error_set(error, HF_ERR_CONFIG,
-                             "a CA lacks its certificate or its key");
+    if (read_pair(bio, &authority))
+        err = issue_certificate(&purpose, &authority, &pair, error);
+    else
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "a CA lacks its certificate or its key");
     if (!err)
         err = add_pair(&pair, to, error);
     if (!err && ca && add_certificate(authority.certificate, ca))
-        err = failed(error, "a file");
+        err = openssl_error(error, "a file");
     BIO_free(bio);
     pair_clear(&authority);
     pair_clear(&pair);

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A certificate authority for teams that have none: it signs the certificate of
- * each arbiter and those of the hosts. It lives in a folder of the arbiter, in
- * two files that each contain a certificate and then its private key:
- * authority.pem and arbiter.pem. Keys are ECDSA P-256.
+ * The built-in certificate authority (CA), for teams that have no CA of their
+ * own. It signs the certificates of the arbiters and of the hosts. Its state is
+ * a folder with two files, authority.pem for the CA and arbiter.pem for this
+ * arbiter. Each file contains a certificate followed by its private key. All
+ * keys are ECDSA P-256.
  *
- * While the CA is being replaced, authority.pem has the old one and then the
- * new one. Both are trusted. The first signs for arbiters, the last for hosts.
+ * While the CA is being replaced, authority.pem contains the old CA followed by
+ * the new CA, and both are trusted. The first CA in the file signs for
+ * arbiters, and the last signs for hosts.
  */
 #ifndef ARBITER_NET_TLS_CA_H
 #define ARBITER_NET_TLS_CA_H
@@ -23,53 +25,62 @@
 #define HF_TLS_OWN_FILE "arbiter.pem"
 
 /*
- * Create what is missing: the folder (its parent must exist), the authority,
- * and a certificate for `name`, the host name or IP address of the arbiter. The
- * certificate is replaced if it is for another name or about to expire. Several
- * processes may do this at once. Errors: CONFIG (a file is not what it should
- * be, or `name` is invalid), DENIED, UNAVAILABLE (cannot write), NOMEM.
+ * Create whatever is missing: the folder (its parent must exist), the CA, and a
+ * server certificate for `name`, which is the host name or IP address of the
+ * arbiter. An existing server certificate is replaced if it is for another
+ * name, is from another CA, or expires within 30 days. Several processes may
+ * call this concurrently. Errors: CONFIG (a file is malformed, or `name` is
+ * invalid), DENIED, UNAVAILABLE (a write failed), NOMEM.
  */
 enum hf_err hf_tls_ca_prepare(const char *folder, const char *name,
                               struct hf_error *error);
 
 /*
- * Make the credentials of a host, whose name becomes the common name. Appends,
- * as PEM: its certificate, those of the CAs, and its key. Call
- * hf_tls_ca_prepare before, and check the name with hf_is_host_name. Errors: as
- * above.
+ * Create a key and a certificate with the common name `host`. Appends, as PEM,
+ * the host's certificate, the certificates of the CAs, and the host's key.
+ * hf_tls_ca_prepare must have been called, and `host` must satisfy
+ * hf_is_host_name. The errors are those of hf_tls_ca_prepare.
  */
 enum hf_err hf_tls_ca_enroll(const char *folder, const char *host,
                              struct hf_buf *to, struct hf_error *error);
-/* Describe such credentials. Errors: CONFIG (also if they have expired, or are
- * from another CA), DENIED. */
+/* Read the name, public key and dates from credentials that hf_tls_ca_enroll
+ * has made. Errors: CONFIG (also if the certificate has expired or is from
+ * another CA), DENIED. */
 enum hf_err hf_tls_ca_read_host(const char *folder, const char *pem,
                                 struct hf_host *host, struct hf_error *error);
-/* Set out->certificates for the name, the key and the times in out->host; the
- * caller frees them. Errors: USAGE (the key), CONFIG, DENIED, NOMEM. */
+/*
+ * Issue a certificate for the name, public key and dates in out->host. Sets
+ * out->certificates to that certificate followed by those of the CAs; the
+ * caller frees the array. Errors: USAGE (the public key is invalid), CONFIG,
+ * DENIED, NOMEM.
+ */
 enum hf_err hf_tls_ca_certify(const char *folder, struct hf_enrollment_out *out,
                               struct hf_error *error);
-/* The SHA-256 of the certificate of the CA that signs for arbiters. Errors:
- * CONFIG, DENIED, NOMEM. */
+/* Compute the SHA-256 fingerprint of the CA certificate that signs for
+ * arbiters. Errors: CONFIG, DENIED, NOMEM. */
 enum hf_err hf_tls_ca_fingerprint(const char *folder,
                                   uint8_t to[HF_SHA256_SIZE],
                                   struct hf_error *error);
 
-/* Append the certificate and the key of a new CA. Error: NOMEM. */
+/* Create a CA with the common name `name`, and append its certificate and key
+ * to `to` as PEM. Error: NOMEM. */
 enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
                           struct hf_error *error);
 /*
- * With such a CA, append a new certificate and its key to `to`: for the etcd
- * member on the host `member`, or for a client of etcd if that is NULL. Unless
- * `ca` is NULL, it gets the CA's certificate. Errors: CONFIG, NOMEM.
+ * Issue a certificate for use with etcd, signed by the CA in `authority_pem`
+ * (from hf_tls_ca_new), and append the certificate and its key to `to`. It is
+ * for the etcd member on the host `member`, or for a client of etcd if `member`
+ * is NULL. If `ca` is not NULL, the CA's certificate is appended to it. Errors:
+ * CONFIG, NOMEM.
  */
 enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
                            struct hf_buf *ca, struct hf_buf *to,
                            struct hf_error *error);
 
-/* False: out of memory. */
+/* Compute a SHA-256 hash. Returns false if out of memory. */
 bool hf_tls_sha256(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
 
-/* hf_buf_clear for text with a private key. */
+/* Overwrite and free a buffer that contains a private key. */
 void hf_tls_pem_clear(struct hf_buf *pem);
 
 #endif

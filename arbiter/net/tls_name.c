@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Extracts and validates the names in a client certificate; see tls_name.h. */
 #include "arbiter/net/tls_name.h"
 
 #include <stdbool.h>
@@ -12,7 +13,7 @@
 
 #define SCHEME "spiffe://"
 
-/* From the SPIFFE specification. */
+/* The longest SPIFFE ID in bytes, according to the SPIFFE specification. */
 enum { SPIFFE_MAX = 2048 };
 
 void hf_tls_names_clear(struct hf_tls_names *names)
@@ -23,7 +24,9 @@ void hf_tls_names_clear(struct hf_tls_names *names)
     *names = (struct hf_tls_names){0};
 }
 
-/* "spiffe://DOMAIN/SEGMENT/..." without anything that could be normalized. */
+/* Is this "spiffe://DOMAIN/SEGMENT/..." in canonical form? Anything that URI
+ * normalization would change is refused, so that an identity has only one
+ * spelling. */
 static bool is_spiffe(const char *uri)
 {
     const char *at = uri + strlen(SCHEME);
@@ -42,11 +45,9 @@ static bool is_spiffe(const char *uri)
     return *at == '\0';
 }
 
-/*
- * Copy a text that has no control characters: a NUL in the middle would make a
- * name look like another one. Errors: NOMEM, DENIED.
- */
-static enum hf_err copy(const void *text, int size, char **to)
+/* Copy a name to the heap. Control characters are refused, because an embedded
+ * NUL would make the name look like another name. Errors: NOMEM, DENIED. */
+static enum hf_err copy_name(const void *text, int size, char **to)
 {
     const unsigned char *bytes = text;
 
@@ -61,7 +62,8 @@ static enum hf_err copy(const void *text, int size, char **to)
     return HF_ERR_OK;
 }
 
-/* One of the alternative names. */
+/* Examine one subject alternative name. The first DNS name and the first SPIFFE
+ * URI are stored in `names`, and every URI is counted in *uris. */
 static enum hf_err read_name(const GENERAL_NAME *alternative,
                              struct hf_tls_names *names, int *uris)
 {
@@ -75,12 +77,12 @@ static enum hf_err read_name(const GENERAL_NAME *alternative,
     text = ASN1_STRING_get0_data(value);
     size = ASN1_STRING_length(value);
     if (kind == GEN_DNS)
-        return names->name ? HF_ERR_OK : copy(text, size, &names->name);
+        return names->name ? HF_ERR_OK : copy_name(text, size, &names->name);
     ++*uris;
     if (names->spiffe || size < (int)strlen(SCHEME) ||
         strncasecmp((const char *)text, SCHEME, strlen(SCHEME)) != 0)
         return HF_ERR_OK;
-    return copy(text, size, &names->spiffe);
+    return copy_name(text, size, &names->spiffe);
 }
 
 static enum hf_err read_alternatives(X509 *certificate,
@@ -92,8 +94,9 @@ static enum hf_err read_alternatives(X509 *certificate,
     enum hf_err err = HF_ERR_OK;
     int uris = 0;
 
-    /* Names that cannot be decoded must not count as absent (-1): the peer
-     * would get its common name instead. */
+    /* `found` is -1 if the extension is absent. An extension that is present
+     * but cannot be decoded must be an error, or else the client would be
+     * identified by its common name. */
     if (!all && found != -1)
         return HF_ERR_DENIED;
     for (int i = 0; !err && i < sk_GENERAL_NAME_num(all); i++)
@@ -120,7 +123,7 @@ static enum hf_err read_common_name(const X509 *certificate, char **to)
         &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
     if (size < 0)
         return HF_ERR_DENIED;
-    err = copy(text, size, to);
+    err = copy_name(text, size, to);
     OPENSSL_free(text);
     return err;
 }
@@ -135,7 +138,7 @@ static enum hf_err read_issuer(const X509 *certificate, char **to)
                                      0, XN_FLAG_RFC2253) >= 0) {
         long size = BIO_get_mem_data(memory, &text);
 
-        err = copy(text, (int)size, to);
+        err = copy_name(text, (int)size, to);
     }
     BIO_free(memory);
     return err;
@@ -162,7 +165,8 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
 {
     enum hf_err err;
 
-    /* The handshake has checked this, unless it resumed an older session. */
+    /* The handshake checks the expiry too, but not when it resumes a TLS
+     * session. */
     if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
         X509_check_ca(certificate) != 0)
         return HF_ERR_DENIED;
@@ -178,7 +182,8 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
     return err;
 }
 
-/* Skip the field that begins with `name`, if it is there. */
+/* If the text at `at` begins with the field `name`, return the position after
+ * that field. Otherwise return `at`. */
 static const char *skip_field(const char *at, const char *name)
 {
     size_t size = strcspn(at, ";,\"");
@@ -188,8 +193,8 @@ static const char *skip_field(const char *at, const char *name)
                : at;
 }
 
-/* Decode %XX up to the closing quote, which must end the text. Returns the
- * size, or 0. */
+/* Percent-decode the text up to the closing quote, which must be its last
+ * character. Returns the size of the result, or 0 if the text is malformed. */
 static int unquote(const char *at, char *to)
 {
     int size = 0;
@@ -206,8 +211,8 @@ static int unquote(const char *at, char *to)
             byte = high * 16 + low;
             at += 2;
         }
-        /* PEM has a colon only if it is encrypted, and OpenSSL would then ask
-         * for a password. */
+        /* PEM text contains a colon only if it is encrypted, and OpenSSL would
+         * then prompt for a password. */
         if (byte == ':')
             return 0;
         to[size++] = (char)byte;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The names in a client certificate. */
+/* Extracts the names and dates from a client certificate. */
 #ifndef ARBITER_NET_TLS_NAME_H
 #define ARBITER_NET_TLS_NAME_H
 
@@ -7,9 +7,10 @@
 
 #include "base/err.h"
 
-struct x509_st; /* X509 of OpenSSL */
+struct x509_st; /* OpenSSL's type X509 */
 
-/* On the heap, or NULL; see struct hf_peer. */
+/* The members have the same meaning as in struct hf_peer. Each string is on the
+ * heap, or NULL. Initialize the struct with zeros. */
 struct hf_tls_names {
     char *spiffe;
     char *name;
@@ -18,23 +19,25 @@ struct hf_tls_names {
     time_t expires;
 };
 
-/* Seconds since 1970; 0 if the date cannot be read. */
+/* Return the start and the end of the certificate's validity, in seconds since
+ * 1970, or 0 if the date cannot be parsed. */
 time_t hf_tls_start_of(const struct x509_st *certificate);
 time_t hf_tls_expiry_of(const struct x509_st *certificate);
-/*
- * Errors: NOMEM, DENIED (it has expired, belongs to a CA, or has a SPIFFE name
- * that is invalid or not its only URI).
- */
+/* Fill in `names` from a certificate whose chain has been verified. Errors:
+ * NOMEM; DENIED (the certificate has expired, belongs to a CA, or has a SPIFFE
+ * name that is invalid or is not its only URI). */
 enum hf_err hf_tls_names_read(struct x509_st *certificate,
                               struct hf_tls_names *names);
 /*
- * The same for the certificate in an X-Forwarded-Client-Cert header, which the
- * proxy has verified. Errors: those above, and USAGE if the header is anything
- * but [By=URI;][Hash=HEX;]Cert="PEM". Other fields are refused, because they
- * carry text that the client chose; so is a list of several hops.
+ * Like hf_tls_names_read, for the certificate in an X-Forwarded-Client-Cert
+ * header, which a proxy has verified. The additional error USAGE means that the
+ * header does not have the form [By=URI;][Hash=HEX;]Cert="PEM". Other fields
+ * are refused because they carry text that the client chose. A list of several
+ * hops is refused too.
  */
 enum hf_err hf_tls_names_forwarded(const char *header,
                                    struct hf_tls_names *names);
+/* Free the strings, and set all members to zero. */
 void hf_tls_names_clear(struct hf_tls_names *names);
 
 #endif

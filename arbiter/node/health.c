@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Combines the health of the shards, the policy and the load; see health.h. */
 #include "arbiter/node/health.h"
 
 enum hf_err health_check_load(const struct arbiter_node *node,
@@ -19,11 +20,12 @@ bool health_can_grant(const struct arbiter_node *node, struct hf_error *why)
             (void)hf_error_wrap(why, "cluster %s", shard->config.name);
         return false;
     }
-    return !policy_need(node->policy, why) && !health_check_load(node, why);
+    return !policy_require(node->policy, why) && !health_check_load(node, why);
 }
 
-/* One shard is enough. A cluster that is away is most likely away for all
- * arbiters, and the jobs in the other clusters still need an arbiter. */
+/* One healthy shard is enough. A cluster that this arbiter cannot reach is
+ * probably down for all arbiters, and the jobs in the other clusters still need
+ * an arbiter. */
 bool health_can_renew(const struct arbiter_node *node, struct hf_error *why)
 {
     for (size_t i = 0; i < node->shards.count; i++) {

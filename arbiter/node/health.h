@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Is the arbiter fit for its work? For /readyz, /renewz and the metrics. */
+/* The health checks of the arbiter, for /readyz, /renewz and the metrics. */
 #ifndef ARBITER_NODE_HEALTH_H
 #define ARBITER_NODE_HEALTH_H
 
 #include "arbiter/node/state.h"
 
-/* Would a grant succeed now, in every shard? If not, `why` says why. */
+/* Can every shard grant locks now? If not, `why` is set to the reason. */
 bool health_can_grant(const struct arbiter_node *node, struct hf_error *why);
-/* The same for a renewal, in at least one shard. */
+/* Can at least one shard renew sessions now? If not, `why` is set to the
+ * reason. */
 bool health_can_renew(const struct arbiter_node *node, struct hf_error *why);
-/* Would one more grant be refused because of the load? Error: OVERLOADED. */
+/* Check whether a new grant would be refused because of the load. Error:
+ * OVERLOADED. */
 enum hf_err health_check_load(const struct arbiter_node *node,
                               struct hf_error *error);
 

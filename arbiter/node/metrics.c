@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Prints the arbiter's metrics for Prometheus; see metrics.h. */
 #include "arbiter/node/metrics.h"
 
 #include <inttypes.h>
@@ -72,7 +73,8 @@ static void print_times(const struct counters *counters, struct hf_buf *to)
     }
 }
 
-/* Names of classes and valid keys need no escapes in a label. */
+/* Print the metrics about waivers, waits and namespaces. Class names and valid
+ * keys contain no characters that need escaping in a label. */
 static void print_reports(const struct arbiter_node *node, struct hf_buf *to)
 {
     const struct counters *counters = &node->replier.counters;
@@ -120,7 +122,8 @@ static void print_quotas(const struct counters *counters, struct hf_buf *to)
             hf_quota_names[kind], counters->over_quota[kind]);
 }
 
-/* The platform adds the reasons of its server to this metric. */
+/* This metric must be printed last, because the platform appends the refusals
+ * of its HTTP server to it. */
 static void print_refusals(const struct arbiter_node *node, struct hf_buf *to)
 {
     struct admission_refusals refusals = admission_refusals(node->admission);
@@ -134,7 +137,8 @@ static void print_refusals(const struct arbiter_node *node, struct hf_buf *to)
                         refusals.overloaded, refusals.over_limit);
 }
 
-/* The label "cluster" is left out if the only shard has no name. */
+/* The label "cluster" is omitted for an arbiter with a single, unnamed
+ * shard. */
 void metrics_for_shards(const struct arbiter_node *node, struct hf_buf *to,
                         const char *name, const char *type, const char *help,
                         const uint64_t *values)
@@ -214,7 +218,8 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
                        values[TRAIL_GAPS]);
 }
 
-/* lockctl doctor compares these lines between arbiters. */
+/* lockctl doctor compares these ids to check that all arbiters use the same
+ * stores. */
 static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
 {
     metrics_head(to, "store_info", "gauge",
@@ -229,9 +234,12 @@ static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
     }
 }
 
-/* Everybody may read the metrics, so a reserved key has its alias instead. */
-static void print_job(const struct arbiter_node *node, const char *cluster,
-                      const struct hf_expectation *job, struct hf_buf *to)
+/* Print the labels of a job. Any client may read the metrics, so a reserved key
+ * is replaced by its alias, which does not reveal the key. */
+static void print_job_labels(const struct arbiter_node *node,
+                             const char *cluster,
+                             const struct hf_expectation *job,
+                             struct hf_buf *to)
 {
     bool is_reserved = false;
 
@@ -266,7 +274,7 @@ static void print_jobs(const struct arbiter_node *node, struct hf_buf *to,
             else if (wants_due)
                 ms = (ms ? ms : job->due.since_ms) + job->due.every_ms;
             (void)hf_buf_printf(to, "holdfast_%s", name);
-            print_job(node, shard->config.name, job, to);
+            print_job_labels(node, shard->config.name, job, to);
             (void)hf_buf_printf(to, " %" PRId64 "\n", ms / 1000);
         }
     }

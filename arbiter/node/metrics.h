@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The page /metrics, in the text format of Prometheus. */
+/* Generates the page /metrics, in the text format of Prometheus. */
 #ifndef ARBITER_NODE_METRICS_H
 #define ARBITER_NODE_METRICS_H
 
@@ -9,22 +9,24 @@
 
 struct arbiter_node;
 
-/* Append all metrics. `caller_expires` is when the certificate of the client
- * expires, for lockctl doctor: in seconds since 1970, or 0 without a
- * certificate. Errors: those of the buffer. */
+/* Append all metrics. `caller_expires` is when the certificate of the
+ * requesting client expires, in seconds since 1970, or 0 to omit that metric;
+ * lockctl doctor reads it. Returns the buffer's error, if any. */
 enum hf_err metrics_print(const struct arbiter_node *node,
                           int64_t caller_expires, struct hf_buf *to);
 
-/* For the platform's own metrics. `name` lacks the prefix "holdfast_", and
- * `type` is "gauge" or "counter". */
+/* The platform uses the following functions to print its own metrics. They add
+ * the prefix "holdfast_" to `name`. `type` is "gauge" or "counter". */
 
-/* Append the lines HELP and TYPE; the caller appends the values. */
+/* Append the HELP and TYPE lines of a metric. The caller appends its
+ * samples. */
 void metrics_head(struct hf_buf *to, const char *name, const char *type,
                   const char *help);
 /* Append a metric that has one value. */
 void metrics_one(struct hf_buf *to, const char *name, const char *type,
                  const char *help, uint64_t value);
-/* Append a metric that has one value for each shard. */
+/* Append a metric that has one sample for each shard. `values` is in the order
+ * of the shards. */
 void metrics_for_shards(const struct arbiter_node *node, struct hf_buf *to,
                         const char *name, const char *type, const char *help,
                         const uint64_t *values);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Connects the modules of one arbiter, and runs its steps; see node.h. */
 #include "arbiter/node/node.h"
 
 #include <stdlib.h>
@@ -83,9 +84,13 @@ void arbiter_node_close(struct arbiter_node *node)
     free(node);
 }
 
-/* A client without verified credentials may only enroll, or go on with a
- * session. It keeps no connection, and each new one waits behind those of known
- * clients. True: it has been refused. */
+/*
+ * Refuse an https client that has no verified credentials, unless it is
+ * enrolling or is a pod that uses an existing session. Its connection is closed
+ * after the answer in any case, so that each of its requests queues behind the
+ * connections of authenticated clients. Returns true if the request was
+ * refused.
+ */
 static bool refuse_unenrolled(struct arbiter_node *node,
                               struct hf_exchange *exchange)
 {
@@ -120,14 +125,15 @@ void arbiter_node_receive(struct arbiter_node *node,
     struct hf_error error;
 
     node->context.now = now;
-    if (exchange->news == HF_EXCHANGE_GONE)
+    if (exchange->event == HF_EXCHANGE_GONE)
         dispatch_disconnect(node->dispatcher, exchange);
     else if (!refuse_unenrolled(node, exchange) &&
              admission_enqueue(node->admission, exchange, &error))
         reply_error(&node->replier, exchange, 0, &error);
 }
 
-static void serve(struct arbiter_node *node, const struct admitted *admitted)
+static void serve_admitted(struct arbiter_node *node,
+                           const struct admitted *admitted)
 {
     if (admitted->refusal.code) {
         reply_error(&node->replier, admitted->exchange, 0, &admitted->refusal);
@@ -146,13 +152,15 @@ struct hf_time arbiter_node_step(struct arbiter_node *node)
     struct admitted admitted;
     struct hf_time wake_at;
 
-    /* The process may have been paused since the requests were received. A
-     * lease that counted from before its request was sent would end before the
-     * deadline of its holder. */
+    /*
+     * Read the clocks again, because the process may have been paused since
+     * `now` was last set. With an outdated time, a lease could start before its
+     * request was even sent, and so expire before the deadline of its holder.
+     */
     read_clocks(&node->context);
     admission_begin_turn(node->admission);
     while (admission_next(node->admission, &admitted)) {
-        serve(node, &admitted);
+        serve_admitted(node, &admitted);
         node->context.now = sys->steady(sys);
     }
     wake_at = dispatch_tick(node->dispatcher);

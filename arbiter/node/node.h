@@ -1,25 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One arbiter, from a parsed HTTP request to its answer. This is the only
- * entrance to the arbiter's decisions. They do no I/O of their own: all of that
+ * A node is the logic of one arbiter, from a parsed HTTP request to its answer.
+ * This header is its only entry point. The node does no I/O itself: all I/O
  * goes through a struct arbiter_platform and through the stores. So the daemon
  * and the simulator run the same code.
  *
- * A request passes these folders of arbiter/, and calls go only downwards:
+ * A request passes through these folders of arbiter/. Each folder calls only
+ * those below it:
  *
- *   node        takes it from the server, and answers the status pages
- *   dispatch    checks who sends it, chooses its shard, keeps long polls
- *   admission   queues it by priority and identity, or refuses it
- *   reply       counts, logs and sends its answer
- *   identity    says who the client is
- *   policy      has the classes, persons and revocations
- *   shard       a store with the lock service on it, and its health
- *   trail       who held what
+ *   node        receives requests from the server, and serves the status pages
+ *   dispatch    authorizes a request, chooses its shard, and keeps long polls
+ *   admission   queues a request by priority and identity, or refuses it
+ *   reply       counts, logs and sends answers
+ *   identity    authenticates the client
+ *   policy      holds the classes, the people and the revocations
+ *   shard       a store with its lock service and its health probe
+ *   trail       the history of who held which lock
  *
- * To start: arbiter_node_new, arbiter_node_add_shard for each store, and
- * arbiter_node_start. Then pass on what the server reports, and call
- * arbiter_node_step after that, when a store or a worker has something, and at
- * the time that the last step has returned. All calls come from one thread.
+ * To start a node, call arbiter_node_new, then arbiter_node_add_shard for each
+ * store, and then arbiter_node_start. Pass each event of the server to
+ * arbiter_node_receive. Call arbiter_node_step after such events, whenever a
+ * store or a worker thread wakes the loop, and at the time that the previous
+ * step returned. All calls must come from one thread.
  */
 #ifndef ARBITER_NODE_NODE_H
 #define ARBITER_NODE_NODE_H
@@ -29,39 +31,46 @@
 
 struct arbiter_node;
 
-/* Read the policy. Takes over `files`. `platform` and `options` must outlive
- * the node. Close *node also after an error. Errors: those of policy_open. */
+/* Create a node and read its policy. The node takes over `files`; `platform`
+ * and `options` must outlive it. Call arbiter_node_close on *node even after an
+ * error. The errors are those of policy_open. */
 enum hf_err arbiter_node_new(struct arbiter_platform *platform,
                              const struct arbiter_options *options,
                              bool is_on_etcd, const struct policy_files *files,
                              struct arbiter_node **node,
                              struct hf_error *error);
-/* The longest TTL that a running job may have, for opening a store. */
+/* Return the longest TTL that a running job may have. A store needs this value
+ * when it is opened. */
 int64_t arbiter_node_ttl_max_ms(const struct arbiter_node *node);
-/* In the order of their names. Errors: those of shard_list_add. */
+/* Add a shard. Shards must be added in the order of their names. The errors are
+ * those of shard_list_add. */
 enum hf_err arbiter_node_add_shard(struct arbiter_node *node,
                                    const struct shard_setup *setup,
                                    struct hf_error *error);
-/* `connections` is the most that the server accepts. Error: NOMEM. */
+/* Make the node ready to receive requests. `connections` is the server's limit
+ * of connections. Error: NOMEM. */
 enum hf_err arbiter_node_start(struct arbiter_node *node,
                                unsigned int connections,
                                struct hf_error *error);
-/* Close the server first, since it counts connections in the node's memory.
- * `node` may be NULL. */
+/* Close the stores and free the node, which may be NULL. Close the server
+ * first, because its connections point to counters in the node's memory. */
 void arbiter_node_close(struct arbiter_node *node);
 
-/* The server has a new request, or the client of an exchange has gone. `now` is
- * the time that the server was given. */
+/* Handle an event of the server: a new request, or a client that has
+ * disconnected. `now` is the time that was passed to the server. */
 void arbiter_node_receive(struct arbiter_node *node,
                           struct hf_exchange *exchange, struct hf_time now);
-/* Do what can be done now. Returns when to call this again at the latest. */
+/* Do all work that is possible now. Returns when to call this again at the
+ * latest. */
 struct hf_time arbiter_node_step(struct arbiter_node *node);
-/* The arbiter is about to stop: from now on it ends all long polls. */
+/* Begin a graceful shutdown. From now on the node ends every long poll at
+ * once. */
 void arbiter_node_drain(struct arbiter_node *node);
-/* When the last client has been answered: tell the other arbiters how much time
- * the leases have left. Call this after each step, until it returns true. */
+/* Tell the other arbiters how much time is left on the leases whose expiry this
+ * arbiter tracks. Once the last client has been answered, call this after each
+ * step until it returns true. */
 bool arbiter_node_hand_over(struct arbiter_node *node);
-/* See policy_reload. */
+/* Read the class files again; see policy_reload. */
 enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,
                                        struct hf_error *error);
 

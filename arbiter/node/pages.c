@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Serves the status pages of the arbiter; see pages.h. */
 #include "arbiter/node/pages.h"
 
 #include <stdio.h>
@@ -15,9 +16,9 @@
 
 enum { PAGE_MAX = 32 << 20, NONCE_BYTES = 16 };
 
-/* The browser executes only what has the nonce of this answer, and speaks only
- * to this arbiter. */
-#define POLICY                                                                 \
+/* The Content-Security-Policy. The browser runs only the scripts and styles
+ * that carry this answer's nonce, and connects only to this arbiter. */
+#define CONTENT_SECURITY_POLICY                                                \
     "default-src 'none'; script-src 'nonce-%s'; style-src 'nonce-%s'; "        \
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " \
     "frame-ancestors 'none'"
@@ -63,7 +64,7 @@ static void print_html(const char *nonce, struct hf_buf *to)
     (void)hf_buf_add_str(to, at);
 }
 
-/* Returns the status. */
+/* Append the body of a page to `to`, and return its HTTP status. */
 static int print_page(const struct arbiter_node *node,
                       const struct hf_peer *peer, enum page page,
                       const char *nonce, struct hf_buf *to)
@@ -74,7 +75,9 @@ static int print_page(const struct arbiter_node *node,
         (void)hf_buf_printf(to, "not ready: %s\n", why.text);
         return 503;
     }
-    /* For load balancers. Overload must not drive running jobs away. */
+    /* /renewz is for load balancers. Unlike /readyz it ignores overload,
+     * because an overloaded arbiter must still get the renewals of running
+     * jobs. */
     if (page == RENEWING && !health_can_renew(node, &why)) {
         (void)hf_buf_printf(to, "cannot renew: %s\n", why.text);
         return 503;
@@ -116,7 +119,8 @@ static void send_page(struct arbiter_node *node, struct hf_exchange *exchange,
     }
 
     hf_hex(random, sizeof(random), nonce);
-    (void)snprintf(policy, sizeof(policy), POLICY, nonce, nonce);
+    (void)snprintf(policy, sizeof(policy), CONTENT_SECURITY_POLICY, nonce,
+                   nonce);
     status = print_page(node, exchange->peer, page, nonce, &body);
     if (body.failed) {
         status = 503;
@@ -125,8 +129,9 @@ static void send_page(struct arbiter_node *node, struct hf_exchange *exchange,
     send_body(node, exchange, status, headers, &body);
 }
 
-/* GET /login: where to log in, and whose token the request has. Returns 0, or
- * the status of `error`, which the caller then sends. */
+/* Answer GET /login with the provider at which to log in and, if the request
+ * has a token, with the user's identity. Returns 0 if it has answered, or else
+ * the HTTP status with which the caller must send `error`. */
 static int send_login(struct arbiter_node *node, struct hf_exchange *exchange,
                       struct hf_error *error)
 {
@@ -172,8 +177,9 @@ static int send_login(struct arbiter_node *node, struct hf_exchange *exchange,
 
 /* ---- refusals ------------------------------------------------------------ */
 
-static void refuse(struct arbiter_node *node, struct hf_exchange *exchange,
-                   int status, enum hf_err code, const char *why)
+static void send_refusal(struct arbiter_node *node,
+                         struct hf_exchange *exchange, int status,
+                         enum hf_err code, const char *why)
 {
     struct hf_error error;
 
@@ -182,12 +188,13 @@ static void refuse(struct arbiter_node *node, struct hf_exchange *exchange,
 }
 
 /*
- * Somebody who forwards a port to their own machine, to see the page, has a
- * browser that other web sites can use too. A site that lets its own name lead
- * to this machine shows itself by that name, which has a dot; one that sends
- * requests from afar, by the header Origin.
+ * Has another web site made the user's browser send this request? That is
+ * possible when a user forwards the arbiter's port to their own machine to view
+ * the page. A cross-origin request is recognized by its Origin header. DNS
+ * rebinding is recognized by the Host header, which then contains a name with a
+ * dot instead of localhost or a loopback address.
  */
-static bool is_foreign(const struct hf_exchange *exchange)
+static bool is_cross_site(const struct hf_exchange *exchange)
 {
     const char *host = hf_http_header(exchange->request, "Host");
     const char *origin = hf_http_header(exchange->request, "Origin");
@@ -209,10 +216,11 @@ bool pages_serve(struct arbiter_node *node, struct hf_exchange *exchange)
     char identity[HF_IDENTITY_SIZE];
     struct hf_error error;
 
-    if (is_foreign(exchange)) {
-        refuse(node, exchange, 421, HF_ERR_DENIED,
-               "another web site has sent this request; use the name localhost "
-               "with a Unix socket");
+    if (is_cross_site(exchange)) {
+        send_refusal(
+            node, exchange, 421, HF_ERR_DENIED,
+            "another web site has sent this request; use the name localhost "
+            "with a Unix socket");
         return true;
     }
     for (enum page i = HTML; i < PAGES; i++) {
@@ -222,7 +230,7 @@ bool pages_serve(struct arbiter_node *node, struct hf_exchange *exchange)
                                   exchange, identity, &error) == 403)
             reply_error(&node->replier, exchange, 403, &error);
         else if (i == HTML && exchange->peer->kind == HF_PEER_UNIX)
-            refuse(
+            send_refusal(
                 node, exchange, 403, HF_ERR_DENIED,
                 "do not forward this socket, since whoever reaches the port "
                 "acts in your name; for the page, add http:127.0.0.1:7421 to "
@@ -231,8 +239,8 @@ bool pages_serve(struct arbiter_node *node, struct hf_exchange *exchange)
                  strcmp(request->method, "HEAD") == 0)
             send_page(node, exchange, i);
         else
-            refuse(node, exchange, 405, HF_ERR_USAGE,
-                   "this page can only be read");
+            send_refusal(node, exchange, 405, HF_ERR_USAGE,
+                         "this page can only be read");
         return true;
     }
     if (strcmp(request->path, "/login") == 0 &&
@@ -240,7 +248,7 @@ bool pages_serve(struct arbiter_node *node, struct hf_exchange *exchange)
         int status = send_login(node, exchange, &error);
 
         if (status)
-            refuse(node, exchange, status, error.code, error.text);
+            send_refusal(node, exchange, status, error.code, error.text);
         return true;
     }
     return false;

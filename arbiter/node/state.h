@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The modules of one arbiter. Only for arbiter/node. */
+/*
+ * The modules that make up one arbiter. This header is private to arbiter/node.
+ */
 #ifndef ARBITER_NODE_STATE_H
 #define ARBITER_NODE_STATE_H
 

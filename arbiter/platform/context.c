@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Logging and random bytes for the modules of an arbiter; see context.h. */
 #include "arbiter/platform/context.h"
 
 #include <stdarg.h>

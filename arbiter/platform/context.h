@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What all modules of a running arbiter share: its platform, its settings, and
- * the time of the current step. Only arbiter/node changes a context. */
+/*
+ * The state that all modules of a running arbiter share: its platform, its
+ * settings, and the time at which the current step of the event loop runs. Only
+ * arbiter/node changes a context; the other modules read it.
+ */
 #ifndef ARBITER_PLATFORM_CONTEXT_H
 #define ARBITER_PLATFORM_CONTEXT_H
 
@@ -12,21 +15,21 @@ struct arbiter_options;
 struct arbiter_context {
     struct arbiter_platform *platform;
     const struct arbiter_options *options;
-    bool is_on_etcd;  /* otherwise the arbiter has a database of its own */
-    bool is_draining; /* it is about to stop */
-    /* A secret for hashing what clients choose, so that no client can find a
-     * collision. */
+    bool is_on_etcd;  /* false: it uses its own SQLite database */
+    bool is_draining; /* the arbiter is shutting down */
+    /* A random key for hashing values that clients choose. It is secret so that
+     * no client can construct a hash collision. */
     uint8_t hash_key[HF_SIPHASH_KEY_SIZE];
     struct hf_time now;
     struct hf_wall wall;
 };
 
-/* Write one line of the log. Never log the id of a session or a grant: whoever
- * knows an id could use it. */
+/* Write one line to the log. Never log the id of a session or of a grant,
+ * because anyone who reads such an id could use it. */
 void context_log(const struct arbiter_context *context,
                  enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Fill `to` with random bytes. Error: UNAVAILABLE. */
+/* Fill `to` with `size` random bytes. Error: UNAVAILABLE. */
 enum hf_err context_random(const struct arbiter_context *context, void *to,
                            size_t size, struct hf_error *error);
 

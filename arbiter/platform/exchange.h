@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An HTTP request that waits for its answer, as a server hands it to the
- * arbiter. The server is arbiter/net, or the network of the simulator.
+ * An exchange is an HTTP request that is waiting for its answer. A server hands
+ * exchanges to the arbiter. That server is arbiter/net in the daemon, and a
+ * simulated network in the tests.
  */
 #ifndef ARBITER_PLATFORM_EXCHANGE_H
 #define ARBITER_PLATFORM_EXCHANGE_H
@@ -13,41 +14,56 @@
 #include "base/time.h"
 #include "http/http.h"
 
-enum hf_exchange_news {
-    HF_EXCHANGE_REQUEST, /* new: answer it, now or later */
-    /* The client has disconnected, reads too slowly, or had to make room.
-     * Forget the exchange: it is valid only until the server has more news. */
+/* Why the server is returning an exchange to the arbiter. */
+enum hf_exchange_event {
+    /* A new request has arrived. The arbiter must answer it, now or later. */
+    HF_EXCHANGE_REQUEST,
+    /*
+     * The connection has closed: the client disconnected, read too slowly, or
+     * was dropped to make room for other clients. The arbiter must drop its
+     * pointers to the exchange, which is freed when the server is next asked
+     * for an event.
+     */
     HF_EXCHANGE_GONE
 };
 
-/* What the arbiter keeps for an exchange; the server does not look inside. */
+/* The arbiter attaches these objects to an exchange. They are opaque to the
+ * server. */
 struct admission_ticket;
 struct pending_request;
 
-/* What arbiter/identity has found out about the token of a pod. It stays with
- * the connection, so that not every request costs a signature check. */
+/* The result of checking the service-account token of a Kubernetes pod
+ * (arbiter/identity). It is cached with the connection, so that not every
+ * request costs a signature check. */
 struct hf_pod_token {
     enum {
         HF_POD_NONE,
-        HF_POD_UNCHECKED, /* the arbiter lacks the key; `identity` is a claim */
+        /* The arbiter does not have the key that signed the token, so
+         * `identity` is only what the token claims. */
+        HF_POD_UNCHECKED,
         HF_POD_VERIFIED
     } state;
-    uint64_t hash; /* of the header */
-    struct hf_time check_at;
+    uint64_t hash;           /* of the Authorization header that was checked */
+    struct hf_time check_at; /* when to verify the same token again */
     char identity[HF_IDENTITY_SIZE];
 };
 
-/* One request and its answer. A connection has one at a time. */
+/* One request and its answer. A connection has at most one exchange at a
+ * time. */
 struct hf_exchange {
-    enum hf_exchange_news news;
-    /* Both belong to the server, and last until the exchange is answered. */
+    enum hf_exchange_event event;
+    /* The server owns the request and the peer. They stay valid until the
+     * exchange is answered. */
     const struct hf_http_message *request;
     const struct hf_peer *peer;
-    uint64_t connection;             /* a number that never repeats */
-    struct hf_time asked_at;         /* when the request was complete */
-    struct pending_request *pending; /* the arbiter's; NULL at first */
-    struct admission_ticket *ticket; /* the same */
-    struct hf_pod_token pod;         /* the arbiter's; zero at first */
+    /* Identifies the connection. The server never reuses a number. */
+    uint64_t connection;
+    struct hf_time asked_at; /* when the whole request had arrived */
+    /* The remaining members are for the arbiter's use. They are all zero on a
+     * new connection. */
+    struct pending_request *pending;
+    struct admission_ticket *ticket;
+    struct hf_pod_token pod;
 };
 
 #endif

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Everything that the arbiter's decisions need from the world outside:
+ * The interface through which the arbiter's logic reaches the outside world:
  * connections, threads, files and the log. arbiter/daemon implements it with
- * the kernel, and tests/sim/fleet with a simulated machine.
+ * system calls, and tests/sim/fleet with a simulated machine.
  *
- * Unless noted otherwise, a function is for the thread of the event loop and
- * does not block.
+ * Unless its comment says otherwise, a function must be called on the thread of
+ * the event loop, and does not block.
  */
 #ifndef ARBITER_PLATFORM_PLATFORM_H
 #define ARBITER_PLATFORM_PLATFORM_H
@@ -20,17 +20,19 @@
 struct arbiter_platform;
 struct policy_document;
 
-/* The priority of a line of the log, with the numbers of syslog(3). */
+/* The priority of a log line. The values are those of syslog(3). */
 enum arbiter_priority {
-    ARBITER_ERROR = 3, /* somebody has to do something */
+    ARBITER_ERROR = 3, /* an operator has to act */
     ARBITER_WARNING = 4,
-    ARBITER_NOTICE = 5, /* starts, stops, reloads */
-    ARBITER_INFO = 6    /* each request, with --verbose */
+    ARBITER_NOTICE = 5, /* start-up, shutdown and reloads */
+    ARBITER_INFO = 6    /* one line for each request, with --verbose */
 };
 
 /*
- * A thread that takes turns with the event loop. The memory that the two share
- * belongs to the loop while the worker is parked, and to the worker otherwise.
+ * A worker thread that alternates with the event loop. A worker is "parked"
+ * while it blocks in `park`. The memory that the two threads share needs no
+ * mutex: only the loop may use it while the worker is parked, and only the
+ * worker at all other times.
  */
 struct arbiter_worker {
     const struct arbiter_worker_ops *ops;
@@ -38,109 +40,133 @@ struct arbiter_worker {
 };
 
 struct arbiter_worker_ops {
-    /* On the worker's thread: wake the loop, and block until `resume`. False:
-     * the worker is being stopped, and its function must return. */
+    /* Called on the worker's thread: wake the event loop, and block until the
+     * loop calls `resume`. Returns false if the worker is being stopped; its
+     * function must then return. */
     bool (*park)(struct arbiter_worker *worker);
+    /* Is the worker blocked in `park`, so that the loop may use the shared
+     * memory? */
     bool (*is_parked)(const struct arbiter_worker *worker);
-    /* Let a parked worker go on. */
+    /* Let a parked worker continue. */
     void (*resume)(struct arbiter_worker *worker);
-    /* Wait until the function of the worker has returned, and free the worker.
-     * False: it hangs, and may still use the shared memory; exit soon. */
+    /*
+     * Wait until the worker's function has returned, and free the worker.
+     * Returns false if the worker does not end in time. It may then still use
+     * the shared memory, so the caller must not free that memory, and should
+     * exit soon.
+     */
     bool (*stop)(struct arbiter_worker *worker);
 };
 
+/* The main function of a worker thread. */
 typedef void arbiter_worker_function(struct arbiter_worker *worker,
                                      void *argument);
 
-/* The arbiter's own certificate authority. */
+/* The operations of the arbiter's built-in certificate authority (CA). */
 struct arbiter_ca_ops {
-    /* SHA-256. False: out of memory. */
+    /* Compute a SHA-256 hash. Returns false if out of memory. */
     bool (*hash)(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
-    /* The join token with this secret, as a host is given it. Errors: CONFIG
-     * (other hosts cannot reach the arbiter), NOMEM. */
+    /* Format the join token that has this secret, as the line of text with
+     * which a host enrolls. Errors: CONFIG (the arbiter has no address that
+     * other hosts can reach), NOMEM. */
     enum hf_err (*print_join_token)(struct arbiter_platform *platform,
                                     const uint8_t secret[HF_JOIN_SECRET_SIZE],
                                     char to[HF_JOIN_LINE_SIZE],
                                     struct hf_error *error);
-    /* Set out->certificates for out->host. Errors: USAGE (its key is invalid),
-     * CONFIG, NOMEM. */
+    /* Issue a certificate for out->host, and store it with the CA's
+     * certificates in out->certificates. Errors: USAGE (the host's public key
+     * is invalid), CONFIG, NOMEM. */
     enum hf_err (*sign)(struct arbiter_platform *platform,
                         struct hf_enrollment_out *out, struct hf_error *error);
 };
 
 struct arbiter_platform_ops {
-    /* Answer an exchange, which must not be used afterwards. `headers` may be
-     * NULL. */
+    /* Send the answer to an exchange. The exchange must not be used afterwards.
+     * `headers` may be NULL. */
     void (*answer)(struct arbiter_platform *platform,
                    struct hf_exchange *exchange, int status,
                    const struct hf_http_header *headers,
                    const struct hf_buf *body, struct hf_time now);
-    /* The exchange is a long poll. Its body may be freed, and the server may
-     * close its connection to make room for other clients. */
+    /* Declare that the exchange is a long poll. The server may then free the
+     * body of the request, and may close the connection to make room for other
+     * clients. */
     void (*mark_long_poll)(struct arbiter_platform *platform,
                            struct hf_exchange *exchange, struct hf_time now);
-    /* Count the connection of the exchange in *counter while it is open. False:
-     * *counter has reached `most`, and the connection closes after the answer.
-     */
+    /* Count the connection of the exchange in *counter for as long as the
+     * connection is open. Returns false if *counter has already reached `most`;
+     * the connection is then closed after the answer. */
     bool (*count_connection)(struct arbiter_platform *platform,
                              struct hf_exchange *exchange,
                              unsigned int *counter, unsigned int most);
-    /* Is the connection of an earlier long poll still open? */
+    /* Is this connection, on which a long poll was made earlier, still open? */
     bool (*is_connection_open)(struct arbiter_platform *platform,
                                uint64_t connection);
 
-    /* The names of the user and the groups of a client on a Unix socket, as
-     * hf_names_of gives them. The caller frees the text. NULL: out of memory.
-     */
+    /* Return the names of the user and the groups of a client on a Unix socket,
+     * in the format of hf_names_of. The caller frees the string. Returns NULL
+     * if out of memory. */
     char *(*unix_names)(struct arbiter_platform *platform,
                         const struct hf_exchange *exchange);
-    /* Read the certificate in the header X-Forwarded-Client-Cert: the identity
-     * that it names, and since when it is valid. Errors: DENIED (it is invalid
-     * or has no name), USAGE (the header has another form), NOMEM. */
+    /*
+     * Parse the certificate in the value of an X-Forwarded-Client-Cert header.
+     * Sets `identity` to the name in the certificate, and *issued to the start
+     * of its validity. Errors: DENIED (the certificate is invalid or has no
+     * name), USAGE (the header is malformed), NOMEM.
+     */
     enum hf_err (*read_forwarded)(struct arbiter_platform *platform,
                                   const char *header,
                                   char identity[HF_IDENTITY_SIZE],
                                   time_t *issued);
-    /* Verify the value of an Authorization header. Sets `identity`, and appends
-     * it and the person's groups to `names`. Errors: DENIED, SUSPENDED (the
-     * key of the provider is not known yet), UNAVAILABLE (nor can it be had).
+    /*
+     * Verify the OpenID Connect token in the value of an Authorization header.
+     * Sets `identity`, and appends that identity and the user's groups to
+     * `names`. Errors: DENIED (the token is invalid), SUSPENDED (the provider's
+     * signing key has not been fetched yet), UNAVAILABLE (fetching the keys has
+     * failed).
      */
     enum hf_err (*verify_login)(struct arbiter_platform *platform,
                                 const char *header,
                                 char identity[HF_IDENTITY_SIZE],
                                 struct hf_buf *names, struct hf_error *error);
-    /* The same for the token of a pod; only called if the settings name a
-     * cluster of Kubernetes. Errors: DENIED; SUSPENDED if the key is not known,
-     * and `identity` is then what the token claims. */
+    /*
+     * Verify the token of a Kubernetes pod in the value of an Authorization
+     * header, and set `identity`. This is called only if the settings name a
+     * Kubernetes cluster. Errors: DENIED (the token is invalid); SUSPENDED (the
+     * signing key is not known, and `identity` is only what the token claims).
+     */
     enum hf_err (*verify_pod)(struct arbiter_platform *platform,
                               const char *header,
                               char identity[HF_IDENTITY_SIZE],
                               struct hf_error *error);
 
-    /* Read the class files and the settings into an empty document. Blocks.
-     * Errors: CONFIG with file, line and column; DENIED, NOMEM. */
+    /* Read the class files and the configuration file into the empty document
+     * `to`. This blocks. Errors: CONFIG (with file, line and column), DENIED,
+     * NOMEM. */
     enum hf_err (*read_policy_files)(struct arbiter_platform *platform,
                                      struct policy_document *to,
                                      struct hf_error *error);
-    /* Run `function` on a new worker. NULL: out of memory or threads. */
+    /* Run `function` on a new worker thread. Returns NULL if out of memory or
+     * threads. */
     struct arbiter_worker *(*start_worker)(struct arbiter_platform *platform,
                                            arbiter_worker_function *function,
                                            void *argument);
 
-    /* Write one line, which has no newline. */
+    /* Write one line to the log. `line` must not contain a newline. */
     void (*log)(struct arbiter_platform *platform,
                 enum arbiter_priority priority, const char *line);
-    /* Append the metrics that only the platform knows, for Prometheus. The text
-     * so far ends with values of holdfast_refused_total, so more may follow. */
+    /* Append the Prometheus metrics that only the platform knows. The text in
+     * `to` ends with samples of holdfast_refused_total, so the platform can
+     * begin with more samples of that metric. */
     void (*print_metrics)(struct arbiter_platform *platform, struct hf_buf *to);
 };
 
-/* The first member of every implementation. */
+/* Every implementation has this struct as its first member. */
 struct arbiter_platform {
     const struct arbiter_platform_ops *ops;
     struct hf_sys *sys; /* only its clocks and random bytes are used */
-    uid_t uid;          /* as which the arbiter runs */
-    /* NULL: the arbiter has no https, or the certificates of another CA. */
+    uid_t uid;          /* the user that the arbiter runs as */
+    /* NULL if the built-in CA is not in use, because the arbiter does not
+     * listen on https or has its certificates from an external CA. */
     const struct arbiter_ca_ops *ca;
 };
 

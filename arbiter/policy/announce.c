@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Stamps the clusters, and checks for classes in use, before a changed policy
+ * is written; see announce.h.
+ */
 #include "arbiter/policy/announce.h"
 
 #include <stdlib.h>
@@ -9,18 +13,21 @@
 
 #define EPOCH_PATH HF_PATH_ROOT "epoch"
 
-/* The first check spares the jobs a pause if the apply is refused anyway. */
+/* The phases of an announcement, in order. Only the check after the stamp is
+ * decisive. The check before it avoids pausing grants for an apply that would
+ * be refused anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
-/* Waiters come first, because a waiter becomes a holder, and a holder leaves a
- * minimum hold behind. */
+/* The kinds of records that are scanned, in order. A waiter becomes a holder,
+ * and a holder leaves a minimum hold behind, so in this order the scan cannot
+ * miss a client that advances meanwhile. */
 enum { WAITS, HOLDS, SHARES, MIN_HOLDS, AREAS };
 
 struct announcement {
     const struct arbiter_context *context;
     const struct shard_list *shards;
     struct hf_stamp stamp;
-    char (*renamed)[HF_CLASS_NAME_SIZE]; /* the classes whose keys get other
-                                            names */
+    /* The names of the classes whose keys may get different names. */
+    char (*renamed)[HF_CLASS_NAME_SIZE];
     size_t renamed_count;
     bool is_dry;
     bool has_stamped;
@@ -43,7 +50,7 @@ static const struct shard *shard_of(const struct announcement *announcement)
     return &announcement->shards->at[announcement->shard];
 }
 
-static void send(struct announcement *announcement)
+static void send_txn(struct announcement *announcement)
 {
     announcement->is_sent = true;
     hf_service_aside(shard_of(announcement)->service,
@@ -83,7 +90,7 @@ static void read_epoch(struct announcement *announcement)
     hf_txn_begin(&announcement->txn);
     (void)hf_txn_get(&announcement->txn, HF_THEN, EPOCH_PATH);
     announcement->is_writing = false;
-    send(announcement);
+    send_txn(announcement);
 }
 
 static enum hf_err write_stamp(struct announcement *announcement,
@@ -95,7 +102,9 @@ static enum hf_err write_stamp(struct announcement *announcement,
     struct hf_epoch_record record;
     uint64_t revision;
 
-    if (!found) { /* nobody can have read a policy that lets it grant there */
+    if (!found) {
+        /* This cluster has no epoch record, so it grants nothing and needs no
+         * stamp. */
         next_shard(announcement);
         return HF_ERR_OK;
     }
@@ -112,7 +121,7 @@ static enum hf_err write_stamp(struct announcement *announcement,
     hf_txn_put(txn, HF_THEN, EPOCH_PATH, announcement->value.text,
                announcement->value.size, 0);
     announcement->is_writing = announcement->has_stamped = true;
-    send(announcement);
+    send_txn(announcement);
     return HF_ERR_OK;
 }
 
@@ -127,7 +136,7 @@ static void read_page(struct announcement *announcement)
     hf_txn_begin(&announcement->txn);
     hf_txn_range(&announcement->txn, HF_THEN, prefixes[announcement->area],
                  announcement->after, HF_STORE_LIST_MAX);
-    send(announcement);
+    send_txn(announcement);
 }
 
 static bool is_renamed(const struct announcement *announcement,
@@ -170,9 +179,10 @@ static enum hf_err check_page(struct announcement *announcement,
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* A stamp that has lost a race is simply tried again. */
-static enum hf_err take_answer(struct announcement *announcement,
-                               struct hf_error *error)
+/* Handle the store's answer. If another writer has changed the epoch record
+ * first, the state stays as it is, and the next step tries again. */
+static enum hf_err handle_answer(struct announcement *announcement,
+                                 struct hf_error *error)
 {
     const struct hf_store_request *answer = &announcement->txn.send.store;
 
@@ -199,7 +209,7 @@ bool announcement_step(struct announcement *announcement,
     error->code = HF_ERR_OK;
     if (announcement->is_sent &&
         !hf_service_has_aside(shard_of(announcement)->service) &&
-        take_answer(announcement, error))
+        handle_answer(announcement, error))
         return true;
     if (announcement->is_sent)
         return false;
@@ -215,14 +225,15 @@ bool announcement_has_stamped(const struct announcement *announcement)
     return announcement->has_stamped;
 }
 
-/* A class that is removed counts as renamed only when another of its name is
- * added. */
+/* Find the classes to stamp, and those to check for use. A class that is
+ * removed is not checked now, but when a class of the same name is added again.
+ * Returns false if out of memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)
 {
     struct hf_policy_out changes = {0};
-    bool is_whole = policy_document_compare(before, after, &changes);
+    bool is_complete = policy_document_compare(before, after, &changes);
 
     for (size_t i = 0; i < changes.count; i++) {
         if (strcmp(changes.items[i].kind, "class") == 0)
@@ -232,13 +243,14 @@ static bool compare_classes(struct announcement *announcement,
     for (size_t i = 0; i < after->class_count; i++) {
         const struct hf_class *class = &after->classes[i];
 
-        /* A class that seems new may have been removed while it was in use. */
+        /* Check a new class too: an earlier class of the same name may have
+         * been removed while its locks were held. */
         if (!policy_document_class(before, class->name) ||
-            policy_document_names_otherwise(before, class))
+            policy_document_renames_keys(before, class))
             memcpy(announcement->renamed[announcement->renamed_count++],
                    class->name, sizeof(class->name));
     }
-    return is_whole;
+    return is_complete;
 }
 
 struct announcement *announcement_new(const struct arbiter_context *context,

@@ -1,10 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What policy apply does before it writes a policy with other classes. It
- * stamps the epoch record of every cluster (core/stamp.h), after which nobody
- * is granted a key by the old rules of those classes. Then it checks that no
- * class whose keys get other names is in use. Only for policy.c, which must
- * have no store request of its own meanwhile.
+ * The steps that "lockctl policy apply" takes before it writes a policy whose
+ * classes have changed:
+ *
+ * 1. It writes a stamp into the epoch record of every cluster (core/stamp.h).
+ * The stamp lists the changed classes, and from then on no arbiter grants a key
+ * by their old rules.
+ * 2. It checks that no class whose keys would get different names is in use,
+ * because the same job could otherwise run twice under two names.
+ *
+ * Only policy.c uses this module. It must have no store request of its own in
+ * flight while an announcement runs.
  */
 #ifndef ARBITER_POLICY_ANNOUNCE_H
 #define ARBITER_POLICY_ANNOUNCE_H
@@ -14,23 +20,27 @@
 
 struct announcement;
 
-/* All arguments must outlive it. With `is_dry` it only checks. NULL: out of
- * memory. */
+/* Create an announcement of the change from `before` to `after`. All arguments
+ * must outlive it. With `is_dry` it only checks, and writes no stamp. Returns
+ * NULL if out of memory. */
 struct announcement *announcement_new(const struct arbiter_context *context,
                                       const struct shard_list *shards,
                                       const struct policy_document *before,
                                       const struct policy_document *after,
                                       bool is_dry);
-/* Its last step must have returned true, or the shards must be closed. May be
- * NULL. */
+/* Free an announcement, which may be NULL. Either announcement_step must have
+ * returned true, or the shards must have been closed. */
 void announcement_free(struct announcement *announcement);
 
-/* Do what can be done now. False: call this again when a store has answered.
- * True: it is over, and `error` has the code OK, BUSY (a class is in use), or
- * that of a store. */
+/*
+ * Advance the announcement. Returns false while it waits for a store; call it
+ * again when a store has answered. Returns true when it has finished. `error`
+ * then has the code OK, BUSY (a renamed class is in use), or the error of a
+ * store.
+ */
 bool announcement_step(struct announcement *announcement,
                        struct hf_error *error);
-/* May some cluster have its stamp? */
+/* Has a stamp been sent to any cluster, so that it may have been written? */
 bool announcement_has_stamped(const struct announcement *announcement);
 
 #endif

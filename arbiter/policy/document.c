@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Decodes, searches and compares policy documents; see document.h. */
 #include "arbiter/policy/document.h"
 
 #include <stdio.h>
@@ -10,7 +11,8 @@
 #include "service/class_file.h"
 #include "service/classes.h"
 
-/* Strict: a rule that this version does not know must not be ignored. */
+/* Unknown fields in a class are an error. An older arbiter must not ignore a
+ * rule that a newer arbiter has written. */
 static const struct hf_field class_fields[] = {HF_CLASS_FIELDS, HF_FIELD_END};
 static const struct hf_field member_fields[] = {
     HF_FIELD(struct arbiter_member, identity, TEXT, ALWAYS),
@@ -38,7 +40,8 @@ const struct hf_field policy_document_fields[] = {
     HF_FIELD_END,
 };
 
-/* Each kind of item begins with its name. */
+/* Compare two classes or two members. Both structs begin with their name as an
+ * array of char. */
 static int by_name(const void *left, const void *right)
 {
     return strcmp(left, right);
@@ -49,8 +52,8 @@ static int by_any_case(const void *left, const void *right)
     return strcasecmp(left, right);
 }
 
-static const void *find(const char *name, const void *list, size_t count,
-                        size_t size)
+static const void *find_by_name(const char *name, const void *list,
+                                size_t count, size_t size)
 {
     return count ? bsearch(name, list, count, size, by_name) : NULL;
 }
@@ -131,7 +134,10 @@ int policy_document_revoke(struct policy_document *document,
 
         if (known && known->at_ms >= list[i].at_ms)
             continue;
-        *(known ? known : &all[document->revocation_count++]) = list[i];
+        if (known)
+            *known = list[i];
+        else
+            all[document->revocation_count++] = list[i];
         changed++;
     }
     qsort(all, document->revocation_count, sizeof(*all), by_any_case);
@@ -140,9 +146,11 @@ int policy_document_revoke(struct policy_document *document,
 
 /* ---- the difference ------------------------------------------------------ */
 
-/* Nothing is added if the two values are the same. */
-static bool add(struct hf_policy_out *to, const char *kind, const char *name,
-                const char *field, const char *before, const char *after)
+/* Append one change to `to`, unless `before` and `after` are equal. Returns
+ * false if out of memory. */
+static bool add_change(struct hf_policy_out *to, const char *kind,
+                       const char *name, const char *field, const char *before,
+                       const char *after)
 {
     struct hf_policy_change *change;
 
@@ -161,56 +169,60 @@ static bool add(struct hf_policy_out *to, const char *kind, const char *name,
     return true;
 }
 
-/* A new class is compared with one whose file sets nothing. */
+/* Append the fields in which two versions of a class differ. `before` is NULL
+ * for a new class, which is then compared with the default values. */
 static bool compare_class(const struct hf_class *before,
                           const struct hf_class *after,
                           struct hf_policy_out *to)
 {
     struct hf_class plain;
     struct hf_error error;
-    bool is_whole =
-        before || (add(to, "class", after->name, "", "absent", "present") &&
-                   !hf_class_parse(after->name, "", "{}", 2, &plain, &error));
+    bool is_complete =
+        before ||
+        (add_change(to, "class", after->name, "", "absent", "present") &&
+         !hf_class_parse(after->name, "", "{}", 2, &plain, &error));
 
     for (const struct hf_class_field *field = hf_class_fields;
-         is_whole && field->path; field++) {
+         is_complete && field->path; field++) {
         struct hf_buf old, new;
 
         hf_buf_init(&old, 1024);
         hf_buf_init(&new, 1024);
-        is_whole =
+        is_complete =
             !hf_class_field_print(field, before ? before : &plain, &old) &&
             !hf_class_field_print(field, after, &new) &&
-            add(to, "class", after->name, field->path, old.data, new.data);
+            add_change(to, "class", after->name, field->path, old.data,
+                       new.data);
         hf_buf_clear(&old);
         hf_buf_clear(&new);
     }
-    return is_whole;
+    return is_complete;
 }
 
-/* One of the two may be NULL. */
+/* Append the changes to one identity. Either `before` or `after` may be
+ * NULL. */
 static bool compare_member(const char *identity,
                            const struct arbiter_member *before,
                            const struct arbiter_member *after,
                            struct hf_policy_out *to)
 {
-    return add(to, "identity", identity, "person",
-               before && before->person[0] ? before->person : "(none)",
-               after && after->person[0] ? after->person : "(none)") &&
-           add(to, "identity", identity, "reader",
-               before && before->is_reader ? "true" : "false",
-               after && after->is_reader ? "true" : "false");
+    return add_change(to, "identity", identity, "person",
+                      before && before->person[0] ? before->person : "(none)",
+                      after && after->person[0] ? after->person : "(none)") &&
+           add_change(to, "identity", identity, "reader",
+                      before && before->is_reader ? "true" : "false",
+                      after && after->is_reader ? "true" : "false");
 }
 
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name)
 {
-    return find(name, document->classes, document->class_count,
-                sizeof(*document->classes));
+    return find_by_name(name, document->classes, document->class_count,
+                        sizeof(*document->classes));
 }
 
-bool policy_document_names_otherwise(const struct policy_document *document,
-                                     const struct hf_class *class)
+bool policy_document_renames_keys(const struct policy_document *document,
+                                  const struct hf_class *class)
 {
     const struct hf_class *own = policy_document_class(document, class->name);
 
@@ -221,17 +233,17 @@ static const struct arbiter_member *
 member_in(const struct policy_document *document,
           const struct arbiter_member *like)
 {
-    return find(like->identity, document->members, document->member_count,
-                sizeof(*like));
+    return find_by_name(like->identity, document->members,
+                        document->member_count, sizeof(*like));
 }
 
 bool policy_document_compare(const struct policy_document *before,
                              const struct policy_document *after,
                              struct hf_policy_out *to)
 {
-    bool is_whole = true;
+    bool is_complete = true;
 
-    for (size_t i = 0; is_whole && i < after->revocation_count; i++) {
+    for (size_t i = 0; is_complete && i < after->revocation_count; i++) {
         const struct hf_revocation *now = &after->revocations[i];
         const struct hf_revocation *then =
             policy_document_revocation(before, now->identity);
@@ -239,24 +251,24 @@ bool policy_document_compare(const struct policy_document *before,
 
         snprintf(state, sizeof(state), "revoked by %.200s", now->by);
         if (!then || then->at_ms < now->at_ms)
-            is_whole = add(to, "identity", now->identity, "certificates",
-                           "valid", state);
+            is_complete = add_change(to, "identity", now->identity,
+                                     "certificates", "valid", state);
     }
-    for (size_t i = 0; is_whole && i < before->class_count; i++)
+    for (size_t i = 0; is_complete && i < before->class_count; i++)
         if (!policy_document_class(after, before->classes[i].name))
-            is_whole = add(to, "class", before->classes[i].name, "", "present",
-                           "absent");
-    for (size_t i = 0; is_whole && i < after->class_count; i++)
-        is_whole =
+            is_complete = add_change(to, "class", before->classes[i].name, "",
+                                     "present", "absent");
+    for (size_t i = 0; is_complete && i < after->class_count; i++)
+        is_complete =
             compare_class(policy_document_class(before, after->classes[i].name),
                           &after->classes[i], to);
-    for (size_t i = 0; is_whole && i < before->member_count; i++)
+    for (size_t i = 0; is_complete && i < before->member_count; i++)
         if (!member_in(after, &before->members[i]))
-            is_whole = compare_member(before->members[i].identity,
-                                      &before->members[i], NULL, to);
-    for (size_t i = 0; is_whole && i < after->member_count; i++)
-        is_whole = compare_member(after->members[i].identity,
-                                  member_in(before, &after->members[i]),
-                                  &after->members[i], to);
-    return is_whole;
+            is_complete = compare_member(before->members[i].identity,
+                                         &before->members[i], NULL, to);
+    for (size_t i = 0; is_complete && i < after->member_count; i++)
+        is_complete = compare_member(after->members[i].identity,
+                                     member_in(before, &after->members[i]),
+                                     &after->members[i], to);
+    return is_complete;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The policy as one value: classes, persons, readers and revoked identities.
- * It has the same JSON in the store and in the state file. policy.c keeps it up
- * to date; docs/internals/policy.md explains both.
+ * The policy as a single value: the classes, the people, the readers and the
+ * revoked identities. The store and the arbiter's state file hold it in the
+ * same JSON format. policy.c keeps it up to date; see docs/internals/policy.md.
  */
 #ifndef ARBITER_POLICY_DOCUMENT_H
 #define ARBITER_POLICY_DOCUMENT_H
@@ -13,59 +13,72 @@
 #include "base/field.h"
 #include "core/core.h"
 
-/* The JSON is cut into records, which one transaction writes with a head. */
+/* In the store, the JSON is split into parts of one record each. A single
+ * transaction writes all parts and a head record, which limits the size. */
 enum {
     POLICY_PARTS_MAX = HF_STORE_ACTIONS_MAX - 1,
     POLICY_BYTES_MAX = POLICY_PARTS_MAX * HF_STORE_VALUE_BYTES_MAX
 };
 
-/* Starts zeroed. The lists are on the heap, sorted by their first member. */
+/* Initialize a document with zeros. Its arrays are on the heap, and are sorted
+ * by name or identity. */
 struct policy_document {
-    /* Of the last apply. Of two documents, that with the higher `at_ms` has the
-     * newer rules, because a restore can make versions repeat. */
-    uint64_t version; /* 0: nothing was ever applied */
+    /* The version, time and author of the last "policy apply". To find the
+     * newer of two documents, compare `at_ms`: after a restore of the store,
+     * version numbers can repeat. */
+    uint64_t version; /* 0 if no policy has ever been applied */
     int64_t at_ms;
     char by[HF_IDENTITY_SIZE];
-    struct hf_class *classes; /* with the built-in ones */
+    struct hf_class *classes; /* including the built-in classes */
     size_t class_count;
     struct arbiter_member *members;
     size_t member_count;
-    /* No apply changes these, and none is ever removed. */
+    /* An apply does not change the revocations, and no revocation is ever
+     * removed. */
     struct hf_revocation *revocations;
     size_t revocation_count;
-    /* Only in the state file: the longest ttl.max since the arbiter began. */
+    /* The largest ttl.max of any class since the arbiter started. This is saved
+     * only in the state file, not in the store. */
     int64_t ttl_max_ms;
 };
 
+/* The JSON format of a document, for hf_field_encode. */
 extern const struct hf_field policy_document_fields[];
 
+/* Free the arrays, and leave the document empty. */
 void policy_document_clear(struct policy_document *document);
-/* `to` is empty, also after an error. Errors: DAMAGED, NOMEM. */
+/* Decode JSON into the empty document `to`, which is still empty after an
+ * error. Errors: DAMAGED, NOMEM. */
 enum hf_err policy_document_decode(const struct hf_buf *text,
                                    struct policy_document *to,
                                    struct hf_error *error);
 /* Fill an empty document with copies of the classes, and with `members`, which
- * it takes over. False: out of memory; clear the document then. */
+ * the document takes over. Returns false if out of memory; the caller must then
+ * clear the document. */
 bool policy_document_fill(struct policy_document *to,
                           const struct hf_core_classes *classes,
                           struct arbiter_member *members, size_t member_count);
 
-/* NULL if it has no class of this name. */
+/* Return the class with this name, or NULL. */
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name);
-/* Does the document have a class of this name that names its keys otherwise? */
-bool policy_document_names_otherwise(const struct policy_document *document,
-                                     const struct hf_class *class);
-/* NULL if the identity was never revoked. Case does not matter. */
+/* Does the document have a class with the same name as `class` that forms its
+ * keys differently? */
+bool policy_document_renames_keys(const struct policy_document *document,
+                                  const struct hf_class *class);
+/* Return the revocation of this identity, ignoring case, or NULL if the
+ * identity has never been revoked. */
 const struct hf_revocation *
 policy_document_revocation(const struct policy_document *document,
                            const char *identity);
-/* Add those that it lacks, or has with an earlier time. Returns how many that
- * were, or -1 if out of memory. */
+/* Merge `list` into the document's revocations; for each identity the later
+ * time wins. Returns how many revocations were added or updated, or -1 if out
+ * of memory. */
 int policy_document_revoke(struct policy_document *document,
                            const struct hf_revocation *list, size_t count);
 
-/* Append to `to` what `after` has changed. False: out of memory. */
+/* Append the differences between `before` and `after` to `to`. Returns false if
+ * out of memory. */
 bool policy_document_compare(const struct policy_document *before,
                              const struct policy_document *after,
                              struct hf_policy_out *to);

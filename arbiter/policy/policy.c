@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Keeps the policy the same in memory, in the store and in the state file. See
+ * policy.h, and docs/internals/policy.md for the steps of a round.
+ */
 #include "arbiter/policy/policy.h"
 
 #include <errno.h>
@@ -13,11 +17,12 @@
 #include "arbiter/policy/announce.h"
 #include "core/record.h"
 
-#define EVERY hf_span_ms(1000)
-/* Less than a request may queue (admission.c). */
+#define ROUND_EVERY hf_span_ms(1000)
+/* How long a request may wait for the policy to be read. This is less than
+ * QUEUE_LIMIT in admission.c, after which the request would be refused. */
 #define AWAIT_LIMIT hf_span_ms(4000)
-/* An apply that has stamped a cluster, and not written its policy by then, has
- * died. */
+/* If an apply has stamped a cluster (see announce.h) and has not written its
+ * policy after this time, we assume that its arbiter has died. */
 #define STAMP_LIMIT hf_span_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
@@ -25,19 +30,22 @@ enum { POLICY_PATH_SIZE = 32 };
 struct policy {
     const struct arbiter_context *context;
     const struct shard_list *shards;
-    struct hf_classes classes;      /* borrows those of `current` */
-    struct policy_document current; /* in force, unless its version is 0 */
-    struct policy_document stored;  /* what the last read has found */
-    struct policy_document next;    /* of an apply that is being written */
-    struct hf_request_queue asked;  /* see policy_take */
+    struct hf_classes classes;       /* points to the classes of `current` */
+    struct policy_document current;  /* in force, unless its version is 0 */
+    struct policy_document stored;   /* what the last read of the store found */
+    struct policy_document next;     /* the policy that an apply is writing */
+    struct hf_request_queue waiting; /* from policy_take, waiting for a round */
     struct hf_request_queue answered;
-    struct hf_request_queue passed; /* these go on to their shard */
+    /* Requests that must next be submitted to their shard. */
+    struct hf_request_queue to_submit;
     bool has_new_revocations;
-    /* The apply that stands for a reload; see policy_reload. */
+    /* An internal POLICY_APPLY request that carries out a reload which renames
+     * keys; see policy_reload. */
     struct hf_request reload;
     bool wants_reload;
 
-    /* A round reads the head, then all parts if it is new, and may write. */
+    /* The stage of the current round. A round reads the head record, reads all
+     * parts if the head has changed, and may then write the policy. */
     enum {
         POLICY_IDLE,
         POLICY_HEAD,
@@ -45,14 +53,21 @@ struct policy {
         POLICY_ANNOUNCE,
         POLICY_WRITE
     } stage;
-    struct announcement *announcement; /* of `next` */
-    struct hf_request *serving;        /* the request of this round, or NULL */
-    bool is_wanted;                    /* begin the next one at once */
+    struct announcement *announcement; /* for the policy in `next` */
+    /* The request that the current round handles, or NULL. */
+    struct hf_request *serving;
+    bool is_round_wanted; /* begin the next round without waiting */
     struct hf_time began_at;
-    struct hf_time checked_at; /* `began_at` of the last round that has ended */
-    struct hf_error trouble;   /* of that round; code OK: none */
-    uint64_t head_revision;    /* of `stored`; 0: there is none */
-    uint64_t head_hash;        /* since a restore repeats revisions */
+    struct hf_time checked_at; /* `began_at` of the last completed round */
+    /* The error of the last completed round; its code is OK if there was
+     * none. */
+    struct hf_error last_error;
+    /* The revision of the head record of `stored`, or 0 if the store has no
+     * policy. */
+    uint64_t head_revision;
+    /* A hash of that head record. It detects a change even after a restore of
+     * the store, when revisions repeat. */
+    uint64_t head_hash;
     struct hf_store_identity identity;
     struct hf_store_request request;
     struct hf_branch branch;
@@ -62,19 +77,21 @@ struct policy {
     struct hf_buf text;
     struct hf_buf head;
 
-    /* The newest stamp that has been seen, and when to give up waiting for its
-     * policy. */
+    /* The time in the newest stamp that we have seen, and when to stop waiting
+     * for the policy that this stamp announces. */
     int64_t stamp_ms;
     struct hf_time stamp_expires;
 
-    struct hf_durable_file *file; /* NULL: there is no state file */
+    struct hf_durable_file *file; /* the state file, or NULL */
     int64_t ttl_max_ms;           /* see struct policy_document */
-    int64_t saved_ttl_max_ms;     /* the same, of the arbiter's last run */
+    int64_t saved_ttl_max_ms; /* ttl_max_ms from the arbiter's previous run */
     bool is_unsaved;
     bool is_saving;
 };
 
-/* The first cluster of the coord tier has the policy. Both lists are sorted. */
+/* The policy is kept in the first cluster of the "coord" tier. Both the shards
+ * and the tier's list are sorted by name, so all arbiters choose the same
+ * cluster. */
 const struct shard *policy_home(const struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
@@ -102,7 +119,8 @@ static enum hf_err no_memory(struct hf_error *error)
 
 /* ---- the state file ------------------------------------------------------ */
 
-/* False: the write is still running. */
+/* Complete a write of the state file, if one has been started. Returns false if
+ * the write is still running, which is possible only without `blocks`. */
 static bool finish_save(struct policy *policy, bool blocks)
 {
     int errnum;
@@ -121,8 +139,9 @@ static bool finish_save(struct policy *policy, bool blocks)
     return true;
 }
 
-/* A slow disk must delay no renewal, so this waits for it only if `blocks`. */
-static void save(struct policy *policy, bool blocks)
+/* Write the state file if the policy has changed. This waits for the disk only
+ * if `blocks` is set, because a slow disk must not delay renewals. */
+static void save_state_file(struct policy *policy, bool blocks)
 {
     struct policy_document copy = policy->current;
     struct hf_buf text = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
@@ -141,15 +160,17 @@ static void save(struct policy *policy, bool blocks)
         (void)finish_save(policy, true);
 }
 
-static enum hf_err load(struct policy *policy, struct hf_durable_file *former,
-                        struct hf_error *error)
+static enum hf_err load_state_file(struct policy *policy,
+                                   struct hf_durable_file *former,
+                                   struct hf_error *error)
 {
     struct hf_durable_file *file = policy->file;
     struct hf_buf text = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
     int errnum = file ? file->ops->read(file, &text) : ENOENT;
     enum hf_err err = HF_ERR_OK;
 
-    /* An arbiter that moves to etcd keeps its CA, so also its revocations. */
+    /* An arbiter that has moved from its own database to etcd still has the
+     * same CA, so it must also keep the revocations from its old state file. */
     if (errnum == ENOENT && former) {
         file = former;
         errnum = file->ops->read(file, &text);
@@ -162,7 +183,9 @@ static enum hf_err load(struct policy *policy, struct hf_durable_file *former,
                             "%s is damaged or too new; you can remove it if "
                             "the store has lost no data",
                             file->path);
-    if (file == former) { /* its rules were never applied to this store */
+    if (file == former) {
+        /* The rules in the old file were never applied to etcd, so only its
+         * revocations count. */
         policy->current.version = 0;
         policy->current.at_ms = 0;
     }
@@ -172,8 +195,8 @@ static enum hf_err load(struct policy *policy, struct hf_durable_file *former,
 
 /* ---- what is in force ---------------------------------------------------- */
 
-/* Give the core the classes of `current`. */
-static void publish(struct policy *policy)
+/* Make the classes of `current` visible to the lock service. */
+static void publish_classes(struct policy *policy)
 {
     const struct policy_document *current = &policy->current;
 
@@ -187,8 +210,8 @@ static void publish(struct policy *policy)
     policy->classes.known.ttl_max_ms = policy_ttl_max_ms(policy);
 }
 
-/* Move all but the revocations of `from` into force, and clear it. */
-static void install(struct policy *policy, struct policy_document *from)
+/* Put `from` into force, but keep the current revocations. Clears `from`. */
+static void install_policy(struct policy *policy, struct policy_document *from)
 {
     struct policy_document *current = &policy->current;
     struct policy_document old = *current;
@@ -199,21 +222,24 @@ static void install(struct policy *policy, struct policy_document *from)
     old.revocations = from->revocations;
     *from = old;
     policy_document_clear(from);
-    publish(policy);
+    publish_classes(policy);
     policy->is_unsaved = true;
     if (!policy->shards->count)
-        return; /* the store may still turn out to belong to somebody else */
-    /* An arbiter with its own database waits for the disk anyway, and must have
-     * saved a longer TTL before it grants one. */
-    save(policy, !policy->context->is_on_etcd);
+        /* No store is open yet. Save nothing, since another arbiter may turn
+         * out to own the database. */
+        return;
+    /* With its own database, the arbiter must have saved a longer TTL before it
+     * grants a lease with that TTL. So the save blocks, as every write to that
+     * database does. */
+    save_state_file(policy, !policy->context->is_on_etcd);
     context_log(policy->context, ARBITER_NOTICE,
                 "policy %" PRIu64 " of %s is in force", current->version,
                 current->by);
 }
 
-static enum hf_err revoke_all(struct policy *policy,
-                              const struct hf_revocation *list, size_t count,
-                              struct hf_error *error)
+static enum hf_err merge_revocations(struct policy *policy,
+                                     const struct hf_revocation *list,
+                                     size_t count, struct hf_error *error)
 {
     int changed = policy_document_revoke(&policy->current, list, count);
 
@@ -224,9 +250,9 @@ static enum hf_err revoke_all(struct policy *policy,
     return changed < 0 ? no_memory(error) : HF_ERR_OK;
 }
 
-static enum hf_err encode(struct policy *policy,
-                          const struct policy_document *document,
-                          struct hf_error *error)
+static enum hf_err encode_document(struct policy *policy,
+                                   const struct policy_document *document,
+                                   struct hf_error *error)
 {
     enum hf_err err;
 
@@ -240,14 +266,18 @@ static enum hf_err encode(struct policy *policy,
     return err ? no_memory(error) : HF_ERR_OK;
 }
 
-/* Make `next` the successor of `current`, from the files. The caller frees
- * out->items, and clears `next`. */
-static enum hf_err prepare(struct policy *policy, const char *by,
-                           struct policy_document *next,
-                           struct hf_policy_out *out, struct hf_error *error)
+/* Build the next version of the policy from the files in `next`, and list its
+ * differences from the current policy in `out`. The caller frees out->items and
+ * clears `next`. */
+static enum hf_err prepare_next(struct policy *policy, const char *by,
+                                struct policy_document *next,
+                                struct hf_policy_out *out,
+                                struct hf_error *error)
 {
     const struct policy_document *current = &policy->current;
-    /* The rules of version 0 are only a guess. */
+    /* If no policy has been applied yet, `current` only holds what the local
+     * files said at the start. So we compare with this document, which has no
+     * rules. */
     const struct policy_document none = {.revocations = current->revocations,
                                          .revocation_count =
                                              current->revocation_count};
@@ -270,7 +300,7 @@ static bool renames_keys(const struct policy_document *before,
                          const struct policy_document *after)
 {
     for (size_t i = 0; i < after->class_count; i++) {
-        if (policy_document_names_otherwise(before, &after->classes[i]))
+        if (policy_document_renames_keys(before, &after->classes[i]))
             return true;
     }
     return false;
@@ -280,14 +310,14 @@ enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
 {
     struct policy_document next = {0};
     struct hf_policy_out out = {0};
-    enum hf_err err = prepare(policy, "arbiter", &next, &out, error);
+    enum hf_err err = prepare_next(policy, "arbiter", &next, &out, error);
 
     if (!err && out.count) {
         policy->wants_reload =
             policy->current.version && renames_keys(&policy->current, &next);
         if (!policy->wants_reload)
-            install(policy, &next);
-        policy->is_wanted = true;
+            install_policy(policy, &next);
+        policy->is_round_wanted = true;
     }
     policy_document_clear(&next);
     free(out.items);
@@ -298,22 +328,25 @@ static enum hf_err set_up(struct policy *policy, struct hf_durable_file *former,
                           struct hf_error *error)
 {
     struct policy_document *current = &policy->current;
-    enum hf_err err = load(policy, former, error);
+    enum hf_err err = load_state_file(policy, former, error);
 
     policy->saved_ttl_max_ms = current->ttl_max_ms;
     current->ttl_max_ms = 0;
     if (!err && !policy->context->is_on_etcd)
         err = policy_reload(policy, error);
-    /* Or a bad file would cost all jobs their locks at the next restart. */
+    /* Start with the saved policy if the files have an error. Otherwise a typo
+     * in a file would keep the arbiter from restarting, and all jobs would lose
+     * their locks. */
     if (err == HF_ERR_CONFIG && current->version) {
         context_log(policy->context, ARBITER_ERROR, "kept the old classes: %s",
                     error->text);
         err = HF_ERR_OK;
     }
-    /* Until there is a policy, the files say which keys are hidden. */
+    /* Until a policy has been applied, use the local class files to decide
+     * which keys are hidden from clients. */
     if (!err && !current->classes)
         err = read_files(policy, current, error);
-    publish(policy);
+    publish_classes(policy);
     policy->is_unsaved |=
         current->version && policy->saved_ttl_max_ms != policy->ttl_max_ms;
     return err;
@@ -377,7 +410,7 @@ bool policy_take_new_revocations(struct policy *policy)
 
 /* ---- a round ------------------------------------------------------------- */
 
-static void send(struct policy *policy, int stage, size_t action_count)
+static void send_txn(struct policy *policy, int stage, size_t action_count)
 {
     bool writes = stage == POLICY_WRITE;
 
@@ -401,19 +434,20 @@ static void read_head(struct policy *policy)
 {
     policy->actions[0] = (struct hf_action){
         .kind = HF_DO_GET, .key = hf_bytes_of(HF_POLICY_HEAD_PATH)};
-    send(policy, POLICY_HEAD, 1);
+    send_txn(policy, POLICY_HEAD, 1);
 }
 
-/* `error` is NULL if all went well. */
-static void finish(struct policy *policy, const struct hf_error *error)
+/* End the current round, and complete the request that it has handled, if any.
+ * `error` is NULL on success. */
+static void finish_round(struct policy *policy, const struct hf_error *error)
 {
     struct hf_request *request = policy->serving;
 
     if (error && error->code == HF_ERR_DAMAGED &&
-        policy->trouble.code != HF_ERR_DAMAGED)
+        policy->last_error.code != HF_ERR_DAMAGED)
         context_log(policy->context, ARBITER_ERROR, "%s", error->text);
     if (!request || !error)
-        policy->trouble = error ? *error : (struct hf_error){0};
+        policy->last_error = error ? *error : (struct hf_error){0};
     policy_document_clear(&policy->next);
     policy->checked_at = policy->began_at;
     policy->stage = POLICY_IDLE;
@@ -430,23 +464,24 @@ static void finish(struct policy *policy, const struct hf_error *error)
         (void)hf_error_wrap(&request->error,
                             "it is revoked only at this arbiter so far, which "
                             "goes on trying to store that");
-    /* Only the first epoch needs the policy; nothing else may keep a sealed
-     * store closed. */
+    /* An advance of the epoch goes on to its shard even if the round has
+     * failed, because it may be needed to unseal the store. The exception is
+     * the first advance, which names the cluster and needs a stored policy. */
     if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
         (!error || !request->in.advance.name[0]))
-        hf_request_push(&policy->passed, request);
+        hf_request_push(&policy->to_submit, request);
     else
         hf_request_push(&policy->answered, request);
 }
 
-/* The head says who has changed what, for the audit trail. */
+/* Encode the head record. It says who has changed what, for the audit trail. */
 static enum hf_err encode_head(struct policy *policy,
                                const struct policy_document *document)
 {
     struct hf_policy_head head = {.version = document->version,
                                   .at_ms = policy->context->wall.ns / 1000000};
     struct hf_policy_out out = {0};
-    bool is_whole = policy_document_compare(&policy->stored, document, &out);
+    bool is_complete = policy_document_compare(&policy->stored, document, &out);
     size_t size = 0;
 
     snprintf(head.by, sizeof(head.by), "%s",
@@ -463,14 +498,14 @@ static enum hf_err encode_head(struct policy *policy,
         memcpy(head.what + sizeof(head.what) - sizeof("..."), "...", 3);
     free(out.items);
     hf_buf_reset(&policy->head);
-    return is_whole
+    return is_complete
                ? hf_field_encode(hf_policy_head_fields, &head, &policy->head)
                : HF_ERR_NOMEM;
 }
 
-static enum hf_err write_all(struct policy *policy,
-                             const struct policy_document *document,
-                             struct hf_error *error)
+static enum hf_err write_policy(struct policy *policy,
+                                const struct policy_document *document,
+                                struct hf_error *error)
 {
     const struct hf_buf *text = &policy->text;
 
@@ -495,12 +530,13 @@ static enum hf_err write_all(struct policy *policy,
         .kind = policy->head_revision ? HF_IF_UNCHANGED : HF_IF_ABSENT,
         .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
         .revision = policy->head_revision};
-    send(policy, POLICY_WRITE, POLICY_PARTS_MAX + 1);
+    send_txn(policy, POLICY_WRITE, POLICY_PARTS_MAX + 1);
     return HF_ERR_OK;
 }
 
-/* Does the store lack something that is in force here? */
-static bool is_behind(const struct policy *policy)
+/* Does the store lack a revocation, or the version of the rules, that is in
+ * force at this arbiter? */
+static bool is_store_behind(const struct policy *policy)
 {
     const struct policy_document *current = &policy->current;
 
@@ -514,17 +550,21 @@ static bool is_behind(const struct policy *policy)
     return current->at_ms != policy->stored.at_ms;
 }
 
-/* The same rules under a later time, which ends the pause of a stamp. If its
- * apply is still alive, the write of one of us fails. */
+/*
+ * Write the current rules again, with a time later than that of a stale stamp.
+ * This lets the stamped classes be granted again. If the apply that wrote the
+ * stamp is still running, the compare-and-swap lets only one of the two writes
+ * succeed.
+ */
 static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
 {
-    if (encode(policy, &policy->current, error) ||
+    if (encode_document(policy, &policy->current, error) ||
         policy_document_decode(&policy->text, &policy->next, error))
         return error->code;
     policy->next.at_ms = policy->stamp_ms + 1;
-    return encode(policy, &policy->next, error)
-               ? error->code
-               : write_all(policy, &policy->next, error);
+    if (encode_document(policy, &policy->next, error))
+        return error->code;
+    return write_policy(policy, &policy->next, error);
 }
 
 static bool has_stale_stamp(const struct policy *policy)
@@ -534,8 +574,8 @@ static bool has_stale_stamp(const struct policy *policy)
            hf_time_reached(policy->stamp_expires, policy->context->now);
 }
 
-static enum hf_err announce(struct policy *policy, bool is_dry,
-                            struct hf_error *error)
+static enum hf_err begin_announcement(struct policy *policy, bool is_dry,
+                                      struct hf_error *error)
 {
     policy->announcement =
         announcement_new(policy->context, policy->shards, &policy->current,
@@ -546,7 +586,7 @@ static enum hf_err announce(struct policy *policy, bool is_dry,
     return HF_ERR_OK;
 }
 
-static void go_on_announcing(struct policy *policy)
+static void continue_announcement(struct policy *policy)
 {
     struct hf_error error;
 
@@ -555,19 +595,21 @@ static void go_on_announcing(struct policy *policy)
     if (error.code && announcement_has_stamped(policy->announcement)) {
         policy->stamp_ms = MAX(policy->stamp_ms, policy->next.at_ms);
         policy->stamp_expires = policy->context->now;
-        policy->is_wanted = true;
+        policy->is_round_wanted = true;
     }
     announcement_free(policy->announcement);
     policy->announcement = NULL;
     if (!error.code && policy->serving->in.policy.dry_run)
-        finish(policy, NULL);
-    else if (error.code || encode(policy, &policy->next, &error) ||
-             write_all(policy, &policy->next, &error))
-        finish(policy, &error);
+        finish_round(policy, NULL);
+    else if (error.code || encode_document(policy, &policy->next, &error) ||
+             write_policy(policy, &policy->next, &error))
+        finish_round(policy, &error);
 }
 
-/* The store was read: write to it, or finish. */
-static enum hf_err decide(struct policy *policy, struct hf_error *error)
+/* The stored policy has been read. Decide whether the round announces a change,
+ * writes the policy, or is finished. */
+static enum hf_err decide_after_read(struct policy *policy,
+                                     struct hf_error *error)
 {
     const struct policy_document *document = &policy->current;
     struct hf_request *request = policy->serving;
@@ -579,8 +621,8 @@ static enum hf_err decide(struct policy *policy, struct hf_error *error)
     policy_document_clear(&policy->next);
     if (applies || (request && request->kind == HF_REQUEST_EPOCH_ADVANCE &&
                     !document->version))
-        err = prepare(policy, request->caller.identity, &policy->next, &out,
-                      error);
+        err = prepare_next(policy, request->caller.identity, &policy->next,
+                           &out, error);
     if (out.count)
         document = &policy->next;
     else
@@ -593,20 +635,25 @@ static enum hf_err decide(struct policy *policy, struct hf_error *error)
     }
     if (err)
         return err;
-    if (applies && document == &policy->next && policy->current.version)
-        return encode(policy, document, error)
-                   ? error->code
-                   : announce(policy, is_dry, error);
+    if (applies && document == &policy->next && policy->current.version) {
+        if (encode_document(policy, document, error))
+            return error->code;
+        return begin_announcement(policy, is_dry, error);
+    }
     if (!request && has_stale_stamp(policy))
         return overtake_stamp(policy, error);
-    /* A revocation that waits for its round is written in its sender's name. */
+    /* A background round does not write while a request is queued. That request
+     * may be a revocation, and its own round records the sender as the author
+     * of the change. */
     if (document == &policy->next ||
-        (is_behind(policy) && (request || !policy->asked.first))) {
-        err = encode(policy, document, error);
-        if (err || !is_dry)
-            return err ? err : write_all(policy, document, error);
+        (is_store_behind(policy) && (request || !policy->waiting.first))) {
+        err = encode_document(policy, document, error);
+        if (err)
+            return err;
+        if (!is_dry)
+            return write_policy(policy, document, error);
     }
-    finish(policy, NULL);
+    finish_round(policy, NULL);
     return HF_ERR_OK;
 }
 
@@ -619,10 +666,13 @@ static uint64_t hash_of(const struct hf_action_result *found)
                                : 0;
 }
 
-/* The head comes first, since its path is the lowest. */
-static enum hf_err take_parts(struct policy *policy,
-                              const struct hf_action_result *found,
-                              struct hf_error *error)
+/*
+ * Decode the policy from the records that were read, and adopt whatever is
+ * newer than ours. The first record is the head, because its path sorts first.
+ */
+static enum hf_err handle_parts(struct policy *policy,
+                                const struct hf_action_result *found,
+                                struct hf_error *error)
 {
     struct policy_document stored = {0};
     struct policy_document copy = {0};
@@ -637,15 +687,20 @@ static enum hf_err take_parts(struct policy *policy,
                                     "new; see arbiter(8)");
     policy_document_clear(&policy->stored);
     policy->stored = stored;
-    policy->head_hash = 1; /* of no head: after an error, read all again */
-    if (revoke_all(policy, stored.revocations, stored.revocation_count, error))
+    /* This value matches no head record, so if we fail below, the next round
+     * reads all parts again. */
+    policy->head_hash = 1;
+    if (merge_revocations(policy, stored.revocations, stored.revocation_count,
+                          error))
         return error->code;
     if (policy->context->is_on_etcd && stored.at_ms > policy->current.at_ms) {
         if (policy_document_decode(&policy->text, &copy, error))
             return error->code;
-        install(policy, &copy);
+        install_policy(policy, &copy);
     }
-    /* With its own database the files count, also without the state file. */
+    /* With its own database, the arbiter's files always win over the stored
+     * policy. Our version number must then exceed the stored one, even if we
+     * have lost the state file that remembered it. */
     if (stored.at_ms != policy->current.at_ms &&
         stored.version >= policy->current.version &&
         !policy->context->is_on_etcd) {
@@ -656,7 +711,7 @@ static enum hf_err take_parts(struct policy *policy,
     return HF_ERR_OK;
 }
 
-static enum hf_err take_answer(struct policy *policy, struct hf_error *error)
+static enum hf_err handle_answer(struct policy *policy, struct hf_error *error)
 {
     const struct hf_store_request *answer = &policy->request;
     const struct hf_action_result *found = policy->branch.results;
@@ -664,22 +719,22 @@ static enum hf_err take_answer(struct policy *policy, struct hf_error *error)
     if (answer->outcome == HF_OUTCOME_FAILED ||
         answer->outcome == HF_OUTCOME_UNKNOWN) {
         *error = answer->error;
-        return hf_error_wrap(error, "%s",
-                             policy->stage != POLICY_WRITE
-                                 ? "cannot read the policy"
-                             : answer->outcome == HF_OUTCOME_FAILED
-                                 ? "cannot write the policy"
-                                 : "the policy may or may not have been "
-                                   "written, so run this again");
+        if (policy->stage != POLICY_WRITE)
+            return hf_error_wrap(error, "cannot read the policy");
+        if (answer->outcome == HF_OUTCOME_FAILED)
+            return hf_error_wrap(error, "cannot write the policy");
+        return hf_error_wrap(error, "the policy may or may not have been "
+                                    "written, so run this again");
     }
     if (answer->outcome == HF_OUTCOME_REFUSED || !policy->branch.held) {
-        read_head(policy); /* somebody else was quicker */
+        /* Another writer was faster, so start the round again. */
+        read_head(policy);
         return HF_ERR_OK;
     }
     if (policy->stage == POLICY_WRITE) {
         if (policy->next.at_ms > policy->current.at_ms)
-            install(policy, &policy->next);
-        finish(policy, NULL);
+            install_policy(policy, &policy->next);
+        finish_round(policy, NULL);
         return HF_ERR_OK;
     }
     policy->identity = answer->identity;
@@ -690,15 +745,16 @@ static enum hf_err take_answer(struct policy *policy, struct hf_error *error)
                                .key = hf_bytes_of(HF_POLICY_PATH),
                                .value = hf_bytes_of(""),
                                .limit = POLICY_PARTS_MAX + 1};
-        send(policy, POLICY_PARTS, 1);
+        send_txn(policy, POLICY_PARTS, 1);
         return HF_ERR_OK;
     }
-    if (policy->stage == POLICY_PARTS && take_parts(policy, found, error))
+    if (policy->stage == POLICY_PARTS && handle_parts(policy, found, error))
         return error->code;
-    return decide(policy, error);
+    return decide_after_read(policy, error);
 }
 
-/* A stamp says that there is a new policy, or soon will be. */
+/* Check the shards for a new stamp. A stamp means that a new policy has been
+ * written or is about to be, so we read the policy at once. */
 static void note_stamps(struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
@@ -708,15 +764,15 @@ static void note_stamps(struct policy *policy)
             continue;
         policy->stamp_ms = at_ms;
         policy->stamp_expires = hf_time_add(policy->context->now, STAMP_LIMIT);
-        policy->is_wanted |= at_ms > policy->current.at_ms;
+        policy->is_round_wanted |= at_ms > policy->current.at_ms;
     }
 }
 
-/* For the next round. NULL: it only reads. */
-static struct hf_request *take_request(struct policy *policy)
+/* Return the request for the next round to handle, or NULL if there is none. */
+static struct hf_request *next_request(struct policy *policy)
 {
     if (!policy->wants_reload)
-        return hf_request_remove(&policy->asked, policy->asked.first);
+        return hf_request_remove(&policy->waiting, policy->waiting.first);
     policy->wants_reload = false;
     policy->reload.kind = HF_REQUEST_POLICY_APPLY;
     policy->reload.caller.identity = "arbiter";
@@ -731,21 +787,21 @@ struct hf_time policy_tick(struct policy *policy)
     note_stamps(policy);
     if (policy->stage != POLICY_IDLE && policy->stage != POLICY_ANNOUNCE &&
         !hf_service_has_aside(policy_home(policy)->service) &&
-        take_answer(policy, &error))
-        finish(policy, &error);
+        handle_answer(policy, &error))
+        finish_round(policy, &error);
     if (policy->stage == POLICY_ANNOUNCE)
-        go_on_announcing(policy);
+        continue_announcement(policy);
     if (policy->is_unsaved || policy->is_saving)
-        save(policy, !policy->context->is_on_etcd);
+        save_state_file(policy, !policy->context->is_on_etcd);
     if (policy->stage != POLICY_IDLE)
-        return HF_TIME_NEVER; /* the store wakes us */
-    due = hf_time_add(policy->began_at, EVERY);
-    if (!policy->asked.first && policy->began_at.ns &&
-        !hf_time_reached(due, policy->context->now) && !policy->is_wanted)
+        return HF_TIME_NEVER; /* the store's answer will wake the loop */
+    due = hf_time_add(policy->began_at, ROUND_EVERY);
+    if (!policy->waiting.first && policy->began_at.ns &&
+        !hf_time_reached(due, policy->context->now) && !policy->is_round_wanted)
         return due;
-    policy->is_wanted = false;
+    policy->is_round_wanted = false;
     policy->began_at = policy->context->now;
-    policy->serving = take_request(policy);
+    policy->serving = next_request(policy);
     read_head(policy);
     return policy->context->now;
 }
@@ -754,9 +810,10 @@ void policy_close(struct policy *policy)
 {
     if (!policy)
         return;
-    /* An arbiter that has failed to start may not be the owner of the file. */
+    /* Save only if a round has begun. An arbiter that failed to start may share
+     * the state file with another arbiter that is running. */
     if (policy->began_at.ns)
-        save(policy, true);
+        save_state_file(policy, true);
     announcement_free(policy->announcement);
     hf_request_clear(&policy->reload);
     hf_store_request_clear(&policy->request);
@@ -772,9 +829,10 @@ void policy_close(struct policy *policy)
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* It is in force here at once, even if the store is away. */
-static enum hf_err take_revocation(struct policy *policy,
-                                   struct hf_request *request)
+/* Handle a REVOKE request. The revocation takes effect at this arbiter
+ * immediately, even if the store is unreachable. */
+static enum hf_err handle_revoke(struct policy *policy,
+                                 struct hf_request *request)
 {
     struct hf_revocation *revocation = &request->out.revocation;
     const char *identity = request->in.policy.identity;
@@ -790,7 +848,7 @@ static enum hf_err take_revocation(struct policy *policy,
     revocation->at_ms = policy->context->wall.ns / 1000000;
     if (request->in.policy.dry_run)
         return HF_ERR_OK;
-    if (revoke_all(policy, revocation, 1, &request->error))
+    if (merge_revocations(policy, revocation, 1, &request->error))
         return request->error.code;
     context_log(policy->context, ARBITER_NOTICE, "%s has revoked %s",
                 revocation->by, identity);
@@ -801,7 +859,7 @@ bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard)
 {
     if (request->kind == HF_REQUEST_REVOKE &&
-        (take_revocation(policy, request) || request->in.policy.dry_run)) {
+        (handle_revoke(policy, request) || request->in.policy.dry_run)) {
         request->answer =
             request->error.code ? HF_ANSWER_FAILED : HF_ANSWER_DONE;
         hf_request_push(&policy->answered, request);
@@ -813,16 +871,16 @@ bool policy_take(struct policy *policy, struct hf_request *request,
          !policy->context->is_on_etcd ||
          (shard != policy_home(policy) && policy->current.version)))
         return false;
-    hf_request_push(&policy->asked, request);
+    hf_request_push(&policy->waiting, request);
     return true;
 }
 
 struct hf_request *policy_next_done(struct policy *policy, bool *goes_on)
 {
     struct hf_request_queue *queue =
-        policy->passed.first ? &policy->passed : &policy->answered;
+        policy->to_submit.first ? &policy->to_submit : &policy->answered;
 
-    *goes_on = queue == &policy->passed;
+    *goes_on = queue == &policy->to_submit;
     return hf_request_remove(queue, queue->first);
 }
 
@@ -832,11 +890,14 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
     struct hf_time asked_at = exchange->asked_at;
     struct hf_time since =
         has_copy && policy->began_at.ns ? policy->began_at : asked_at;
+    bool has_read = has_copy ? policy->checked_at.ns != 0
+                             : policy->checked_at.ns >= asked_at.ns;
     enum hf_request_kind kind;
 
-    /* With a copy, only the first round is worth the wait. */
-    if ((has_copy ? policy->checked_at.ns != 0
-                  : policy->checked_at.ns >= asked_at.ns) ||
+    /* An arbiter that has a copy of the policy makes requests wait only for its
+     * first round. Without a copy, a request waits for a round that began after
+     * the request arrived. */
+    if (has_read ||
         hf_time_reached(hf_time_add(since, AWAIT_LIMIT),
                         policy->context->now) ||
         !shard_is_connected(policy_home(policy)))
@@ -846,19 +907,19 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
         (hf_request_rows[kind].priority == HF_PRIORITY_URGENT &&
          hf_request_rows[kind].sender != HF_SENDER_PERSON))
         return false;
-    policy->is_wanted |= policy->began_at.ns < asked_at.ns;
+    policy->is_round_wanted |= policy->began_at.ns < asked_at.ns;
     return true;
 }
 
-enum hf_err policy_need(const struct policy *policy, struct hf_error *error)
+enum hf_err policy_require(const struct policy *policy, struct hf_error *error)
 {
     const struct hf_store_checks *checks;
 
     if (policy->current.version)
         return HF_ERR_OK;
     checks = shard_traits(policy_home(policy))->checks;
-    if (policy->trouble.code)
-        *error = policy->trouble;
+    if (policy->last_error.code)
+        *error = policy->last_error;
     else if (!policy->checked_at.ns)
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
                            "cannot read the policy: etcd has not answered yet");

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The policy that this arbiter obeys: classes, persons and revoked identities.
- * It reads the policy in the store every second, keeps a copy in a state file,
- * and writes back what the store has lost. No renewal waits for any of that.
- * See docs/internals/policy.md.
+ * The policy that this arbiter enforces: the classes, the people and the
+ * revoked identities. This module reads the policy from the store every second,
+ * keeps a copy in a state file, and writes the policy back if the store has
+ * lost it. One such cycle is called a round. Lease renewals never wait for a
+ * round. See docs/internals/policy.md.
  */
 #ifndef ARBITER_POLICY_POLICY_H
 #define ARBITER_POLICY_POLICY_H
@@ -16,62 +17,77 @@
 
 struct policy;
 
-/* Where the arbiter keeps its copy. Either file may be NULL. */
+/* The files that hold the arbiter's local copy of the policy. Either may be
+ * NULL. */
 struct policy_files {
     struct hf_durable_file *state;
-    /* Read if `state` does not exist: the copy from the time when the arbiter
-     * had its own database. Only its revocations stay in force. */
+    /* The copy from the time before this arbiter moved from its own database to
+     * etcd. It is read only if `state` does not exist, and only its revocations
+     * stay in force. */
     struct hf_durable_file *former;
 };
 
+/* Close those of the two files that are not NULL. */
 void policy_files_close(const struct policy_files *files);
 
 /*
- * Read the state file and the files of the policy; the stores are not needed
- * yet. The policy takes over both files. `context` and `shards` must outlive
- * it. Close *policy also after an error.
- * Errors: CONFIG, DAMAGED, DENIED, NOMEM.
+ * Read the state file and the class files. The shards need not be open yet. The
+ * policy takes over both `files`, and `context` and `shards` must outlive it.
+ * Call policy_close on *policy even after an error. Errors: CONFIG, DAMAGED,
+ * DENIED, NOMEM.
  */
 enum hf_err policy_open(const struct arbiter_context *context,
                         const struct shard_list *shards,
                         const struct policy_files *files,
                         struct policy **policy, struct hf_error *error);
-/* Close the shards first. `policy` may be NULL. */
+/* Save the state file and free the policy. Close the shards first. `policy` may
+ * be NULL. */
 void policy_close(struct policy *policy);
-/* For an arbiter with its own database: the files are in force from now on.
- * If they rename the keys of a class, they are applied in the next round
- * instead, which logs a refusal if that class is in use. Errors: those of
- * read_policy_files; then nothing has changed. */
+/*
+ * Read the class files again and put them into force. This is only for an
+ * arbiter with its own database. If the files change how a class forms its
+ * keys, they are applied in the next round instead, which refuses them and logs
+ * an error if that class is in use. The errors are those of the platform's
+ * read_policy_files, and leave the policy unchanged.
+ */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
-/* Call this in each step of the arbiter. Returns when to call it again. */
+/* Advance the current round, or begin a round if one is due. Call this in every
+ * step of the arbiter. Returns when to call it again at the latest. */
 struct hf_time policy_tick(struct policy *policy);
 
-/* What is in force, unless its version is 0. Both pointers are valid until the
- * policy is closed; what they point to changes in place. */
+/* Return the policy that is in force, and its classes. A version of 0 means
+ * that there is no policy yet. Both pointers stay valid until policy_close, and
+ * their contents are updated in place. */
 const struct policy_document *policy_current(const struct policy *policy);
 const struct hf_classes *policy_classes(const struct policy *policy);
-/* The shard that has the policy. */
+/* Return the shard whose store holds the policy. */
 const struct shard *policy_home(const struct policy *policy);
-/* The longest TTL that a running job may have got from any policy so far. */
+/* Return the longest TTL that a running job may have, under the current policy
+ * or an earlier one. */
 int64_t policy_ttl_max_ms(const struct policy *policy);
-/* Is there a policy? Errors: SEALED, and those of the store. */
-enum hf_err policy_need(const struct policy *policy, struct hf_error *error);
-/* Should a request stay in its queue, because the store may have a policy that
- * this arbiter has yet to read? For 4 s at most, and never a renewal. */
+/* Check that a policy is in force. If none is, the error says why: SEALED (the
+ * store has not been initialized, or may have lost data), or the error from
+ * reading the store. */
+enum hf_err policy_require(const struct policy *policy, struct hf_error *error);
+/* Should this request stay in its queue, because the store may hold a policy
+ * that this arbiter has not read yet? A request waits for at most 4 s, and a
+ * renewal never waits. */
 bool policy_must_wait(struct policy *policy,
                       const struct hf_exchange *exchange);
-/* Has an identity been revoked since the last call? */
+/* Return whether an identity has been revoked since the last call. */
 bool policy_take_new_revocations(struct policy *policy);
 
 /*
- * Take over a POLICY_APPLY, a REVOKE, or an EPOCH_ADVANCE that must find the
- * policy in the store; policy_next_done returns it. `shard` is where the
- * request is going. False: the policy has nothing to do with this request.
+ * Take over the request if the policy has to handle it: a POLICY_APPLY, a
+ * REVOKE, or an EPOCH_ADVANCE before which the policy must be in the store.
+ * policy_next_done later returns the request. `shard` is the shard that the
+ * request was routed to. Returns false for all other requests.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);
-/* A request that the policy is done with, or NULL. It has its answer, unless
- * *goes_on is set: then submit it to its shard. */
+/* Return the next request that the policy has finished with, or NULL. If
+ * *goes_on is false, the request contains its answer. If it is true, the caller
+ * must now submit the request to its shard. */
 struct hf_request *policy_next_done(struct policy *policy, bool *goes_on);
 
 #endif

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Estimates the number of distinct keys in each namespace; see cardinality.h.
+ */
 #include "arbiter/reply/cardinality.h"
 
 #include <string.h>
@@ -10,7 +13,8 @@ static int64_t hour_of(struct hf_time now)
     return now.ns / hf_span_ms(3600000).ns;
 }
 
-/* No secret: chosen keys can only make a count wrong. */
+/* The hash key is not secret. A client that chooses colliding keys can only
+ * distort a count. */
 static uint32_t hash_of(const char *text)
 {
     static const uint8_t key[HF_SIPHASH_KEY_SIZE];
@@ -46,8 +50,9 @@ static struct cardinality_row *row_of(struct cardinality *cardinality,
     for (size_t i = 0; i < CARDINALITY_ROWS; i++)
         if (cardinality->names[i] == hash && strcmp(rows[i].name, name) == 0)
             return &rows[i];
-    /* Among equals the choice depends on the name. Otherwise all new namespaces
-     * would push each other out of one row. */
+    /* Replace the row with the fewest keys. The search starts at a position
+     * that depends on the name, because otherwise all new namespaces would keep
+     * evicting each other from the same row. */
     for (size_t i = 0; i < CARDINALITY_ROWS; i++) {
         size_t at = (hash + i) % CARDINALITY_ROWS;
 

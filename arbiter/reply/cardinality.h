@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Counts the different keys that each namespace locks in an
- * hour, in fixed memory, to find those that take one lock per record. Pure.
+ * Counts the distinct keys that each namespace locks in an hour, using a fixed
+ * amount of memory. This finds applications that take one lock for each
+ * database record. The module does no I/O.
  *
- * A namespace keeps the smallest hashes of its keys. The count is exact until
- * that list is full. Then its largest hash gives an estimate with a standard
- * error of 9 % ("k minimum values": Bar-Yossef and others, 2002).
+ * For each namespace we keep the smallest hashes of its keys. The count is
+ * exact until that list is full. After that, the largest hash in the list gives
+ * an estimate with a standard error of 9 % ("k minimum values": Bar-Yossef and
+ * others, 2002).
  */
 #ifndef ARBITER_REPLY_CARDINALITY_H
 #define ARBITER_REPLY_CARDINALITY_H
@@ -13,27 +15,32 @@
 #include "api/key.h"
 #include "base/time.h"
 
-/* A further namespace takes the place of the one with the fewest keys. */
+/* Each namespace uses one row. When all rows are in use, a new namespace
+ * replaces the namespace that has the fewest keys. */
 enum { CARDINALITY_ROWS = 128, CARDINALITY_HASHES = 128 };
 
 struct cardinality_row {
-    int64_t hour;    /* of the steady clock, in which `hashes` were seen */
-    uint64_t before; /* keys in the hour before that */
+    /* The hour of the steady clock during which `hashes` were collected. */
+    int64_t hour;
+    uint64_t before; /* the number of keys in the previous hour */
     size_t count;
-    uint32_t hashes[CARDINALITY_HASHES]; /* rising */
+    uint32_t hashes[CARDINALITY_HASHES]; /* in ascending order */
     char name[HF_KEY_SIZE];
 };
 
-/* All zero at first. */
+/* Initialize this struct with zeros. */
 struct cardinality {
-    uint32_t names[CARDINALITY_ROWS]; /* hashed, for a quick search */
+    /* A hash of each row's name, which speeds up the search for a row. */
+    uint32_t names[CARDINALITY_ROWS];
     struct cardinality_row rows[CARDINALITY_ROWS];
 };
 
-/* `name` is the namespace, shorter than HF_KEY_SIZE. */
+/* Count `key` in the namespace `name`, which must be shorter than
+ * HF_KEY_SIZE. */
 void cardinality_add(struct cardinality *cardinality, const char *name,
                      const char *key, struct hf_time now);
-/* The keys of this hour or of the last one, whichever had more. */
+/* Return the number of distinct keys in the current hour or in the previous
+ * hour, whichever is larger. */
 uint64_t cardinality_keys(const struct cardinality_row *row,
                           struct hf_time now);
 

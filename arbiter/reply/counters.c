@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Updates the statistics about answers; see counters.h. */
 #include "arbiter/reply/counters.h"
 
 #include <ctype.h>
@@ -58,10 +59,12 @@ void counters_add_acquire(struct counters *counters,
         return;
     counters->waits_granted += request->out.acquire.waited;
     class = hf_classes_find(classes, request->class_name);
-    /* The entity tier is the right place for many keys. */
+    /* Classes in the "entity" tier are meant to have many keys, so their keys
+     * are not counted. */
     if (!class || class->entity)
         return;
-    /* Everybody may read the metrics, but not the names of reserved keys. */
+    /* Any client may read the metrics, but the names of reserved keys are
+     * confidential. So such keys are counted under the name of their class. */
     if (hf_class_names(class->reserves, request->key))
         (void)snprintf(name, sizeof(name), "class %s", class->name);
     else

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an arbiter counts about its answers. arbiter/node/metrics.c prints it.
+/*
+ * Statistics about the answers of an arbiter. arbiter/node/metrics.c prints
+ * them.
  */
 #ifndef ARBITER_REPLY_COUNTERS_H
 #define ARBITER_REPLY_COUNTERS_H
@@ -9,41 +11,47 @@
 #include "service/classes.h"
 
 enum {
-    /* One row more than there are kinds, for requests that are none of them. */
+    /* There is one row for each kind of request, and one more for requests of
+     * no known kind. */
     COUNTER_KINDS = HF_REQUEST_COUNT + 1,
     COUNTER_STATUSES = 21,
     COUNTER_BUCKETS = 12,
     COUNTER_NAME_SIZE = 32
 };
 
-/* The HTTP statuses that an arbiter sends. The last, 0, stands for all others.
- */
+/* The HTTP statuses that are counted separately. The last entry, 0, stands for
+ * all other statuses. */
 extern const int counter_statuses[COUNTER_STATUSES];
-/* The upper limit of each bucket of `took`, in microseconds. */
+/* The upper bound of each bucket of the histogram `took`, in microseconds. */
 extern const int64_t counter_limits_us[COUNTER_BUCKETS];
 
-/* Starts zeroed. */
+/* Initialize this struct with zeros. */
 struct counters {
     struct cardinality cardinality;
     uint64_t waits_granted;
     uint64_t waits_given_up;
     uint64_t answers[COUNTER_KINDS][COUNTER_STATUSES];
-    /* Requests that did not wait for a key, by how long they took. */
+    /* A histogram of response times, and their sum in seconds. Requests that
+     * waited for a key are not included. */
     uint64_t took[COUNTER_KINDS][COUNTER_BUCKETS + 1];
     double took_s[COUNTER_KINDS];
     uint64_t over_quota[HF_QUOTA_KINDS];
 };
 
+/* Count one answer by the kind of its request and its HTTP status. */
 void counters_add_answer(struct counters *counters, enum hf_request_kind kind,
                          int status);
+/* Add a response time to the histogram. */
 void counters_add_time(struct counters *counters, enum hf_request_kind kind,
                        struct hf_span took);
-/* Count what is special about the answer to an ACQUIRE. */
+/* Count the outcome of an ACQUIRE: how its wait ended, and which key was
+ * granted. */
 void counters_add_acquire(struct counters *counters,
                           const struct hf_classes *classes,
                           const struct hf_request *request, int status,
                           struct hf_time now);
-/* "acquire", "epoch-show"; "other" for HF_REQUEST_COUNT. */
+/* Write the metric label for a kind of request, such as "acquire" or
+ * "epoch-show". HF_REQUEST_COUNT becomes "other". */
 void counters_name_kind(enum hf_request_kind kind, char to[COUNTER_NAME_SIZE]);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Counts, logs and sends answers; see reply.h. */
 #include "arbiter/reply/reply.h"
 
 #include <stdio.h>
@@ -22,7 +23,7 @@ static const char *outcome_of(int status, const struct hf_request *request)
     return request ? names[request->answer] : "refused";
 }
 
-/* What keeps the client from its key, or why it was refused. */
+/* Return the reason why a request failed or was refused, for the log, or "". */
 static const char *reason_of(const struct hf_request *request, const char *why)
 {
     if (request && request->answer == HF_ANSWER_FAILED)
@@ -51,7 +52,7 @@ static void print_detail(const struct hf_request *request, char *to,
         (void)snprintf(to, room, " key=%s", key);
 }
 
-/* Every force-release is in the log, with or without --verbose. */
+/* Log a force-release. This is done even without --verbose. */
 static void log_force(const struct replier *replier,
                       const struct hf_force *force)
 {
@@ -78,8 +79,9 @@ static void log_freeze(const struct replier *replier,
         hf_utc_print_ms(freeze->until_wall_ms, 0).text, freeze->why);
 }
 
-/* `request` is NULL if the exchange did not get as far as the service; `why`
- * then says why not. */
+/* Update the counters and write the log lines for one answer. `request` is NULL
+ * if the exchange is answered with a plain error, and `why` is then the text of
+ * that error. */
 static void count_and_log(struct replier *replier,
                           const struct hf_exchange *exchange, int status,
                           const struct hf_request *request, const char *why)
@@ -141,7 +143,8 @@ static void send_body(struct replier *replier, struct hf_exchange *exchange,
         headers[1] =
             (struct hf_http_header){"Allow", *methods ? methods : "GET, HEAD"};
     } else if (status == 503) {
-        /* 1 to 8 seconds, so that the clients do not all return together. */
+        /* Vary Retry-After between 1 and 8 seconds, so that the refused clients
+         * do not all retry at the same time. */
         after[0] = (char)('1' + now.ns / 1000 % 8);
         headers[1] = (struct hf_http_header){"Retry-After", after};
     }

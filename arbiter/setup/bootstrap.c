@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/setup/commands.h"
+/* The command "arbiter bootstrap", and the format of its join files. */
+#include "arbiter/setup/bootstrap.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,7 +16,9 @@ enum { NAME_SIZE = 80 };
 
 /* ---- the join file ------------------------------------------------------- */
 
-/* The names end up in URLs, YAML and a file that shells read. */
+/* Check the names of the cluster and its servers. They must be plain host
+ * names, because they are written without quoting into URLs, YAML, and a file
+ * that shells read. */
 static enum hf_err check_names(const struct arbiter_join_file *file,
                                struct hf_error *error)
 {
@@ -50,7 +53,7 @@ static const char *text_of(const struct hf_yaml_node *map, const char *name)
     return node && node->kind == HF_YAML_SCALAR ? node->text : "";
 }
 
-static bool take(struct arbiter_join_file *file)
+static bool read_members(struct arbiter_join_file *file)
 {
     const struct hf_yaml_node *root = file->yaml.root;
     const struct hf_yaml_node *list =
@@ -82,12 +85,14 @@ enum hf_err arbiter_join_file_read(struct arbiter_join_file *file,
     int errnum;
 
     errnum = hf_file_read(AT_FDCWD, path, &text);
-    err = errnum ? hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
-                                      "cannot read %s", path)
-                 : hf_yaml_parse(&file->yaml, path, text.size ? text.data : "",
-                                 text.size, error);
+    if (errnum)
+        err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum, "cannot read %s",
+                                 path);
+    else
+        err = hf_yaml_parse(&file->yaml, path, text.size ? text.data : "",
+                            text.size, error);
     hf_tls_pem_clear(&text);
-    if (!err && (!take(file) || check_names(file, error)))
+    if (!err && (!read_members(file) || check_names(file, error)))
         err = hf_error_set(error, HF_ERR_CONFIG,
                            "%s is not a whole file of arbiter bootstrap", path);
     return err;
@@ -129,10 +134,11 @@ static enum hf_err write_file(const struct arbiter_join_file *file,
 
 /* ---- the command --------------------------------------------------------- */
 
-/* Take over the CAs from the file of an earlier run, if it exists. */
-static enum hf_err resume(const struct arbiter_join_file *plan,
-                          const char *path, struct hf_buf *authority,
-                          struct hf_buf *etcd, struct hf_error *error)
+/* If an earlier run has written the join file `path`, reuse the CAs in it, and
+ * check that it describes the same cluster. */
+static enum hf_err reuse_join_file(const struct arbiter_join_file *plan,
+                                   const char *path, struct hf_buf *authority,
+                                   struct hf_buf *etcd, struct hf_error *error)
 {
     struct arbiter_join_file old = {.cluster = NULL};
     enum hf_err err;
@@ -153,16 +159,20 @@ static enum hf_err resume(const struct arbiter_join_file *plan,
     for (size_t i = 0; is_same && i < plan->server_count; i++)
         is_same = !strcmp(old.servers[i], plan->servers[i]);
     hf_yaml_clear(&old.yaml);
-    return err || is_same ? err
-                          : hf_error_set(error, HF_ERR_CONFIG,
-                                         "%s is for another cluster or other "
-                                         "servers; move it away",
-                                         path);
+    if (err || is_same)
+        return err;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "%s is for another cluster or other "
+                        "servers; move it away",
+                        path);
 }
 
-/* Hosts and members that exist already must be able to stay. */
-static enum hf_err need_authority(const char *path, const char *name,
-                                  struct hf_buf *to, struct hf_error *error)
+/*
+ * Put a CA into `to`, unless it already has one. This machine's CA at `path` is
+ * preferred to a new CA, so that existing hosts and etcd members keep working.
+ */
+static enum hf_err ensure_authority(const char *path, const char *name,
+                                    struct hf_buf *to, struct hf_error *error)
 {
     int errnum;
 
@@ -201,13 +211,13 @@ enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
     for (size_t i = 0; i < count && !err; i++) {
         plan.server = servers[i];
         (void)snprintf(paths[i], NAME_SIZE, "%s.join", servers[i]);
-        err = resume(&plan, paths[i], &authority, &etcd, error);
+        err = reuse_join_file(&plan, paths[i], &authority, &etcd, error);
     }
     if (!err)
-        err = need_authority(own, HF_TLS_CA_NAME, &authority, error);
+        err = ensure_authority(own, HF_TLS_CA_NAME, &authority, error);
     if (!err)
-        err = need_authority(ARBITER_ETCD_AUTHORITY, "Holdfast etcd CA", &etcd,
-                             error);
+        err = ensure_authority(ARBITER_ETCD_AUTHORITY, "Holdfast etcd CA",
+                               &etcd, error);
     plan.authority = authority.data;
     plan.etcd_authority = etcd.data;
     for (size_t i = 0; i < count && !err; i++) {

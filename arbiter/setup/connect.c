@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the local arbiter's Unix socket and connects to it; see connect.h. */
 #include "arbiter/setup/connect.h"
 
 #include <errno.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/setup/commands.h"
+/* The command "arbiter enroll HOST"; see enroll.h. */
+#include "arbiter/setup/enroll.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +42,7 @@ static enum hf_err add_settings(const struct arbiter_options *options,
     return err;
 }
 
-/* A file that exists stays as it is. */
+/* Write the file, unless it already exists. */
 static enum hf_err write_file(const char *path, const struct hf_buf *text,
                               mode_t mode, struct hf_error *error)
 {
@@ -57,8 +58,9 @@ static enum hf_err write_file(const char *path, const struct hf_buf *text,
 
 /* ---- the authority ------------------------------------------------------- */
 
-/* Root works in the folder of the arbiter as its owner, so that the arbiter can
- * read what is created, and cannot lead root elsewhere. */
+/* If we are root, switch to the user who owns the arbiter's state directory.
+ * The arbiter can then read the files that we create, and that user cannot
+ * redirect root's writes with symbolic links. */
 static enum hf_err become_owner(const char *folder, struct hf_error *error)
 {
     char parent[PATH_MAX];
@@ -78,10 +80,12 @@ static enum hf_err become_owner(const char *folder, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Make credentials unless `pem` has some, and describe them in `record`. */
-static enum hf_err sign(const struct arbiter_options *options, const char *host,
-                        struct hf_buf *pem, struct hf_host *record,
-                        struct hf_error *error)
+/* Create the host's credentials in `pem`, unless it already contains some. Then
+ * check them, and describe them in `record`. */
+static enum hf_err ensure_credentials(const struct arbiter_options *options,
+                                      const char *host, struct hf_buf *pem,
+                                      struct hf_host *record,
+                                      struct hf_error *error)
 {
     uid_t uid = geteuid();
     gid_t gid = getegid();
@@ -111,7 +115,8 @@ static enum hf_err sign(const struct arbiter_options *options, const char *host,
 
 /* ---- the command --------------------------------------------------------- */
 
-/* So that no join token gets this name. */
+/* Register the host with the running arbiter, so that no other machine can
+ * claim its name with a join token. */
 static enum hf_err record_host(const struct arbiter_options *options,
                                const struct hf_host *host,
                                struct hf_error *error)
@@ -131,8 +136,8 @@ static enum hf_err record_host(const struct arbiter_options *options,
     return err;
 }
 
-static enum hf_err check(const struct arbiter_options *options,
-                         const char *host, struct hf_error *error)
+static enum hf_err check_arguments(const struct arbiter_options *options,
+                                   const char *host, struct hf_error *error)
 {
     if (!arbiter_has_own_tls(options))
         return hf_error_set(error, HF_ERR_CONFIG,
@@ -167,7 +172,7 @@ static enum hf_err write_files(const struct arbiter_options *options,
         return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
                                   "cannot read %s", pem_path);
     if (add_settings(options, host, yaml, error) ||
-        sign(options, host, pem, record, error) ||
+        ensure_credentials(options, host, pem, record, error) ||
         write_file(pem_path, pem, 0600, error) ||
         write_file(yaml_path, yaml, 0644, error))
         return error->code;
@@ -188,11 +193,12 @@ enum hf_err arbiter_enroll(const struct arbiter_options *options,
     struct hf_buf yaml = HF_BUF_INIT(FILE_MAX);
     struct hf_buf pem = HF_BUF_INIT(FILE_MAX);
     struct hf_host record = {.issued_ms = 0};
-    enum hf_err err = check(options, host, error);
+    enum hf_err err = check_arguments(options, host, error);
 
     if (!err)
         err = write_files(options, host, &yaml, &pem, &record, error);
-    /* Hosts may be enrolled before the arbiter has ever been started. */
+    /* This failure is only a warning, because hosts may be enrolled before the
+     * arbiter has ever been started. */
     if (!err && record_host(options, &record, error))
         arbiter_log(ARBITER_WARNING,
                     "%s is not in the list of hosts until its first renewal, "

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* arbiter join. It writes configuration; systemd and etcd do the rest. */
+/*
+ * The command "arbiter join". It only writes configuration and starts the
+ * units; systemd and etcd then form the cluster.
+ */
+#include "arbiter/setup/join.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <pwd.h>
@@ -12,7 +17,7 @@
 #include <unistd.h>
 
 #include "arbiter/net/tls_ca.h"
-#include "arbiter/setup/commands.h"
+#include "arbiter/setup/bootstrap.h"
 #include "base/file.h"
 #include "store/etcd/etcd.h"
 
@@ -31,10 +36,13 @@ enum owner { ROOT, ARBITER, ETCD, OWNERS };
 static const char *const users[] = {"root", "holdfast-arbiter",
                                     "holdfast-etcd"};
 
-/* When a file that exists already is the right one. */
+/* How much of an existing file must equal what we would write, for the file to
+ * be accepted. */
 enum match {
     ANY,
-    FIRST_LINE, /* which names the servers; the rest may have been edited */
+    /* Only the first line, which names the servers. The operator may have
+     * edited the rest. */
+    FIRST_LINE,
     WHOLE
 };
 
@@ -47,10 +55,14 @@ enum file {
     ARBITER_YAML,
     CLUSTERS_YAML,
     HOLDFAST_YAML,
-    /* Only if the cluster runs: etcd must not found one. This is not in
-     * etcd.env, which may be from a time when that was right. */
+    /*
+     * This file tells etcd to join an existing cluster instead of founding one,
+     * and is written only if the cluster is running. The setting is not in
+     * etcd.env, because that file is never replaced, and may date from when the
+     * cluster had yet to be founded.
+     */
     STATE_ENV,
-    ETCD_ENV, /* last: it lets etcd start */
+    ETCD_ENV, /* written last, because etcd can start once it exists */
     FILES
 };
 
@@ -87,17 +99,18 @@ struct join {
     gid_t gids[OWNERS];
     char etcd_folder[PATH_MAX];
     bool is_before_3_6;
-    bool is_founder;      /* it has no data, and no cluster answers */
-    bool is_running;      /* the other servers have formed the cluster */
-    bool is_new_member;   /* and this one has to be added to it */
-    struct hf_buf output; /* of the last program */
+    bool is_founder; /* this server has no etcd data, and no cluster answers */
+    bool is_running; /* the other servers have formed the cluster */
+    bool is_new_member;   /* this server must be added to the running cluster */
+    struct hf_buf output; /* the output of the last program that was run */
 };
 
 /* ---- other programs ------------------------------------------------------ */
 
-/* Its output, without the last newline, is then in `join->output`. */
-static enum hf_err run(struct join *join, const char *const *argv,
-                       struct hf_error *error)
+/* Run a program and wait for it. Afterwards join->output has its standard
+ * output and standard error, without the final newline. */
+static enum hf_err run_program(struct join *join, const char *const *argv,
+                               struct hf_error *error)
 {
     struct hf_buf *output = &join->output;
     int fd = memfd_create("output", MFD_CLOEXEC);
@@ -136,14 +149,15 @@ static enum hf_err find_etcd(struct join *join, struct hf_error *error)
         "etcd=$(command -v etcd); cd \"${etcd%/*}\"; pwd";
     const char *version;
 
-    if (!run(join, ARGV("sh", "-ec", script), error))
+    if (!run_program(join, ARGV("sh", "-ec", script), error))
         (void)snprintf(join->etcd_folder, PATH_MAX, "%s", join->output.data);
-    version = run(join, ARGV("etcd", "--version"), error)
+    version = run_program(join, ARGV("etcd", "--version"), error)
                   ? NULL
                   : strstr(join->output.data, "etcd Version: ");
     if (version)
         version += strlen("etcd Version: ");
-#ifdef ARBITER_HAS_ETCD /* without it, the arbiter refuses the store itself */
+/* An arbiter that was built without etcd refuses to start anyway. */
+#ifdef ARBITER_HAS_ETCD
     if (version && !hf_etcd_is_safe_version(version))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "etcd %.*s can grant a lock twice; %s",
@@ -157,7 +171,8 @@ static enum hf_err find_etcd(struct join *join, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* What the package holdfast-arbiter brings. */
+/* Check that the users and units of the package holdfast-arbiter are installed,
+ * and look up the ids of the users. */
 static enum hf_err find_installed(struct join *join, struct hf_error *error)
 {
     static const char remedy[] =
@@ -179,10 +194,10 @@ static enum hf_err find_installed(struct join *join, struct hf_error *error)
         if (!join->uids[i])
             return hf_error_set(error, HF_ERR_CONFIG, "there is no user %s; %s",
                                 users[i], remedy);
-    if (run(join,
-            ARGV("systemctl", "cat", "holdfast-etcd", "holdfast-arbiter",
-                 "holdfast-snapshot.timer"),
-            error))
+    if (run_program(join,
+                    ARGV("systemctl", "cat", "holdfast-etcd",
+                         "holdfast-arbiter", "holdfast-snapshot.timer"),
+                    error))
         return hf_error_set(error, HF_ERR_CONFIG, "%s; %s", error->text,
                             remedy);
     return HF_ERR_OK;
@@ -190,7 +205,8 @@ static enum hf_err find_installed(struct join *join, struct hf_error *error)
 
 /* ---- the texts ----------------------------------------------------------- */
 
-/* Append all servers, with commas, as [NAME=]SCHEME NAME:PORT. */
+/* Append a comma-separated list of all servers, each as `scheme` and
+ * "NAME:PORT". With `is_named`, each entry begins with "NAME=". */
 static void add_servers(const struct join *join, bool is_named,
                         const char *scheme, int port, struct hf_buf *to)
 {
@@ -250,7 +266,8 @@ static void add_clusters_yaml(const struct join *join, struct hf_buf *to)
     }
 }
 
-/* For systemd and for shells. The arbiters compact, so etcd must not. */
+/* Compose etcd.env, which both systemd and shells can read. It turns off etcd's
+ * automatic compaction, because the arbiters compact the history themselves. */
 static void add_etcd_env(const struct join *join, struct hf_buf *to)
 {
     const char *name = join->plan.server;
@@ -287,7 +304,7 @@ static void add_etcd_env(const struct join *join, struct hf_buf *to)
     (void)hf_buf_add_str(to, "\n");
 }
 
-static enum hf_err compose(struct join *join, struct hf_error *error)
+static enum hf_err compose_files(struct join *join, struct hf_error *error)
 {
     const struct arbiter_join_file *plan = &join->plan;
     struct hf_buf *texts = join->texts;
@@ -315,8 +332,8 @@ static enum hf_err compose(struct join *join, struct hf_error *error)
 
 /* ---- what is there already ----------------------------------------------- */
 
-static enum hf_err look_at_file(struct join *join, enum file file,
-                                struct hf_error *error)
+static enum hf_err check_existing_file(struct join *join, enum file file,
+                                       struct hf_error *error)
 {
     const struct place *place = &files[file];
     const struct hf_buf *wanted = &join->texts[file];
@@ -346,28 +363,29 @@ static enum hf_err look_at_file(struct join *join, enum file file,
                             : "move it away");
 }
 
-/* Does the name lead to an address of this machine? */
-static bool is_here(struct join *join, const char *name)
+/* Does `name` resolve to an address of this machine? We test that by binding a
+ * socket to the address. */
+static bool is_this_machine(struct join *join, const char *name)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct hf_error error;
-    /* inet_aton stops at the first space. */
-    bool is_bound = fd >= 0 &&
-                    !run(join, ARGV("getent", "ahostsv4", name), &error) &&
-                    inet_aton(join->output.data, &address.sin_addr) &&
-                    !bind(fd, (struct sockaddr *)&address, sizeof(address));
+    /* inet_aton parses only the first address, since it stops at the first
+     * space. */
+    bool is_bound =
+        fd >= 0 &&
+        !run_program(join, ARGV("getent", "ahostsv4", name), &error) &&
+        inet_aton(join->output.data, &address.sin_addr) &&
+        !bind(fd, (struct sockaddr *)&address, sizeof(address));
 
     if (fd >= 0)
         (void)close(fd);
     return is_bound;
 }
 
-/*
- * Run "etcdctl member VERB NAME OPTION" at all servers, or briefly at `server`
- * alone if that is not NULL. The certificates are passed in memory, since a dry
- * run writes no file.
- */
+/* Run "etcdctl member VERB NAME OPTION". If `server` is NULL, etcdctl may use
+ * any server; otherwise it uses only that server, with a short timeout. The
+ * certificates are passed as memfds, because a dry run must write no files. */
 static enum hf_err etcdctl(struct join *join, const char *server,
                            const char *verb, const char *name,
                            const char *option, struct hf_error *error)
@@ -396,7 +414,8 @@ static enum hf_err etcdctl(struct join *join, const char *server,
         unsetenv("ETCDCTL_WRITE_OUT"))
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     else
-        err = run(join, ARGV("etcdctl", "member", verb, name, option), error);
+        err = run_program(join, ARGV("etcdctl", "member", verb, name, option),
+                          error);
     for (size_t i = 0; i < 2; i++)
         if (fds[i] >= 0)
             (void)close(fds[i]);
@@ -405,14 +424,17 @@ static enum hf_err etcdctl(struct join *join, const char *server,
 }
 
 /*
- * etcdctl has just failed to list the members. Only silence can mean that there
- * is no cluster yet. But etcdctl also runs out of time if TLS fails, and then
- * logs the trouble of one server only, so each is asked by itself.
+ * etcdctl has just failed to list the members. Check that this is because no
+ * server answered, since only that can mean that the cluster does not exist
+ * yet. etcdctl also times out if TLS fails, and then logs the error of only one
+ * server, so we ask each server separately.
  *
- * A cluster that has lost its majority is silent, too. That is safe: etcd asks
- * its peers before it founds a cluster, and ends if one knows it as a member.
+ * A cluster that has lost its quorum does not answer either. That is safe: etcd
+ * asks its peers before it founds a cluster, and exits if one of them already
+ * knows it as a member.
  */
-static enum hf_err check_silence(struct join *join, struct hf_error *error)
+static enum hf_err check_no_server_answers(struct join *join,
+                                           struct hf_error *error)
 {
     if (!strstr(join->output.data, "Error: context deadline exceeded"))
         return hf_error_wrap(error, "cannot tell whether the cluster exists, "
@@ -441,33 +463,38 @@ static enum hf_err check_silence(struct join *join, struct hf_error *error)
 }
 
 /*
- * A member that has lost its data must not come back as itself: it has
- * forgotten its votes. Nor is it removed here, for this may be the wrong
- * machine. A line of the list is "ID, STATUS, NAME, PEER, CLIENT, LEARNER".
+ * Find out whether the cluster is running, and whether this server is a member.
+ * A member that has lost its data must not rejoin under its old id, because it
+ * has forgotten its Raft votes. We do not remove such a member automatically,
+ * since the command may have been run on the wrong machine. Each line of
+ * etcdctl's list is "ID, STATUS, NAME, PEER, CLIENT, LEARNER".
  */
-static enum hf_err look_at_cluster(struct join *join, struct hf_error *error)
+static enum hf_err check_cluster(struct join *join, struct hf_error *error)
 {
     char peer[OPTION_SIZE];
     const char *line;
     enum hf_err err = etcdctl(join, NULL, "list", NULL, NULL, error);
 
-    /* Only now, since etcd may have been starting here. */
-    if (access(ETCD_DATA "/member", F_OK) == 0)
-        return access(ARBITER_ETCD_AUTHORITY, F_OK) == 0
-                   ? HF_ERR_OK
-                   : hf_error_set(error, HF_ERR_CONFIG,
-                                  ETCD_DATA " has the data of another set-up, "
-                                            "so nothing was changed; move it "
-                                            "away");
+    /* Look for the data directory only after etcdctl has run, because a local
+     * etcd may have been starting meanwhile. */
+    if (access(ETCD_DATA "/member", F_OK) == 0) {
+        if (access(ARBITER_ETCD_AUTHORITY, F_OK) == 0)
+            return HF_ERR_OK;
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            ETCD_DATA " has the data of another set-up, "
+                                      "so nothing was changed; move it away");
+    }
     join->is_founder = err == HF_ERR_UNAVAILABLE;
     if (err)
-        return join->is_founder ? check_silence(join, error) : err;
+        return join->is_founder ? check_no_server_answers(join, error) : err;
     join->is_running = true;
     (void)snprintf(peer, sizeof(peer), ", https://%s:2380, ",
                    join->plan.server);
     line = strstr(join->output.data, peer);
     join->is_new_member = !line;
-    if (!line || line[strlen(peer)] == ',') /* it has never started */
+    if (!line || line[strlen(peer)] == ',')
+        /* Either this server is not a member, or it was added but has never
+         * started. */
         return HF_ERR_OK;
     while (line > join->output.data && line[-1] != '\n')
         line--;
@@ -481,18 +508,22 @@ static enum hf_err look_at_cluster(struct join *join, struct hf_error *error)
 
 /* ---- changes ------------------------------------------------------------- */
 
-/* Root works in the folders of a user as that user, who could plant links. */
+/* Switch the effective user and group. Root writes into a user's folders as
+ * that user, because the user could have planted symbolic links there. Returns
+ * 0 or an errno. */
 static int act_as(const struct join *join, enum owner owner)
 {
-    return seteuid(0) || setegid(join->gids[owner]) ||
-                   seteuid(join->uids[owner])
-               ? errno
-               : 0;
+    if (seteuid(0) || setegid(join->gids[owner]) || seteuid(join->uids[owner]))
+        return errno;
+    return 0;
 }
 
-/* `text` NULL: a folder. */
-static enum hf_err create(const struct join *join, const struct place *place,
-                          const struct hf_buf *text, struct hf_error *error)
+/* Create a file with the contents `text`, or a folder if `text` is NULL, and
+ * set its owner. */
+static enum hf_err create_path(const struct join *join,
+                               const struct place *place,
+                               const struct hf_buf *text,
+                               struct hf_error *error)
 {
     bool is_in_state = !strncmp(place->path, STATE "/", sizeof(STATE));
     int errnum = act_as(join, is_in_state ? ARBITER : ROOT);
@@ -504,7 +535,8 @@ static enum hf_err create(const struct join *join, const struct place *place,
                                HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
     if (!errnum && !text && mkdir(place->path, place->mode) && errno != EEXIST)
         errnum = errno;
-    /* Also if it existed: a run may have been killed just before this. */
+    /* Set the owner even if the file existed, because an earlier run may have
+     * been killed before this step. */
     if (!errnum && place->owner != ROOT && lchown(place->path, uid, gid))
         errnum = errno;
     if (act_as(join, ROOT) && !errnum)
@@ -514,7 +546,7 @@ static enum hf_err create(const struct join *join, const struct place *place,
                   : HF_ERR_OK;
 }
 
-static enum hf_err change(struct join *join, struct hf_error *error)
+static enum hf_err apply_changes(struct join *join, struct hf_error *error)
 {
     char option[OPTION_SIZE];
 
@@ -522,49 +554,53 @@ static enum hf_err change(struct join *join, struct hf_error *error)
     (void)snprintf(option, sizeof(option), "--peer-urls=https://%s:2380",
                    join->plan.server);
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
-        if (create(join, &folders[i], NULL, error))
+        if (create_path(join, &folders[i], NULL, error))
             return error->code;
     for (size_t i = 0; i < FILES; i++)
         if ((i != STATE_ENV || join->is_running) &&
-            create(join, &files[i], &join->texts[i], error))
+            create_path(join, &files[i], &join->texts[i], error))
             return error->code;
     if (join->is_new_member &&
         etcdctl(join, NULL, "add", join->plan.server, option, error))
         return error->code;
-    return run(join,
-               ARGV("systemctl", "enable", "--now", "holdfast-etcd",
-                    "holdfast-arbiter", "holdfast-snapshot.timer"),
-               error);
+    return run_program(join,
+                       ARGV("systemctl", "enable", "--now", "holdfast-etcd",
+                            "holdfast-arbiter", "holdfast-snapshot.timer"),
+                       error);
 }
 
-static enum hf_err look(struct join *join, const char *path,
-                        struct hf_error *error)
+static enum hf_err check_and_plan(struct join *join, const char *path,
+                                  struct hf_error *error)
 {
     if (arbiter_join_file_read(&join->plan, path, error) ||
         find_etcd(join, error))
         return error->code;
-    /* Behind NAT no name leads here, so only another server's name counts. */
+    /* Refuse a join file that is meant for another server. Behind NAT no server
+     * name resolves to this machine, so we refuse only if the name of a
+     * different server does. */
     for (size_t i = 0; i < join->plan.server_count; i++)
-        if (is_here(join, join->plan.servers[i]) &&
-            !is_here(join, join->plan.server))
+        if (is_this_machine(join, join->plan.servers[i]) &&
+            !is_this_machine(join, join->plan.server))
             return hf_error_set(error, HF_ERR_CONFIG,
                                 "%s is for %s, but this machine is %s; nothing "
                                 "was changed",
                                 path, join->plan.server, join->plan.servers[i]);
     if (geteuid() != 0)
         return hf_error_set(error, HF_ERR_DENIED, "join needs root");
-    if (find_installed(join, error) || compose(join, error))
+    if (find_installed(join, error) || compose_files(join, error))
         return error->code;
     for (enum file i = 0; i < FILES; i++)
-        if (look_at_file(join, i, error))
+        if (check_existing_file(join, i, error))
             return error->code;
-    /* It would go on with its old store, beside the new one. */
+    /* An arbiter that is already running would keep using its old store, in
+     * parallel with the new cluster. */
     if (!join->exists[ARBITER_YAML] &&
-        !run(join, ARGV("systemctl", "is-active", "holdfast-arbiter"), error))
+        !run_program(join, ARGV("systemctl", "is-active", "holdfast-arbiter"),
+                     error))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "an arbiter is running here, so nothing was "
                             "changed; let its jobs end, and stop it");
-    return look_at_cluster(join, error);
+    return check_cluster(join, error);
 }
 
 enum hf_err arbiter_join(const char *path, bool is_dry_run,
@@ -577,7 +613,7 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
     hf_buf_init(&join.output, TEXT_MAX);
     for (size_t i = 0; i < FILES; i++)
         hf_buf_init(&join.texts[i], TEXT_MAX);
-    err = look(&join, path, error);
+    err = check_and_plan(&join, path, error);
     for (size_t i = 0; i < FILES && !err; i++)
         if (i != STATE_ENV || join.is_running)
             printf("%s%s %s\n", would, join.exists[i] ? "keep" : "write",
@@ -588,7 +624,7 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
         printf("%sstart holdfast-etcd, holdfast-arbiter and "
                "holdfast-snapshot.timer\n",
                would);
-    if (!err && !is_dry_run && change(&join, error))
+    if (!err && !is_dry_run && apply_changes(&join, error))
         err = hf_error_wrap(error, "not finished; fix this, and join again");
     if (!err && !is_dry_run)
         printf(

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/setup/commands.h"
+/* The command "arbiter revoke HOST"; see revoke.h. */
+#include "arbiter/setup/revoke.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -13,14 +14,17 @@
 #include "base/utc.h"
 #include "client/call.h"
 
-/* Print what `identity` holds. Only its records show that a name is in use. */
-static enum hf_err report(struct hf_sys *sys, struct hf_transport *transport,
-                          const char *identity, struct hf_error *error)
+/* Print how many locks `identity` holds. If no lock or last run has this
+ * identity, warn that the name may be misspelled; the records are our only
+ * evidence that a name is in use. */
+static enum hf_err print_holdings(struct hf_sys *sys,
+                                  struct hf_transport *transport,
+                                  const char *identity, struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
                               .in.list.limit = HF_STORE_LIST_MAX};
     const struct hf_records *page = &list.out.records;
-    size_t leased = 0, kept = 0, runs = 0;
+    size_t leased = 0, min_holds = 0, runs = 0;
     char similar[HF_IDENTITY_SIZE] = "";
     struct hf_spelling spelling;
 
@@ -34,23 +38,27 @@ static enum hf_err report(struct hf_sys *sys, struct hf_transport *transport,
             hf_spelling_offer(&spelling, info->who.identity);
             if (spelling.best == info->who.identity)
                 spelling.best = memcpy(similar, spelling.best, sizeof(similar));
-            if (strcasecmp(info->who.identity, identity) == 0)
-                ++*(list.in.list.ended          ? &runs
-                    : info->kind == HF_MIN_HOLD ? &kept
-                                                : &leased);
+            if (strcasecmp(info->who.identity, identity) != 0)
+                continue;
+            if (list.in.list.ended)
+                runs++;
+            else if (info->kind == HF_MIN_HOLD)
+                min_holds++;
+            else
+                leased++;
         }
-        /* The last runs follow the holds. */
+        /* After the last page of holds, list the last runs. */
         more = page->more || !list.in.list.ended;
         list.in.list.ended |= !page->more;
         memcpy(list.in.list.after, page->next, HF_CURSOR_SIZE);
     }
     printf("holds and waits: %zu; they end with their leases\n", leased);
-    if (kept)
+    if (min_holds)
         printf(
             "minimum holds: %zu; they stay until they run out or two persons "
             "force them, see lockctl ls\n",
-            kept);
-    if (!leased && !kept && !runs)
+            min_holds);
+    if (!leased && !min_holds && !runs)
         arbiter_log(
             ARBITER_WARNING,
             "no lock or last run is that of %s; check the spelling%s%s%s",
@@ -78,12 +86,14 @@ enum hf_err arbiter_revoke(const struct arbiter_options *options,
         return error->code;
     err = hf_call(&sys, transport, &request, error);
     if (!err) {
-        /* Certificates count in seconds, and the next one must be later. */
+        /* Wait for the next full second. Dates in certificates have a
+         * resolution of one second, and a certificate issued after this command
+         * must be newer than the revocation. */
         (void)poll(NULL, 0, (int)(1010 - done->at_ms % 1000));
         printf("%s: all certificates issued until %s %s revoked\n",
                done->identity, hf_utc_print_ms(done->at_ms, 0).text,
                options->is_dry_run ? "would be" : "are");
-        if (report(&sys, transport, done->identity, error))
+        if (print_holdings(&sys, transport, done->identity, error))
             arbiter_log(ARBITER_WARNING, "%s", error->text);
     }
     transport->ops->close(transport);

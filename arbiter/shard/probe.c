@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The health probe of a shard; see probe.h. Each answer triggers the next
+ * request of the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST, LIST
+ * and EXPECT_LIST.
+ */
 #include "arbiter/shard/probe.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define EVERY hf_span_ms(2000)
-/* A store that has not answered for this long is away. */
-#define PATIENCE hf_span_ms(5000)
-/* A store that needs this long for an answer is slow. A grant takes up to four
- * answers. */
-#define SLOW hf_span_ms(2500)
+#define ROUND_EVERY hf_span_ms(2000)
+/* A store that has not answered for this long counts as unreachable. */
+#define UNREACHABLE_AFTER hf_span_ms(5000)
+/* A store that needs this long for one answer counts as slow. A grant needs up
+ * to four answers from the store. */
+#define SLOW_ANSWER hf_span_ms(2500)
 
 struct probe {
     const struct arbiter_context *context;
@@ -18,9 +23,9 @@ struct probe {
     const char *label;
 
     struct hf_request request;
-    bool is_asked; /* the service has the request */
-    struct hf_time asked_at;
-    bool was_slow; /* the last answer */
+    bool is_submitted; /* `request` has been submitted and not yet answered */
+    struct hf_time submitted_at;
+    bool was_slow; /* the last answer took SLOW_ANSWER or longer */
     struct hf_time next_at;
     uint64_t uncounted; /* rounds since holds and waiters were counted */
     uint64_t unlisted;  /* rounds since the expected jobs were read */
@@ -58,7 +63,7 @@ const struct probe_report *probe_report(const struct probe *probe)
 
 struct hf_time probe_wake_at(const struct probe *probe)
 {
-    return probe->is_asked ? HF_TIME_NEVER : probe->next_at;
+    return probe->is_submitted ? HF_TIME_NEVER : probe->next_at;
 }
 
 void probe_refresh(struct probe *probe)
@@ -66,35 +71,36 @@ void probe_refresh(struct probe *probe)
     probe->next_at = probe->context->now;
 }
 
-static void ask(struct probe *probe, enum hf_request_kind kind)
+static void submit_request(struct probe *probe, enum hf_request_kind kind)
 {
     memset(&probe->request, 0, sizeof(probe->request));
     probe->request.kind = kind;
     probe->request.caller.identity = "arbiter";
     if (kind == HF_REQUEST_LIST)
-        probe->request.in.list.limit = 1; /* only the counts matter */
+        probe->request.in.list.limit = 1; /* we need only the totals */
     if (kind == HF_REQUEST_EPOCH_SHOW)
         probe->request.in.epoch_show.skip_leases = true;
     probe->request.caller.sees_all = true;
-    probe->is_asked = true;
-    probe->asked_at = probe->context->now;
+    probe->is_submitted = true;
+    probe->submitted_at = probe->context->now;
     hf_service_submit(probe->service, &probe->request, probe->context->now,
                       probe->context->wall);
 }
 
 void probe_tick(struct probe *probe)
 {
-    if (!probe->is_asked &&
+    if (!probe->is_submitted &&
         hf_time_reached(probe->next_at, probe->context->now)) {
-        probe->next_at = hf_time_add(probe->context->now, EVERY);
-        ask(probe, probe->context->is_on_etcd ? HF_REQUEST_MAP_SHOW
-                                              : HF_REQUEST_EPOCH_SHOW);
+        probe->next_at = hf_time_add(probe->context->now, ROUND_EVERY);
+        submit_request(probe, probe->context->is_on_etcd
+                                  ? HF_REQUEST_MAP_SHOW
+                                  : HF_REQUEST_EPOCH_SHOW);
     }
 }
 
-/* Each change is worth one line in the log. */
-static void note(struct probe *probe, const struct hf_error *trouble,
-                 bool is_sealed)
+/* Record the state of the store, and log a line if the state has changed. */
+static void record_health(struct probe *probe, const struct hf_error *trouble,
+                          bool is_sealed)
 {
     if (trouble->code && !probe->report.trouble.code)
         context_log(probe->context, ARBITER_ERROR, "%sstore: %s", probe->label,
@@ -110,7 +116,7 @@ static void note(struct probe *probe, const struct hf_error *trouble,
     probe->report.is_sealed = is_sealed;
 }
 
-static void note_map(struct probe *probe, const struct hf_map_record *record)
+static void record_map(struct probe *probe, const struct hf_map_record *record)
 {
     struct hf_error mismatch = {.code = HF_ERR_OK};
 
@@ -127,28 +133,29 @@ static void note_map(struct probe *probe, const struct hf_map_record *record)
     probe->report.is_settled = !mismatch.code && hf_map_is_empty(&record->next);
 }
 
-/* Has the current question been open for that long? */
-static bool is_open_for(const struct probe *probe, struct hf_span span)
+/* Has the current request been waiting for its answer for at least `span`? */
+static bool is_unanswered_for(const struct probe *probe, struct hf_span span)
 {
-    return probe->is_asked &&
-           hf_time_reached(hf_time_add(probe->asked_at, span),
+    return probe->is_submitted &&
+           hf_time_reached(hf_time_add(probe->submitted_at, span),
                            probe->context->now);
 }
 
-bool probe_take_answer(struct probe *probe, const struct hf_request *request)
+bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
 {
     struct hf_error trouble = {.code = HF_ERR_OK};
 
     if (request != &probe->request)
         return false;
-    probe->was_slow = is_open_for(probe, SLOW);
+    probe->was_slow = is_unanswered_for(probe, SLOW_ANSWER);
     if (request->kind == HF_REQUEST_MAP_SHOW && request->out.maps.count) {
-        note_map(probe, &request->out.maps.items->record);
+        record_map(probe, &request->out.maps.items->record);
         hf_request_clear(&probe->request);
-        ask(probe, HF_REQUEST_EPOCH_SHOW);
+        submit_request(probe, HF_REQUEST_EPOCH_SHOW);
         return true;
     }
-    /* After an error the old list stays, and so its jobs become overdue. */
+    /* If the list of expected jobs cannot be read, keep the old list. Its jobs
+     * then become overdue in the metrics, rather than disappearing. */
     if (request->kind == HF_REQUEST_EXPECT_LIST) {
         if (request->answer == HF_ANSWER_DONE) {
             free(probe->report.expected.items);
@@ -156,35 +163,37 @@ bool probe_take_answer(struct probe *probe, const struct hf_request *request)
             probe->request.out.expected.items = NULL;
         }
         hf_request_clear(&probe->request);
-        probe->is_asked = false;
+        probe->is_submitted = false;
         return true;
     }
     if (request->kind == HF_REQUEST_FREEZE_LIST &&
         request->answer == HF_ANSWER_DONE) {
         probe->report.freezes = request->out.freezes.count;
         hf_request_clear(&probe->request);
-        /* To count takes the store a millisecond for 10,000 keys. */
-        probe->is_asked = false;
+        /* Counting takes the store 1 ms for every 10,000 keys, so the more keys
+         * there are, the more rounds skip the count. */
+        probe->is_submitted = false;
         if (probe->uncounted++ >=
             (probe->report.held + probe->report.waiting) / 10000) {
             probe->uncounted = 0;
-            ask(probe, HF_REQUEST_LIST);
+            submit_request(probe, HF_REQUEST_LIST);
         }
         return true;
     }
-    probe->is_asked = false;
+    probe->is_submitted = false;
     probe->report.has_answer = true;
     if (request->answer != HF_ANSWER_DONE)
         trouble = request->error;
     if (trouble.code || request->kind == HF_REQUEST_LIST) {
-        note(probe, &trouble, !trouble.code && probe->report.is_sealed);
+        record_health(probe, &trouble,
+                      !trouble.code && probe->report.is_sealed);
         probe->report.held = request->out.records.held;
         probe->report.waiting = request->out.records.waiting;
         hf_request_clear(&probe->request);
         if (!trouble.code &&
             probe->unlisted++ >= probe->report.expected.count / 100) {
             probe->unlisted = 0;
-            ask(probe, HF_REQUEST_EXPECT_LIST);
+            submit_request(probe, HF_REQUEST_EXPECT_LIST);
         }
         return true;
     }
@@ -192,20 +201,20 @@ bool probe_take_answer(struct probe *probe, const struct hf_request *request)
     probe->report.epoch = request->out.epoch.epoch;
     memcpy(probe->report.store_id, request->out.epoch.store_id,
            sizeof(probe->report.store_id));
-    note(probe, &trouble, request->out.epoch.sealed);
+    record_health(probe, &trouble, request->out.epoch.sealed);
     hf_request_clear(&probe->request);
-    ask(probe, HF_REQUEST_FREEZE_LIST);
+    submit_request(probe, HF_REQUEST_FREEZE_LIST);
     return true;
 }
 
 bool probe_is_slow(const struct probe *probe)
 {
-    return probe->was_slow || is_open_for(probe, SLOW);
+    return probe->was_slow || is_unanswered_for(probe, SLOW_ANSWER);
 }
 
 bool probe_is_unanswered(const struct probe *probe)
 {
-    return is_open_for(probe, PATIENCE) ||
+    return is_unanswered_for(probe, UNREACHABLE_AFTER) ||
            probe->report.trouble.code == HF_ERR_UNAVAILABLE;
 }
 
@@ -217,7 +226,7 @@ enum hf_err probe_check(const struct probe *probe, bool for_grants,
 
     if (probe->context->is_draining)
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
-    else if (is_open_for(probe, PATIENCE))
+    else if (is_unanswered_for(probe, UNREACHABLE_AFTER))
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
                            "the store does not answer");
     else if (!probe->report.has_answer)

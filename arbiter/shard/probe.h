@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The health probe of one shard. Every few seconds it asks the lock service, as
- * a client would, whether the store answers, whether it is sealed, and how much
- * is held. /readyz and /metrics show what it has found.
+ * The health probe of one shard. Every two seconds it sends a round of requests
+ * to the lock service, as a client would. They show whether the store answers,
+ * whether it is sealed (refuses grants because it may have lost data), and how
+ * many locks are held. /readyz and /metrics report the results.
  */
 #ifndef ARBITER_SHARD_PROBE_H
 #define ARBITER_SHARD_PROBE_H
@@ -10,18 +11,23 @@
 #include "arbiter/platform/context.h"
 #include "service/service.h"
 
-/* What the last answers said. */
+/* The results of the most recent requests of the probe. */
 struct probe_report {
     bool has_answer;
-    struct hf_error trouble;  /* with the store; code OK: none */
-    struct hf_error mismatch; /* of the shard maps; code OK: none */
-    bool has_map;             /* the cluster has a map record */
-    bool is_settled;          /* it has our map, and no move is going on */
-    struct hf_map map;        /* in its record: the map before a move */
+    struct hf_error trouble; /* the store's last error; code OK if none */
+    /* Says how the cluster's shard map differs from the arbiter's. The code is
+     * OK if they agree. */
+    struct hf_error mismatch;
+    bool has_map; /* the cluster has a map record */
+    /* The cluster has the same shard map as this arbiter, and no keys are being
+     * moved between clusters. */
+    bool is_settled;
+    /* The map in the cluster's record. During a move, this is the old map. */
+    struct hf_map map;
     struct hf_store_checks checks;
     bool is_sealed;
     uint32_t epoch;
-    char store_id[33]; /* in hexadecimal; "": there is no epoch record */
+    char store_id[33]; /* in hexadecimal; "" if there is no epoch record */
     uint64_t held;
     uint64_t waiting;
     uint64_t freezes;
@@ -30,30 +36,35 @@ struct probe_report {
 
 struct probe;
 
-/* All arguments must outlive the probe. `label` begins its lines of the log.
- * NULL: out of memory. */
+/* Create a probe. `label` is the prefix of its log lines. All arguments must
+ * outlive the probe. Returns NULL if out of memory. */
 struct probe *probe_new(const struct arbiter_context *context,
                         struct hf_service *service,
                         const struct hf_map_config *config, const char *label);
-/* Close the service first. `probe` may be NULL. */
+/* Free the probe, which may be NULL. Close the service first. */
 void probe_free(struct probe *probe);
 
-/* Begin a round of questions if one is due. */
+/* Begin a round of requests if one is due. */
 void probe_tick(struct probe *probe);
+/* Return when probe_tick must be called next. */
 struct hf_time probe_wake_at(const struct probe *probe);
-/* Make the next round due now, because the shard map has changed. */
+/* Make the next round due now. Call this when the shard map has changed. */
 void probe_refresh(struct probe *probe);
-/* True: this answer of the service was for the probe, which has consumed it. */
-bool probe_take_answer(struct probe *probe, const struct hf_request *request);
+/* Offer the probe a request that the service has answered. Returns true if the
+ * request was the probe's own, and has been handled. */
+bool probe_handle_answer(struct probe *probe, const struct hf_request *request);
 
-/* The probe owns the report, and updates it in place. */
+/* Return the probe's results. The probe owns the report, and updates it in
+ * place. */
 const struct probe_report *probe_report(const struct probe *probe);
-/* Does the store need seconds for an answer? */
+/* Has the store taken 2.5 s or more for the last request, or for the current
+ * one? */
 bool probe_is_slow(const struct probe *probe);
-/* Has its question been open for seconds, or has the last one got no answer? */
+/* Has the current request been unanswered for 5 s, or has the last request
+ * failed with UNAVAILABLE? */
 bool probe_is_unanswered(const struct probe *probe);
-/* Can the shard renew sessions, and with `for_grants` also grant keys? Errors,
- * which say why not: UNAVAILABLE, SEALED, and those of the store. */
+/* Check that the shard can renew sessions and, if `for_grants` is set, also
+ * grant keys. Errors: UNAVAILABLE, SEALED, and those of the store. */
 enum hf_err probe_check(const struct probe *probe, bool for_grants,
                         struct hf_error *why);
 

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Creates and runs the shards of an arbiter; see shard.h. */
 #include "arbiter/shard/shard.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* More than --operations allows, which leaves room for renewals and releases.
- */
+/* The limit of requests in one lock service. It is higher than --operations can
+ * be set, so that there is always room for renewals and releases. */
 enum { OPS_MAX = 1000000 };
-/* Long enough for an election, and to find another member. */
+/* How long etcd may be unreachable before clients are sent to other arbiters.
+ * This allows for a leader election, and for switching to another member. */
 #define CONTACT_LIMIT hf_span_ms(3000)
 #define ANSWER_LIMIT hf_span_ms(10000)
-/* As long as a call to etcd may take: a late answer still saves a job. */
+/* A renewal may wait as long as a call to etcd can take, because even a late
+ * answer can keep a job from being killed. */
 #define RENEW_LIMIT hf_span_ms(30000)
 
 void shard_label(const struct hf_map_config *config, char to[SHARD_LABEL_SIZE])
@@ -68,7 +71,9 @@ void shard_list_close(struct shard_list *shards)
     shards->count = 0;
 }
 
-/* A silent connection stays open for a long time if no member is better. */
+/* Is the store reachable? Being connected is not enough: the etcd client keeps
+ * a connection that does not answer for a long time if no other member is
+ * better. So the probe must be getting answers too. */
 static bool has_contact(const struct shard *shard)
 {
     return shard_is_connected(shard) && (!shard_traits(shard)->is_connected ||
@@ -84,8 +89,8 @@ struct hf_request *shard_next_answer(struct shard *shard,
         shard->connected_at = context->now;
     do {
         request = hf_service_next(shard->service, context->now, context->wall);
-    } while (request && (probe_take_answer(shard->probe, request) ||
-                         trail_take_answer(shard->trail, request)));
+    } while (request && (probe_handle_answer(shard->probe, request) ||
+                         trail_handle_answer(shard->trail, request)));
     return request;
 }
 
@@ -116,7 +121,9 @@ enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
     if (has_contact(shard) ||
         !hf_time_reached(hf_time_add(shard->connected_at, CONTACT_LIMIT), now))
         return HF_ERR_OK;
-    /* etcd answers, but the store may not be used. That opens no class. */
+    /* etcd answers, but must not be used. Report that error instead of
+     * UNAVAILABLE, which would let the jobs of a "quorum_loss: open" class run
+     * without a lock. */
     if (trouble->code == HF_ERR_NOSPACE || trouble->code == HF_ERR_SUSPENDED)
         return hf_error_set(error, trouble->code, "%s%s", shard->label,
                             trouble->text);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The stores of an arbiter. A shard is one store with the lock service on it.
- * An arbiter has one shard, or one for each etcd cluster that its settings
- * name; docs/internals/shards.md says how keys are divided among them.
+ * The stores of an arbiter. A shard is one store together with the lock
+ * service, the health probe and the trail (the history file) that belong to it.
+ * An arbiter has one shard, or one for each etcd cluster in its settings.
+ * docs/internals/shards.md explains how keys are divided among the shards.
  */
 #ifndef ARBITER_SHARD_SHARD_H
 #define ARBITER_SHARD_SHARD_H
@@ -19,60 +20,62 @@ struct shard {
     struct probe *probe;
     struct trail *trail;
     char label[SHARD_LABEL_SIZE];
-    struct hf_time connected_at; /* the last time that it was seen to be */
+    /* When the store was last known to be reachable. */
+    struct hf_time connected_at;
 };
 
-/* In the order of their names. */
+/* All shards of an arbiter, sorted by cluster name. */
 struct shard_list {
     struct shard at[HF_CLUSTERS_MAX];
     size_t count;
 };
 
-/* What the platform has opened for one shard. */
+/* What the platform provides to create one shard. */
 struct shard_setup {
     struct hf_store *store;
     struct hf_map_config config;
-    /* The secret that signs session ids. The store of an etcd cluster owns its
-     * secret and may change it; `session_key_at` then points there. */
+    /* The secret key that signs session ids. An etcd store owns its key and may
+     * change it; in that case `session_key_at` points to the store's key. */
     uint8_t session_key[HF_SIPHASH_KEY_SIZE];
     const uint8_t *session_key_at;
-    const char *trail_path; /* is copied */
+    const char *trail_path; /* shard_list_add copies the string */
 };
 
-/* What begins the messages about a shard: "cluster NAME: ", or "". */
+/* Write the prefix for messages about a shard: "cluster NAME: ", or "" if the
+ * shard has no name. */
 void shard_label(const struct hf_map_config *config, char to[SHARD_LABEL_SIZE]);
 
-/*
- * Add a shard to the list. The shard takes over setup->store, also if this
- * fails. `context` and `classes` must outlive the list.
- * Errors: NOMEM, UNAVAILABLE (no thread for the trail).
- */
+/* Add a shard to the list. The shard takes over setup->store, even if this
+ * fails. `context` and `classes` must outlive the list. Errors: NOMEM,
+ * UNAVAILABLE (the threads of the trail cannot be started). */
 enum hf_err shard_list_add(struct shard_list *shards,
                            const struct arbiter_context *context,
                            const struct hf_core_classes *classes,
                            const struct shard_setup *setup,
                            struct hf_error *error);
-/* Close all stores. Requests that have not been answered are forgotten. */
+/* Close all shards and their stores. Requests that are still in progress get no
+ * answer. */
 void shard_list_close(struct shard_list *shards);
 
-/* Run the shard, and return the next request of a client that its service has
- * answered, or NULL. Call it until it returns NULL. */
+/* Run the shard's lock service, and return the next client request that it has
+ * answered, or NULL. Call this until it returns NULL. */
 struct hf_request *shard_next_answer(struct shard *shard,
                                      const struct arbiter_context *context);
-/* When the shard has to run even if no descriptor is readable. */
+/* Return when the shard must run next, even if no descriptor is readable. */
 struct hf_time shard_wake_at(const struct shard *shard);
 
+/* Return the properties and status of the shard's store. */
 const struct hf_store_traits *shard_traits(const struct shard *shard);
-/* False: etcd cannot be used at the moment, so the session key of the shard may
- * be outdated. */
+/* Is the store connected? If not, etcd cannot be used at the moment, and the
+ * shard's session key may be outdated. */
 bool shard_is_connected(const struct shard *shard);
-/* Has the store been out of reach for some seconds? Then the arbiter does not
- * answer for the store: its clients must ask another arbiter. Errors:
- * UNAVAILABLE; NOSPACE or SUSPENDED if etcd answers but may not be used. */
+/* Fail if the store has been unreachable for some seconds. The arbiter then
+ * sends the shard's clients to other arbiters. Errors: UNAVAILABLE; NOSPACE or
+ * SUSPENDED if etcd answers but must not be used. */
 enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
                                 struct hf_error *error);
-/* Does etcd answer so slowly that a waiter would be better off at another
- * arbiter? Errors: SUSPENDED. */
+/* Fail if etcd answers this arbiter so slowly that a waiting client should try
+ * another arbiter. Error: SUSPENDED. */
 enum hf_err shard_check_speed(const struct shard *shard,
                               struct hf_error *error);
 

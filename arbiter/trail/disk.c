@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The threads that write and read the trail's file; see disk.h. */
 #include "arbiter/trail/disk.h"
 
 #include <fcntl.h>
@@ -7,8 +8,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-static enum hf_err ask(struct hf_follow *follow, struct hf_request *request,
-                       struct hf_error *error)
+/* Have the event loop submit a request to the lock service, and block until the
+ * request has been answered. */
+static enum hf_err submit_and_wait(struct hf_follow *follow,
+                                   struct hf_request *request,
+                                   struct hf_error *error)
 {
     struct trail_writer *writer = (struct trail_writer *)follow;
 
@@ -24,8 +28,9 @@ static enum hf_err ask(struct hf_follow *follow, struct hf_request *request,
     return error->code;
 }
 
-/* Keep a damaged file for whoever wants to save its rows, and begin anew. */
-static void set_aside(struct trail_writer *writer)
+/* Rename a damaged file to *.damaged, so that an operator can recover its rows.
+ * The writer then starts a new file. */
+static void rename_damaged_file(struct trail_writer *writer)
 {
     static const char *const endings[] = {"", "-wal", "-shm"};
     struct hf_sys *sys = writer->follow.sys;
@@ -68,7 +73,9 @@ static enum hf_err open_file(struct trail_writer *writer,
     return HF_ERR_OK;
 }
 
-/* For the next process, which must notice a step of the clock in between. */
+/* Save the offset between the wall clock and the steady clock if it has
+ * changed. The next arbiter process compares it with its own offset, to detect
+ * that the clock was stepped between the two runs. */
 static enum hf_err save_clock(struct trail_writer *writer,
                               struct hf_error *error)
 {
@@ -83,7 +90,8 @@ static enum hf_err trim_file(struct trail_writer *writer,
                              struct hf_error *error)
 {
     const struct hf_follow_look *look = &writer->follow.look;
-    /* A clock that jumps ahead must not make the rows old. */
+    /* Take the earlier of the wall clock and the time derived from the steady
+     * clock, so that a forward jump of the wall clock does not expire rows. */
     int64_t now_ms = MIN(look->ms, look->at.ns / 1000000 + writer->offset_ms);
     struct hf_history_trim trim = {.from_ms = now_ms - writer->keep_ms,
                                    .bytes_max = writer->bytes_max};
@@ -97,8 +105,9 @@ static enum hf_err trim_file(struct trail_writer *writer,
     return HF_ERR_OK;
 }
 
-/* One batch. Only trouble with the file is an error: the probe tells of that
- * with the store. *must_pause: there was either. */
+/* Copy one batch of changes to the file. Only a problem with the file is
+ * returned as an error, since the health probe reports problems with the store.
+ * *must_pause is set after either kind of problem. */
 static enum hf_err write_batch(struct trail_writer *writer, bool *must_pause,
                                struct hf_error *error)
 {
@@ -132,7 +141,7 @@ void trail_write(struct arbiter_worker *worker, void *argument)
 
     writer->worker = worker;
     writer->follow.sys = worker->sys;
-    writer->follow.ask = ask;
+    writer->follow.ask = submit_and_wait;
     while (!writer->file->is_closing) {
         bool must_pause;
 
@@ -141,7 +150,7 @@ void trail_write(struct arbiter_worker *worker, void *argument)
             hf_follow_close_sink(&writer->follow);
             writer->made.epoch = 0;
             if (error.code == HF_ERR_DAMAGED)
-                set_aside(writer);
+                rename_damaged_file(writer);
         } else if (!must_pause) {
             writer->made.health.trouble.code = HF_ERR_OK;
         }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The two workers of a trail, which block on its file. Each shares one struct
- * with the event loop, under the rule of struct arbiter_worker. Only for
- * arbiter/trail.
+ * The two worker threads of a trail, which do the blocking I/O on its SQLite
+ * file. One writes and the other reads. Each worker shares one struct with the
+ * event loop, which may use that struct only while the worker is parked (see
+ * struct arbiter_worker). This module is private to arbiter/trail.
  */
 #ifndef ARBITER_TRAIL_DISK_H
 #define ARBITER_TRAIL_DISK_H
@@ -14,13 +15,14 @@
 #include "audit/follow.h"
 #include "audit/history.h"
 
-/* What both workers and the loop may use at any time. */
+/* State that both workers and the event loop may read at any time. */
 struct trail_file {
     char path[PATH_MAX + 64];
     atomic_bool is_closing;
 };
 
-/* How far the writer has come. */
+/* The point up to which the writer has copied the store's changes to the
+ * file. */
 struct trail_progress {
     struct trail_health health;
     uint32_t epoch;
@@ -29,31 +31,36 @@ struct trail_progress {
 };
 
 struct trail_writer {
-    struct hf_follow follow;       /* first */
+    struct hf_follow follow; /* must be first; disk.c casts it to the writer */
     struct arbiter_worker *worker; /* set by trail_write */
     struct trail_file *file;
-    struct hf_history *history;    /* follow.sink, while that is open */
-    struct hf_history_clock clock; /* as the file has it */
+    struct hf_history *history; /* the open file, which is also follow.sink */
+    /* The offset of the wall clock, as it is saved in the file. */
+    struct hf_history_clock clock;
     int64_t keep_ms;
-    int64_t offset_ms; /* of the wall clock from the steady one, at the start */
+    /* The wall clock minus the steady clock, at the time when the arbiter
+     * started. */
+    int64_t offset_ms;
     uint64_t bytes_max;
-    /* What the parked writer wants the service to answer. NULL: it only wants a
-     * pause. */
+    /* When the writer parks, this is the request that the event loop should
+     * submit to the lock service for it. NULL means that the writer only wants
+     * to pause after an error. */
     struct hf_request *wanted;
     struct trail_progress made;
 };
 
 struct trail_reader {
     struct trail_file *file;
-    /* A copy of the question, because the loop may give the question up. */
+    /* A copy of the client's request. The reader cannot use the original, which
+     * the event loop may time out and free meanwhile. */
     struct hf_request page;
 };
 
-/* Copy the changes of the store into the file, until the worker is stopped. The
- * argument is a struct trail_writer. */
+/* The writer thread: copies the changes of the store to the file until it is
+ * stopped. The argument is a struct trail_writer. */
 arbiter_worker_function trail_write;
-/* Answer `page` each time that the worker is resumed. The argument is a struct
- * trail_reader. */
+/* The reader thread: each time it is resumed, it answers `page` from the file.
+ * The argument is a struct trail_reader. */
 arbiter_worker_function trail_read;
 
 #endif

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The event loop's side of a trail: it submits the writer thread's requests to
+ * the lock service, and passes the queries of clients to the reader thread.
+ */
 #include "arbiter/trail/trail.h"
 
 #include <stdio.h>
@@ -8,10 +12,14 @@
 #include "arbiter/config/config.h"
 #include "arbiter/trail/disk.h"
 
-/* The writer commits this often, and sooner for a question that waits. */
+/* The writer commits this often, or sooner if a query is waiting for recent
+ * changes. */
 #define COMMIT_EVERY hf_span_ms(1000)
-#define LOOK_EVERY hf_span_ms(20)   /* while there are questions */
-#define WAIT_LIMIT hf_span_ms(5000) /* for the writer */
+/* How often the loop checks on the threads while queries are waiting. */
+#define QUERY_POLL_EVERY hf_span_ms(20)
+/* How long a query waits for the writer to catch up. */
+#define WAIT_LIMIT hf_span_ms(5000)
+/* A query that has no answer after this time fails. */
 #define READ_LIMIT hf_span_ms(15000)
 
 enum { DAY_MS = 86400000, MIB = 1024 * 1024 };
@@ -28,13 +36,17 @@ struct trail {
     struct arbiter_worker *read_worker;
     struct trail_reader reader;
 
-    struct trail_progress seen; /* a copy of writer.made */
-    bool is_submitted;          /* the service has `wanted` */
-    bool is_gathering;          /* its last request was a WATCH */
-    struct hf_time looked_at;   /* when its batch, or its pause, began */
+    /* The loop's copy of writer.made, which it can read at any time. */
+    struct trail_progress seen;
+    bool is_submitted;             /* the lock service has writer.wanted */
+    bool is_watching;              /* the writer's last request was a WATCH */
+    struct hf_time batch_began_at; /* when the writer's batch or pause began */
 
-    struct hf_request_queue questions; /* needed_by: when they came */
-    struct hf_request *read; /* which of them the reader has, or NULL */
+    /* The TRAIL requests of clients, oldest first. We store the time of arrival
+     * in their `needed_by`. */
+    struct hf_request_queue queries;
+    /* The query that the reader is working on, or NULL. */
+    struct hf_request *reading;
     struct hf_request_queue answered;
 };
 
@@ -48,10 +60,11 @@ static bool is_parked(const struct arbiter_worker *worker)
     return worker->ops->is_parked(worker);
 }
 
+/* Has the writer reached the revision that this query asks for? */
 static bool is_current(const struct trail *trail,
-                       const struct hf_request *question)
+                       const struct hf_request *query)
 {
-    const struct hf_trail_in *in = &question->in.trail;
+    const struct hf_trail_in *in = &query->in.trail;
 
     return !in->revision || trail->seen.epoch > in->epoch ||
            (trail->seen.epoch == in->epoch &&
@@ -64,18 +77,33 @@ static bool has_waited(const struct trail *trail, struct hf_time since,
     return hf_time_reached(hf_time_add(since, span), trail->context->now);
 }
 
-/* Should the writer stop waiting? It has read up to `after`. Questions cannot
- * make it commit more often than LOOK_EVERY. */
-static bool is_due(const struct trail *trail, uint64_t after)
+/* Should the writer stop waiting for more changes, and commit? It has read the
+ * changes up to the revision `after`. Queries cannot make it commit more often
+ * than QUERY_POLL_EVERY. */
+static bool is_commit_due(const struct trail *trail, uint64_t after)
 {
-    if (!has_waited(trail, trail->looked_at, LOOK_EVERY))
+    if (!has_waited(trail, trail->batch_began_at, QUERY_POLL_EVERY))
         return false;
-    for (const struct hf_request *one = trail->questions.first; one;
-         one = one->link) {
-        if (!is_current(trail, one) && one->in.trail.revision <= after)
+    for (const struct hf_request *queued = trail->queries.first; queued;
+         queued = queued->link) {
+        if (!is_current(trail, queued) && queued->in.trail.revision <= after)
             return true;
     }
-    return has_waited(trail, trail->looked_at, COMMIT_EVERY);
+    return has_waited(trail, trail->batch_began_at, COMMIT_EVERY);
+}
+
+/* Should the parked writer be resumed without an answer from the service? That
+ * ends its pause, or cuts its WATCH short so that it commits. */
+static bool should_resume_writer(const struct trail *trail)
+{
+    const struct hf_request *wanted = trail->writer.wanted;
+
+    if (wanted)
+        return wanted->kind == HF_REQUEST_WATCH &&
+               is_commit_due(trail, wanted->in.watch.after);
+    if (trail->writer.made.health.trouble.code)
+        return is_commit_due(trail, 0);
+    return is_commit_due(trail, UINT64_MAX);
 }
 
 static void serve_writer(struct trail *trail)
@@ -95,15 +123,13 @@ static void serve_writer(struct trail *trail)
     trail->seen = trail->writer.made;
     if (wanted && !trail->is_submitted) {
         trail->is_submitted = true;
-        if (!trail->is_gathering)
-            trail->looked_at = trail->context->now;
-        trail->is_gathering = wanted->kind == HF_REQUEST_WATCH;
+        if (!trail->is_watching)
+            trail->batch_began_at = trail->context->now;
+        trail->is_watching = wanted->kind == HF_REQUEST_WATCH;
         hf_service_submit(trail->service, wanted, trail->context->now,
                           trail->context->wall);
     }
-    if (wanted ? wanted->kind != HF_REQUEST_WATCH ||
-                     !is_due(trail, wanted->in.watch.after)
-               : !is_due(trail, trouble->code ? 0 : UINT64_MAX))
+    if (!should_resume_writer(trail))
         return;
     if (wanted) {
         hf_service_cancel(trail->service, wanted, trail->context->now,
@@ -112,46 +138,47 @@ static void serve_writer(struct trail *trail)
         wanted->answer = HF_ANSWER_BUSY;
     }
     trail->is_submitted = false;
-    trail->looked_at = trail->context->now;
+    trail->batch_began_at = trail->context->now;
     resume(trail->write_worker);
 }
 
-static void answer(struct trail *trail, struct hf_request *question,
-                   const char *why_not)
+static void complete_query(struct trail *trail, struct hf_request *query,
+                           const char *why_not)
 {
-    (void)hf_request_remove(&trail->questions, question);
-    if (question == trail->read)
-        trail->read = NULL;
+    (void)hf_request_remove(&trail->queries, query);
+    if (query == trail->reading)
+        trail->reading = NULL;
     if (why_not) {
-        question->answer = HF_ANSWER_FAILED;
-        (void)hf_error_set(&question->error, HF_ERR_UNAVAILABLE,
+        query->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&query->error, HF_ERR_UNAVAILABLE,
                            "the arbiter cannot read its history: %s", why_not);
     }
-    hf_request_push(&trail->answered, question);
+    hf_request_push(&trail->answered, query);
 }
 
 static void serve_reader(struct trail *trail)
 {
     struct hf_request *page = &trail->reader.page;
-    struct hf_request *one = trail->read;
+    struct hf_request *queued = trail->reading;
 
-    if (one) {
-        one->out.trail = page->out.trail;
-        one->out.trail.now_ms = trail->context->wall.ns / 1000000;
+    if (queued) {
+        queued->out.trail = page->out.trail;
+        queued->out.trail.now_ms = trail->context->wall.ns / 1000000;
         memset(&page->out, 0, sizeof(page->out));
-        answer(trail, one, page->error.code ? page->error.text : NULL);
+        complete_query(trail, queued,
+                       page->error.code ? page->error.text : NULL);
     }
     hf_request_clear(page);
-    for (one = trail->questions.first; one; one = one->link) {
-        if (is_current(trail, one) || trail->seen.health.trouble.code ||
-            has_waited(trail, one->needed_by, WAIT_LIMIT))
+    for (queued = trail->queries.first; queued; queued = queued->link) {
+        if (is_current(trail, queued) || trail->seen.health.trouble.code ||
+            has_waited(trail, queued->needed_by, WAIT_LIMIT))
             break;
     }
-    if (!one)
+    if (!queued)
         return;
-    trail->read = one;
-    *page = *one;
-    page->out.trail.is_current = is_current(trail, one);
+    trail->reading = queued;
+    *page = *queued;
+    page->out.trail.is_current = is_current(trail, queued);
     page->out.trail.whole_ms = trail->seen.whole_ms;
     memcpy(page->out.trail.clusters, trail->config->clusters,
            sizeof(page->out.trail.clusters));
@@ -166,12 +193,12 @@ void trail_tick(struct trail *trail)
         serve_writer(trail);
     if (is_parked(trail->read_worker))
         serve_reader(trail);
-    while ((first = trail->questions.first) &&
+    while ((first = trail->queries.first) &&
            has_waited(trail, first->needed_by, READ_LIMIT))
-        answer(trail, first, "its disk does not answer");
+        complete_query(trail, first, "its disk does not answer");
 }
 
-void trail_ask(struct trail *trail, struct hf_request *request)
+void trail_submit_query(struct trail *trail, struct hf_request *request)
 {
     const struct hf_trail_in *in = &request->in.trail;
 
@@ -183,7 +210,7 @@ void trail_ask(struct trail *trail, struct hf_request *request)
         return;
     }
     request->needed_by = trail->context->now;
-    hf_request_push(&trail->questions, request);
+    hf_request_push(&trail->queries, request);
 }
 
 struct hf_request *trail_next_answer(struct trail *trail)
@@ -191,7 +218,7 @@ struct hf_request *trail_next_answer(struct trail *trail)
     return hf_request_remove(&trail->answered, trail->answered.first);
 }
 
-bool trail_take_answer(struct trail *trail, const struct hf_request *request)
+bool trail_handle_answer(struct trail *trail, const struct hf_request *request)
 {
     if (!trail->is_submitted || request != trail->writer.wanted)
         return false;
@@ -202,11 +229,12 @@ bool trail_take_answer(struct trail *trail, const struct hf_request *request)
 
 struct hf_time trail_wake_at(const struct trail *trail)
 {
-    struct hf_time at = hf_time_add(trail->looked_at, COMMIT_EVERY);
+    struct hf_time at = hf_time_add(trail->batch_began_at, COMMIT_EVERY);
 
-    if (trail->questions.first)
-        return hf_time_add(trail->context->now, LOOK_EVERY);
-    /* If that has passed, the writer or the store is at work, and wakes us. */
+    if (trail->queries.first)
+        return hf_time_add(trail->context->now, QUERY_POLL_EVERY);
+    /* If that time has already passed, the writer or the store is still busy,
+     * and will wake the loop when it is done. */
     return hf_time_reached(at, trail->context->now) ? HF_TIME_NEVER : at;
 }
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The trail of one shard: the arbiter's own file of who held what
- * (docs/internals/trail.md). One worker writes the file, and another one
- * answers questions from it. The event loop never waits for either of them, and
- * all functions here are for the loop.
+ * The trail of one shard: a local SQLite file that records who held which lock
+ * and when (docs/internals/trail.md). One worker thread writes the file, and
+ * another answers queries from it. The event loop never waits for these
+ * threads. All functions here must be called from the event loop.
  */
 #ifndef ARBITER_TRAIL_TRAIL_H
 #define ARBITER_TRAIL_TRAIL_H
@@ -14,37 +14,45 @@
 struct trail;
 
 struct trail_health {
-    struct hf_error trouble; /* with the disk or the file; code OK: none */
+    /* The last error of the disk or the file. Its code is OK if there is
+     * none. */
+    struct hf_error trouble;
     struct hf_time whole_at; /* the trail has all changes up to this time */
     uint64_t bytes;
-    uint64_t gaps; /* since the arbiter started */
+    uint64_t gaps; /* how often changes were lost since the arbiter started */
 };
 
 /*
- * Start to follow the service. `path` is copied; the other arguments must
- * outlive the trail. Close *trail also after an error.
- * Errors: NOMEM, UNAVAILABLE (no thread). Trouble with the disk is only logged.
+ * Start recording the changes of `service` in the file `path`. `path` is
+ * copied; the other arguments must outlive the trail. Call trail_close on
+ * *trail even after an error. Errors: NOMEM, UNAVAILABLE (a thread cannot be
+ * started). Disk errors are only logged.
  */
 enum hf_err trail_open(const struct arbiter_context *context,
                        struct hf_service *service,
                        const struct hf_map_config *config, const char *label,
                        const char *path, struct trail **trail,
                        struct hf_error *error);
-/* Close the service first. `trail` may be NULL. A worker that hangs is left
- * behind, so the process must exit next. */
+/* Stop the threads and free the trail, which may be NULL. Close the service
+ * first. A thread that hangs is left running, so the process must exit
+ * afterwards. */
 void trail_close(struct trail *trail);
 
-/* Call this in each step of the arbiter. */
+/* Exchange work with the two threads. Call this in every step of the
+ * arbiter. */
 void trail_tick(struct trail *trail);
+/* Return when trail_tick must be called next. */
 struct hf_time trail_wake_at(const struct trail *trail);
-/* True: this answer of the service was for the trail, which has consumed it. */
-bool trail_take_answer(struct trail *trail, const struct hf_request *request);
+/* Offer the trail a request that the service has answered. Returns true if the
+ * request was the trail's own, and has been handled. */
+bool trail_handle_answer(struct trail *trail, const struct hf_request *request);
 
-/* Queue a request of the kind TRAIL. trail_next_answer returns it. */
-void trail_ask(struct trail *trail, struct hf_request *request);
-/* A request that has got its rows, or is FAILED; or NULL. */
+/* Queue a client's TRAIL request. trail_next_answer returns it later. */
+void trail_submit_query(struct trail *trail, struct hf_request *request);
+/* Return the next queued request that has its rows or has FAILED, or NULL. */
 struct hf_request *trail_next_answer(struct trail *trail);
 
+/* Return the state of the trail, for metrics. It is updated in place. */
 const struct trail_health *trail_health(const struct trail *trail);
 
 #endif

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "arbiter/net/conn.h"
+#include "arbiter/net/state.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 
@@ -132,7 +132,7 @@ struct hf_exchange *net_lab_request(struct net_lab *lab, const char *what)
     char found[NET_LAB_TEXT];
 
     assert_non_null(exchange);
-    assert_int_equal(exchange->news, HF_EXCHANGE_REQUEST);
+    assert_int_equal(exchange->event, HF_EXCHANGE_REQUEST);
     assert_null(exchange->pending);
     (void)snprintf(found, sizeof(found), "%s %s", exchange->request->method,
                    exchange->request->path);

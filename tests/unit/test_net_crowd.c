@@ -76,7 +76,7 @@ static void those_who_matter_least_make_room(void **state)
     /* The new ones have sent nothing; they have a second for it. */
     fds[12] = net_lab_connect(lab);
     assert_ptr_equal(net_lab_next(lab), waiting[0]);
-    assert_int_equal(waiting[0]->news, HF_EXCHANGE_GONE);
+    assert_int_equal(waiting[0]->event, HF_EXCHANGE_GONE);
     net_lab_quiet(lab);
     assert_string_equal(
         net_lab_received(fds[2], text),
@@ -165,7 +165,7 @@ static void waiting_clients_leave_a_reserve(void **state)
             net_lab_quiet(lab);
     }
     assert_ptr_equal(net_lab_next(lab), first);
-    assert_int_equal(first->news, HF_EXCHANGE_GONE);
+    assert_int_equal(first->event, HF_EXCHANGE_GONE);
     net_lab_quiet(lab);
     hf_server_count(lab->server, &count);
     assert_int_equal(count.waiting, 6);
@@ -270,7 +270,7 @@ static void each_allocation_may_fail(void **state)
         net_lab_send(fd, GET("/1") GET("/2") "GET\r\n\r\n");
         nth_malloc_fail(n);
         while ((exchange = net_lab_next(lab))) {
-            if (exchange->news != HF_EXCHANGE_REQUEST)
+            if (exchange->event != HF_EXCHANGE_REQUEST)
                 continue;
             if (exchange->request->path[1] == '1') {
                 net_lab_answer(lab, exchange, "a");

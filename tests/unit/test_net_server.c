@@ -219,7 +219,7 @@ static void a_client_that_leaves_is_reported_once(void **state)
     exchange->pending = &work;
     (void)close(fd);
     assert_ptr_equal(net_lab_next(lab), exchange);
-    assert_int_equal(exchange->news, HF_EXCHANGE_GONE);
+    assert_int_equal(exchange->event, HF_EXCHANGE_GONE);
     assert_int_equal(exchange->pending->number, 7);
     assert_string_equal(exchange->request->path, "/a");
     net_lab_quiet(lab);
@@ -250,7 +250,7 @@ static void a_request_counts_although_its_client_has_left(void **state)
     net_lab_send(fd, GET("/a"));
     (void)close(fd);
     (void)net_lab_request(lab, "GET /a");
-    assert_int_equal(net_lab_next(lab)->news, HF_EXCHANGE_GONE);
+    assert_int_equal(net_lab_next(lab)->event, HF_EXCHANGE_GONE);
     net_lab_quiet(lab);
 }
 

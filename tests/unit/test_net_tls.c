@@ -156,7 +156,7 @@ static struct hf_exchange *ask(struct client *client)
             return NULL;
         nth_malloc_pause(false);
         exchange = net_lab_next(&lab);
-        if (exchange && exchange->news == HF_EXCHANGE_REQUEST)
+        if (exchange && exchange->event == HF_EXCHANGE_REQUEST)
             return exchange;
         assert_null(exchange);
     }

@@ -88,7 +88,7 @@ static struct hf_exchange *take_packet(struct http_connection *connection)
         free(packet);
         connection->is_with_node = false;
         connection->is_last = true;
-        exchange->news = HF_EXCHANGE_GONE;
+        exchange->event = HF_EXCHANGE_GONE;
         return was_with_node ? exchange : NULL;
     }
     hf_assert(!was_with_node);
@@ -100,7 +100,7 @@ static struct hf_exchange *take_packet(struct http_connection *connection)
     free(packet);
     connection->is_with_node = true;
     *exchange = (struct hf_exchange){
-        .news = HF_EXCHANGE_REQUEST,
+        .event = HF_EXCHANGE_REQUEST,
         .request = message,
         .peer = &connection->peer,
         .connection = connection->socket->id,

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The command "arbiter join", which configures etcd and the arbiter on this
+ * server from a join file (see bootstrap.h and docs/operations.md).
+ */
+#ifndef ARBITER_SETUP_JOIN_H
+#define ARBITER_SETUP_JOIN_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+/* Configure this machine from the join file at `path`, and start its systemd
+ * units. All checks are made before anything is changed, and no existing file
+ * is replaced. Errors: CONFIG, DENIED, UNAVAILABLE, NOMEM. */
+enum hf_err arbiter_join(const char *path, bool is_dry_run,
+                         struct hf_error *error);
+
+#endif
