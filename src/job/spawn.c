@@ -22,6 +22,9 @@ struct child {
     const struct spawn *spawn;
     const struct spawn_watch *watch;
     pid_t parent;
+    /* The arguments with which /bin/sh runs the command as a script. The child
+     * puts the path of the script into element 1. */
+    char **shell_argv;
     /* The child writes the errno of a failed execve() to this pipe; -1 if the
      * child shares our memory. */
     int errno_fd;
@@ -46,18 +49,35 @@ static bool continues_search(int errnum)
     }
 }
 
+/* Executes the file at `path`, or has /bin/sh run it if the kernel does not
+ * know its format. Returns only on failure, with the errno. */
+static int exec_file(const struct child *child, const char *path)
+{
+    const struct spawn *spawn = child->spawn;
+
+    /* An earlier execve() may have taken long, as on a hanging file system. */
+    if (!child->watch->may_start(child->watch->context))
+        return ETIME;
+    execve(path, spawn->argv, spawn->envp);
+    if (errno != ENOEXEC)
+        return errno;
+    if (!child->watch->may_start(child->watch->context))
+        return ETIME;
+    child->shell_argv[1] = (char *)(uintptr_t)path;
+    execve(child->shell_argv[0], child->shell_argv, spawn->envp);
+    return errno;
+}
+
 /* Tries to execute the program from each remaining directory of PATH. Returns
  * only on failure, with the errno to report. */
-static int exec_first_that_works(const struct spawn *spawn)
+static int exec_first_that_works(const struct child *child)
 {
-    const struct program *program = spawn->program;
+    const struct program *program = child->spawn->program;
     const char *folders = program->folders;
     bool was_refused = false;
     char path[PATH_MAX];
-    int errnum;
+    int errnum = exec_file(child, program->path);
 
-    execve(program->path, spawn->argv, spawn->envp);
-    errnum = errno;
     while (folders && continues_search(errnum)) {
         was_refused = was_refused || errnum == EACCES;
         folders = strchr(folders, ':');
@@ -65,10 +85,9 @@ static int exec_first_that_works(const struct spawn *spawn)
             folders = program_next(folders + 1, program->name, path);
         if (!folders)
             break;
-        execve(path, spawn->argv, spawn->envp);
-        errnum = errno;
+        errnum = exec_file(child, path);
     }
-    return was_refused ? EACCES : errnum;
+    return was_refused && continues_search(errnum) ? EACCES : errnum;
 }
 
 /* Lets the command inherit `fd`, if possible under a high number that no script
@@ -108,10 +127,7 @@ static int become_command(void *argument)
     if (spawn->signals->child_ignored)
         sigaction(SIGCHLD, &ignore, NULL);
     sigprocmask(SIG_SETMASK, &spawn->signals->given, NULL);
-    if (child->watch->may_start(child->watch->context))
-        errnum = exec_first_that_works(spawn);
-    else
-        errnum = ETIME;
+    errnum = exec_first_that_works(child);
     child->exec_errno = errnum;
     if (child->errno_fd >= 0)
         (void)!write(child->errno_fd, &errnum, sizeof(errnum));
@@ -154,12 +170,8 @@ static long clone3_run(struct clone_args *args, int (*run)(void *),
 
 /* Starts the command in the cgroup. Until execve() the child uses our memory,
  * and we are suspended. */
-static int spawn_with_vfork(const struct spawn *spawn,
-                            const struct spawn_watch *watch, pid_t *pid,
-                            int *exec_errno)
+static int spawn_with_vfork(struct child *child, pid_t *pid, int *exec_errno)
 {
-    struct child child = {
-        .spawn = spawn, .watch = watch, .parent = getpid(), .errno_fd = -1};
     /* The child's stack is on the heap, so that compilers and sanitizers do not
      * mistake the child's writes for writes to our own stack. */
     char *stack = malloc(STACK_BYTES);
@@ -168,18 +180,18 @@ static int spawn_with_vfork(const struct spawn *spawn,
         .exit_signal = SIGCHLD,
         .stack = (uintptr_t)stack,
         .stack_size = STACK_BYTES,
-        .cgroup = (uint64_t)spawn->cgroup_fd,
+        .cgroup = (uint64_t)child->spawn->cgroup_fd,
     };
     long created;
 
     if (!stack)
         return ENOMEM;
-    created = clone3_run(&args, become_command, &child);
+    created = clone3_run(&args, become_command, child);
     free(stack);
     if (created < 0)
         return (int)-created;
     *pid = (pid_t)created;
-    *exec_errno = child.exec_errno;
+    *exec_errno = child->exec_errno;
     return 0;
 }
 #endif
@@ -204,11 +216,8 @@ static pid_t fork_into_cgroup(int cgroup_fd)
     return -1;
 }
 
-static int spawn_with_fork(const struct spawn *spawn,
-                           const struct spawn_watch *watch, pid_t *pid,
-                           int *exec_errno)
+static int spawn_with_fork(struct child *child, pid_t *pid, int *exec_errno)
 {
-    struct child child = {.spawn = spawn, .watch = watch, .parent = getpid()};
     int errnum = 0;
     int ends[2];
     /* Do not store the result in *pid directly: *pid may be in shared memory,
@@ -217,68 +226,51 @@ static int spawn_with_fork(const struct spawn *spawn,
 
     if (pipe2(ends, O_CLOEXEC))
         return errno;
-    child.errno_fd = ends[1];
+    child->errno_fd = ends[1];
     *exec_errno = 0;
-    created = fork_into_cgroup(spawn->cgroup_fd);
+    created = fork_into_cgroup(child->spawn->cgroup_fd);
     if (created == 0)
-        _exit(become_command(&child));
+        _exit(become_command(child));
     if (created < 0)
         errnum = errno;
     close(ends[1]);
     if (!errnum) {
         *pid = created;
-        watch->watch(watch->context, ends[0], created);
+        child->watch->watch(child->watch->context, ends[0], created);
         (void)!read(ends[0], exec_errno, sizeof(*exec_errno));
     }
     close(ends[0]);
     return errnum;
 }
 
-static int spawn_once(const struct spawn *spawn,
-                      const struct spawn_watch *watch, pid_t *pid,
-                      int *exec_errno)
+static int create_child(struct child *child, pid_t *pid, int *exec_errno)
 {
 #ifdef HAS_CLONE3
-    if (spawn->cgroup_fd >= 0)
-        return spawn_with_vfork(spawn, watch, pid, exec_errno);
+    if (child->spawn->cgroup_fd >= 0)
+        return spawn_with_vfork(child, pid, exec_errno);
 #endif
-    return spawn_with_fork(spawn, watch, pid, exec_errno);
-}
-
-static int spawn_as_script(const struct spawn *spawn,
-                           const struct spawn_watch *watch, pid_t *pid,
-                           int *exec_errno)
-{
-    char sh[] = "/bin/sh";
-    struct program shell = {.name = sh, .path = sh};
-    struct spawn again = *spawn;
-    size_t count = 0;
-    char **argv;
-    int errnum;
-
-    while (spawn->argv[count])
-        count++;
-    argv = calloc(count + 3, sizeof(*argv));
-    if (!argv)
-        return ENOMEM;
-    argv[0] = (char *)(uintptr_t)shell.name;
-    argv[1] = (char *)(uintptr_t)spawn->program->path;
-    for (size_t i = 1; i < count; i++)
-        argv[i + 1] = spawn->argv[i];
-    again.program = &shell;
-    again.argv = argv;
-    errnum = spawn_once(&again, watch, pid, exec_errno);
-    free(argv);
-    return errnum;
+    return spawn_with_fork(child, pid, exec_errno);
 }
 
 int spawn_command(const struct spawn *spawn, const struct spawn_watch *watch,
                   pid_t *pid, int *exec_errno)
 {
-    int errnum = spawn_once(spawn, watch, pid, exec_errno);
+    char shell[] = "/bin/sh";
+    struct child child = {
+        .spawn = spawn, .watch = watch, .parent = getpid(), .errno_fd = -1};
+    size_t count = 0;
+    int errnum;
 
-    if (errnum || *exec_errno != ENOEXEC)
-        return errnum;
-    (void)TEMP_FAILURE_RETRY(waitpid(*pid, NULL, 0));
-    return spawn_as_script(spawn, watch, pid, exec_errno);
+    /* The child may share our memory, so it must not allocate any. */
+    while (spawn->argv[count])
+        count++;
+    child.shell_argv = calloc(count + 3, sizeof(*child.shell_argv));
+    if (!child.shell_argv)
+        return ENOMEM;
+    child.shell_argv[0] = shell;
+    for (size_t i = 1; i < count; i++)
+        child.shell_argv[i + 1] = spawn->argv[i];
+    errnum = create_child(&child, pid, exec_errno);
+    free(child.shell_argv);
+    return errnum;
 }

@@ -73,6 +73,19 @@ exits() {
     [ "$output" = '2 a b c' ]
 }
 
+@test "a file without #! runs, and not an earlier one in PATH that cannot be started" {
+    mkdir early late
+    printf '#!/none/such\necho early\n' >early/job
+    echo 'echo late' >late/job
+    chmod +x early/job late/job
+    L[0]=$(command -v lockrun)
+    PATH=$D/early:$D/late runs "${L[@]}" -- job
+    [[ $status = 0 && $output = late ]]
+    printf '#!%s\necho early\n' "$D/early" >early/job
+    PATH=$D/early:$D/late runs "${L[@]}" -- job
+    [[ $status = 0 && $output = late ]]
+}
+
 @test "C25: a missing interpreter is reported, also if the cause is a carriage return" {
     printf '#!/none/such -x\n' >script
     printf '#!/bin/sh\r\necho hi\r\n' >crlf
