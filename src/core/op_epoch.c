@@ -464,9 +464,14 @@ static void epoch_answer(struct hf_op *op, struct hf_send *send)
         return;
     case HF_OUTCOME_REFUSED:
     case HF_OUTCOME_UNKNOWN:
-        hf_op_fail(op, HF_ERR_UNAVAILABLE,
-                   "cannot tell whether the epoch record was written: check "
-                   "with lockctl epoch show");
+        if (op->request->kind == HF_REQUEST_EPOCH_SHOW)
+            hf_op_fail(op, HF_ERR_UNAVAILABLE,
+                       "the store did not answer in time");
+        else
+            hf_op_fail(
+                op, HF_ERR_UNAVAILABLE,
+                "cannot tell whether the epoch record was written: check "
+                "with lockctl epoch show");
         return;
     case HF_OUTCOME_FAILED:
         hf_op_fail_with(op, &store->error);

@@ -244,10 +244,12 @@ static enum hf_err read_who(struct reader *reader,
             return refuse_keys(reader, name);
         if (!has_keys &&
             (name->kind != HF_YAML_SCALAR || !is_who(field, name->text)))
-            return hf_yaml_error(&reader->yaml, name->mark, reader->error,
-                                 "%s: a name is unix:USER, group:GROUP, "
-                                 "cert:NAME or spiffe://ID, and may end with *",
-                                 field->path);
+            return hf_yaml_error(
+                &reader->yaml, name->mark, reader->error,
+                "%s: a name is unix:USER, group:GROUP, "
+                "cert:NAME, spiffe://ID or another kind that holdfast-class(5) "
+                "lists for this field, and may end with *",
+                field->path);
         if (size + name->size + 2 > HF_CLASS_WHO_SIZE)
             return hf_yaml_error(
                 &reader->yaml, name->mark, reader->error,

@@ -149,9 +149,16 @@ enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error)
     if (!top || *top != '/')
         top = "/var/tmp";
     snprintf(scratch->path, sizeof(scratch->path), "%s/lockctl.XXXXXX", top);
-    if (!mkdtemp(scratch->path) || pipe2(ends, O_CLOEXEC))
+    if (pipe2(ends, O_CLOEXEC))
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
-                                  "cannot make a folder in %s (TMPDIR)", top);
+                                  "cannot make a pipe");
+    if (!mkdtemp(scratch->path)) {
+        (void)hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                 "cannot make a folder in %s (TMPDIR)", top);
+        close(ends[0]);
+        close(ends[1]);
+        return error->code;
+    }
     scratch->cleaner = fork();
     if (scratch->cleaner == 0) {
         if (setsid() >= 0 && dup2(ends[0], STDIN_FILENO) >= 0)
