@@ -94,8 +94,8 @@ void usage_expire(struct usage *usage)
 {
     struct hf_timer *timer;
 
-    while ((timer = hf_timers_ring(&usage->timers, usage->context->now,
-                                   UINT64_MAX))) {
+    while ((timer = hf_timers_pop_due(&usage->timers, usage->context->now,
+                                      UINT64_MAX))) {
         if (recount_holds(usage, (struct charge *)timer))
             hf_timers_set(&usage->timers, timer,
                           hf_time_add(usage->context->now, hf_span_ms(LAG_MS)));

@@ -94,10 +94,11 @@ static enum hf_err read_list(const struct hf_yaml *yaml,
     for (const struct hf_yaml_node *node = list->first; node;
          node = node->next) {
         if (node->kind != HF_YAML_SCALAR ||
-            !(clusters ? hf_map_lists(clusters, node->text) : is_prefix(node)))
+            !(clusters ? hf_map_list_contains(clusters, node->text)
+                       : is_prefix(node)))
             return hf_yaml_error(yaml, node->mark, error,
                                  "tiers.%s takes only %s", list->name, what);
-        if (hf_map_lists(to, node->text))
+        if (hf_map_list_contains(to, node->text))
             return hf_yaml_error(yaml, node->mark, error,
                                  "tiers.%s has %s twice", list->name,
                                  node->text);

@@ -155,7 +155,7 @@ char *arbiter_person(const struct arbiter_member *list, size_t count,
     for (size_t i = 0; i < count; i++) {
         if (!list[i].person[0] ||
             (strcmp(list[i].identity, identity) != 0 &&
-             !(names && hf_class_names(list[i].identity, names))))
+             !(names && hf_names_match(list[i].identity, names))))
             continue;
         /* Two people match, for example one by the user's name and one by the
          * uid. The result is ambiguous. */

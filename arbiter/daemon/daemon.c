@@ -41,7 +41,7 @@ static void mark_long_poll(struct arbiter_platform *platform,
                            struct hf_exchange *exchange, struct hf_time now)
 {
     (void)platform;
-    hf_exchange_may_wait(exchange, now);
+    hf_exchange_mark_long_poll(exchange, now);
 }
 
 static bool count_connection(struct arbiter_platform *platform,

@@ -132,7 +132,7 @@ static enum hf_err start_daemon(struct daemon *daemon, struct hf_error *error)
     limits.connections_reserve = limits.connections_max / 10;
     if (arbiter_node_start(daemon->node, limits.connections_max, error) ||
         hf_server_new(&limits, &daemon->server, error) ||
-        arbiter_listen(daemon->server, hf_server_handed(), options,
+        arbiter_listen(daemon->server, hf_server_inherited_sockets(), options,
                        &daemon->tls, error))
         return error->code;
     if (daemon->tls && arbiter_has_own_tls(options))

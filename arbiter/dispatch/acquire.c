@@ -269,7 +269,7 @@ static void submit_acquire(struct dispatcher *dispatcher,
 {
     struct hf_request *request = pending->box.request;
 
-    request->in.acquire.tell_early = true;
+    request->in.acquire.report_when_queued = true;
     /* Put the grant id into every 202. A client that let the arbiter choose the
      * id needs it for its next poll. */
     memcpy(request->out.acquire.grant, request->in.acquire.grant,

@@ -389,8 +389,8 @@ struct hf_time dispatch_tick(struct dispatcher *dispatcher)
     struct hf_timer *timer;
     struct hf_time wake_at;
 
-    while ((timer = hf_timers_ring(&dispatcher->timers,
-                                   dispatcher->context->now, UINT64_MAX)))
+    while ((timer = hf_timers_pop_due(&dispatcher->timers,
+                                      dispatcher->context->now, UINT64_MAX)))
         acquire_timer(
             dispatcher,
             (void *)((char *)timer - offsetof(struct pending_request, timer)));

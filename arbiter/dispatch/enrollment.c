@@ -99,7 +99,7 @@ static bool has_special_rights(const struct policy_document *policy,
             return true;
     }
     for (size_t i = 0; i < policy->class_count; i++) {
-        if (hf_class_names(policy->classes[i].operators, identity))
+        if (hf_names_match(policy->classes[i].operators, identity))
             return true;
     }
     return false;

@@ -71,7 +71,8 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
     finish_exchange(conn, now);
 }
 
-void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
+void hf_exchange_mark_long_poll(struct hf_exchange *exchange,
+                                struct hf_time now)
 {
     struct hf_conn *conn = hf_conn_of(exchange);
     struct hf_server *server = conn->server;

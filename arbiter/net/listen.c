@@ -284,7 +284,7 @@ enum hf_err hf_server_listen_tls(struct hf_server *server, const char *text,
 
 /* ---- sockets from systemd ----------------------------------------------- */
 
-int hf_server_handed(void)
+int hf_server_inherited_sockets(void)
 {
     const char *pid = getenv("LISTEN_PID");
     const char *fds = getenv("LISTEN_FDS");

@@ -35,8 +35,8 @@ struct hf_server_options {
      * The limit of open connections. At this limit a new client replaces
      * another connection: the one that has been idle for longest, or else one
      * that has spent more than a second on sending its request, or else the
-     * oldest long poll (hf_exchange_may_wait). If there is no such connection,
-     * the new client waits in the kernel's backlog.
+     * oldest long poll (hf_exchange_mark_long_poll). If there is no such
+     * connection, the new client waits in the kernel's backlog.
      */
     unsigned int connections_max;
     /* How many of the connections_max connections are never given to long
@@ -89,7 +89,7 @@ enum hf_err hf_server_listen_fd(struct hf_server *server, int fd,
 /* Return how many sockets systemd has passed to this process (LISTEN_FDS). The
  * first is descriptor 3. This also removes the LISTEN_* variables from the
  * environment, so that child processes do not inherit them. */
-int hf_server_handed(void);
+int hf_server_inherited_sockets(void);
 
 /* ---- the loop ----------------------------------------------------------- */
 
@@ -115,13 +115,13 @@ void hf_server_drain(struct hf_server *server, struct hf_time now);
 bool hf_server_is_drained(const struct hf_server *server);
 
 /* Is this connection still open? It works only for a connection on which
- * hf_exchange_may_wait was called; for others it returns false. */
+ * hf_exchange_mark_long_poll was called; for others it returns false. */
 bool hf_server_is_open(const struct hf_server *server, uint64_t connection);
 
 struct hf_server_count {
     unsigned int connections; /* open connections, in any state */
     unsigned int idle;
-    unsigned int waiting; /* exchanges marked with hf_exchange_may_wait */
+    unsigned int waiting; /* exchanges marked with hf_exchange_mark_long_poll */
     uint64_t accepted;    /* this and the following count since the start */
     uint64_t requests;
     uint64_t refused; /* invalid requests */
@@ -149,7 +149,8 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
 /* Mark the exchange as a long poll: its answer may take long, and its client
  * can retry. The server may answer it with 503 to make room for other clients.
  * This frees the body of the request. */
-void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now);
+void hf_exchange_mark_long_poll(struct hf_exchange *exchange,
+                                struct hf_time now);
 
 /* Count the connection in *counter for as long as it is open, unless it is
  * already counted. Returns false if *counter has reached `most`; the connection

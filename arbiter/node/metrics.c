@@ -244,7 +244,7 @@ static void print_job_labels(const struct arbiter_node *node,
     bool is_reserved = false;
 
     for (size_t i = 0; i < policy_classes(node->policy)->known.count; i++)
-        is_reserved |= hf_class_names(
+        is_reserved |= hf_names_match(
             policy_classes(node->policy)->list[i]->reserves, job->key);
     if (is_reserved)
         (void)hf_buf_printf(to, "{key=\"reserved-%016" PRIx64, job->alias);

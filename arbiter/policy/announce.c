@@ -53,8 +53,9 @@ static const struct shard *shard_of(const struct announcement *announcement)
 static void send_txn(struct announcement *announcement)
 {
     announcement->is_sent = true;
-    hf_service_aside(shard_of(announcement)->service,
-                     &announcement->txn.send.store, announcement->context->now);
+    hf_service_submit_direct(shard_of(announcement)->service,
+                             &announcement->txn.send.store,
+                             announcement->context->now);
 }
 
 static bool has_work(const struct announcement *announcement)
@@ -208,7 +209,7 @@ bool announcement_step(struct announcement *announcement,
 {
     error->code = HF_ERR_OK;
     if (announcement->is_sent &&
-        !hf_service_has_aside(shard_of(announcement)->service) &&
+        !hf_service_has_direct(shard_of(announcement)->service) &&
         handle_answer(announcement, error))
         return true;
     if (announcement->is_sent)

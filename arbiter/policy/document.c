@@ -226,7 +226,7 @@ bool policy_document_renames_keys(const struct policy_document *document,
 {
     const struct hf_class *own = policy_document_class(document, class->name);
 
-    return own && hf_class_naming(own) != hf_class_naming(class);
+    return own && hf_class_key_digest(own) != hf_class_key_digest(class);
 }
 
 static const struct arbiter_member *

@@ -97,7 +97,7 @@ const struct shard *policy_home(const struct policy *policy)
     for (size_t i = 0; i < policy->shards->count; i++) {
         const struct shard *shard = &policy->shards->at[i];
 
-        if (hf_map_lists(shard->config.map.coord, shard->config.name))
+        if (hf_map_list_contains(shard->config.map.coord, shard->config.name))
             return shard;
     }
     return &policy->shards->at[0];
@@ -426,8 +426,8 @@ static void send_txn(struct policy *policy, int stage, size_t action_count)
     if (writes)
         policy->request.expect = policy->identity;
     policy->stage = stage;
-    hf_service_aside(policy_home(policy)->service, &policy->request,
-                     policy->context->now);
+    hf_service_submit_direct(policy_home(policy)->service, &policy->request,
+                             policy->context->now);
 }
 
 static void read_head(struct policy *policy)
@@ -786,7 +786,7 @@ struct hf_time policy_tick(struct policy *policy)
 
     note_stamps(policy);
     if (policy->stage != POLICY_IDLE && policy->stage != POLICY_ANNOUNCE &&
-        !hf_service_has_aside(policy_home(policy)->service) &&
+        !hf_service_has_direct(policy_home(policy)->service) &&
         handle_answer(policy, &error))
         finish_round(policy, &error);
     if (policy->stage == POLICY_ANNOUNCE)

@@ -65,7 +65,7 @@ void counters_add_acquire(struct counters *counters,
         return;
     /* Any client may read the metrics, but the names of reserved keys are
      * confidential. So such keys are counted under the name of their class. */
-    if (hf_class_names(class->reserves, request->key))
+    if (hf_names_match(class->reserves, request->key))
         (void)snprintf(name, sizeof(name), "class %s", class->name);
     else
         (void)snprintf(name, sizeof(name), "%.*s",

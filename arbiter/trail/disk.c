@@ -89,7 +89,7 @@ static enum hf_err save_clock(struct trail_writer *writer,
 static enum hf_err trim_file(struct trail_writer *writer,
                              struct hf_error *error)
 {
-    const struct hf_follow_look *look = &writer->follow.latest;
+    const struct hf_follow_store_state *look = &writer->follow.latest;
     /* Take the earlier of the wall clock and the time derived from the steady
      * clock, so that a forward jump of the wall clock does not expire rows. */
     int64_t now_ms = MIN(look->ms, look->at.ns / 1000000 + writer->offset_ms);

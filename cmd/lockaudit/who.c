@@ -68,7 +68,7 @@ static void add_text(const struct question *question,
         (void)hf_buf_printf(out, " at %s\n", last.text);
     else
         (void)hf_buf_printf(out, " from %s to %s\n", first.text, last.text);
-    if (verdict == HF_VERDICT_FREE)
+    if (verdict == HF_WHO_FREE)
         (void)hf_buf_printf(out, "held by nobody%s\n",
                             spans->was_ever_held
                                 ? ""
@@ -78,16 +78,16 @@ static void add_text(const struct question *question,
 
         if (span->kind != HF_SPAN_GAP)
             add_span(question, span, out);
-        else if (verdict == HF_VERDICT_UNKNOWN)
+        else if (verdict == HF_WHO_UNKNOWN)
             (void)hf_buf_printf(out, "not known for certain: %s\n",
                                 words_of_gap(span).text);
     }
-    if (verdict == HF_VERDICT_UNKNOWN && question->source.skew_ms)
+    if (verdict == HF_WHO_UNKNOWN && question->source.skew_ms)
         (void)hf_buf_printf(out,
                             "not known for certain: the clocks of this machine "
                             "and the arbiter differ by %" PRId64 " s\n",
                             question->source.skew_ms / 1000);
-    if (verdict == HF_VERDICT_UNKNOWN && question->source.clock_error_ms)
+    if (verdict == HF_WHO_UNKNOWN && question->source.clock_error_ms)
         (void)hf_buf_printf(out,
                             "not known for certain: the arbiter's clock has "
                             "stepped by %" PRId64 " s since\n",
@@ -97,9 +97,9 @@ static void add_text(const struct question *question,
 static void add_json(const struct question *question,
                      enum hf_who_answer verdict, struct hf_buf *out)
 {
-    static const char *const names[] = {[HF_VERDICT_HELD] = "held",
-                                        [HF_VERDICT_FREE] = "free",
-                                        [HF_VERDICT_UNKNOWN] = "unknown"};
+    static const char *const names[] = {[HF_WHO_HELD] = "held",
+                                        [HF_WHO_FREE] = "free",
+                                        [HF_WHO_UNKNOWN] = "unknown"};
     struct hf_json json;
 
     hf_json_begin_line(&json, out);
@@ -122,13 +122,12 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
     if (!err)
         err = question_run(audit, &question, error);
     if (!err) {
-        enum hf_who_answer verdict = hf_who_verdict(&question.source);
-        const char *doubt = verdict == HF_VERDICT_FREE
-                                ? reason_to_doubt(audit, &question)
-                                : NULL;
+        enum hf_who_answer verdict = hf_who_decide(&question.source);
+        const char *doubt =
+            verdict == HF_WHO_FREE ? reason_to_doubt(audit, &question) : NULL;
 
         if (doubt)
-            verdict = HF_VERDICT_UNKNOWN;
+            verdict = HF_WHO_UNKNOWN;
         if (audit->is_json)
             add_json(&question, verdict, &audit->out);
         else

@@ -54,9 +54,9 @@ enum hf_err command_check(const struct lockfence_run *run)
         .token_name = "TOKEN",
         .key = run->operands[0],
     };
-    struct hf_fence_claim holder = {.token = 0};
+    struct hf_fence_holder holder = {.token = 0};
     struct key_status answer;
-    enum hf_err err = hf_fence_claim_make(&words, &holder, run->error);
+    enum hf_err err = hf_fence_holder_make(&words, &holder, run->error);
 
     if (!err)
         err = key_status_read(run->sys, frame_store(run->options), holder.key,

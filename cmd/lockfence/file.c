@@ -36,7 +36,7 @@ static enum hf_err print_file(const struct lockfence_run *run, int fd)
 
 enum hf_err command_file_read(const struct lockfence_run *run)
 {
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     enum hf_err err = frame_reader(run->options, &holder, run->error);
     int fd = -1;
 
@@ -54,7 +54,7 @@ enum hf_err command_file_write(const struct lockfence_run *run)
 {
     const struct lockfence_options *options = run->options;
     int64_t size = options->file.size.is_given ? options->file.size.number : -1;
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     struct hf_fence_file file;
     enum hf_err err = frame_writer(options, &holder, run->error);
 
@@ -123,8 +123,8 @@ static void show_json(const struct hf_fence_file_status *status,
 enum hf_err command_file_status(const struct lockfence_run *run)
 {
     struct hf_fence_file_status status;
-    enum hf_err err =
-        hf_fence_file_look(run->sys, run->operands[0], &status, run->error);
+    enum hf_err err = hf_fence_file_read_status(run->sys, run->operands[0],
+                                                &status, run->error);
 
     if (err)
         return err;

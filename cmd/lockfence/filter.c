@@ -26,10 +26,10 @@ struct filter {
  * neither.
  */
 static enum hf_err check_token(const struct hf_fence_mark *mark,
-                               const struct hf_fence_claim *holder,
+                               const struct hf_fence_holder *holder,
                                const char *path, struct hf_error *error)
 {
-    enum hf_fence_verdict verdict = hf_fence_judge(mark, holder);
+    enum hf_fence_verdict verdict = hf_fence_decide(mark, holder);
     enum hf_err err = hf_fence_verdict_error(verdict);
 
     if (!err)
@@ -54,7 +54,7 @@ static void filter_line(struct filter *filter, struct hf_fence_file_mark *mark,
                         const char *line, size_t size)
 {
     const char *tab = memchr(line, '\t', size);
-    struct hf_fence_claim holder = {.token = 0};
+    struct hf_fence_holder holder = {.token = 0};
     struct hf_error error = {HF_ERR_OK, ""};
     enum hf_err err;
 

@@ -102,7 +102,7 @@ const char *frame_store(const struct lockfence_options *options)
 }
 
 enum hf_err frame_writer(const struct lockfence_options *options,
-                         struct hf_fence_claim *holder, struct hf_error *error)
+                         struct hf_fence_holder *holder, struct hf_error *error)
 {
     const struct hf_fence_words words = {
         .token = options->token,
@@ -114,21 +114,21 @@ enum hf_err frame_writer(const struct lockfence_options *options,
         .env_shared = getenv("LOCK_SHARED"),
     };
 
-    *holder = (struct hf_fence_claim){
+    *holder = (struct hf_fence_holder){
         .strict = options->strict,
         .rekey = options->rekey,
     };
-    return hf_fence_claim_make(&words, holder, error);
+    return hf_fence_holder_make(&words, holder, error);
 }
 
 enum hf_err frame_reader(const struct lockfence_options *options,
-                         struct hf_fence_claim *holder, struct hf_error *error)
+                         struct hf_fence_holder *holder, struct hf_error *error)
 {
     enum hf_err err = frame_writer(options, holder, error);
 
     if (err != HF_ERR_NO_TOKEN)
         return err;
-    *holder = (struct hf_fence_claim){.token = 0};
+    *holder = (struct hf_fence_holder){.token = 0};
     return HF_ERR_OK;
 }
 
@@ -139,8 +139,8 @@ enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
         .key = run->options->key,
         .env_key = getenv("LOCK_KEY"),
     };
-    struct hf_fence_claim holder = {.token = 0};
-    enum hf_err err = hf_fence_claim_make(&words, &holder, run->error);
+    struct hf_fence_holder holder = {.token = 0};
+    enum hf_err err = hf_fence_holder_make(&words, &holder, run->error);
 
     memcpy(key, holder.key, sizeof(holder.key));
     return err;

@@ -47,17 +47,19 @@ const char *frame_store(const struct lockfence_options *options);
 /*
  * Fill in the token, grant id and key that this process presents to a fence,
  * from its options and the LOCK_* variables. Errors: as for
- * hf_fence_claim_make.
+ * hf_fence_holder_make.
  */
 enum hf_err frame_writer(const struct lockfence_options *options,
-                         struct hf_fence_claim *holder, struct hf_error *error);
+                         struct hf_fence_holder *holder,
+                         struct hf_error *error);
 
 /*
  * Like frame_writer, for a reader. A reader needs no token; without a token,
  * holder->token is set to 0.
  */
 enum hf_err frame_reader(const struct lockfence_options *options,
-                         struct hf_fence_claim *holder, struct hf_error *error);
+                         struct hf_fence_holder *holder,
+                         struct hf_error *error);
 
 /* Get the value of --key or LOCK_KEY, or "" if neither is set. Error: USAGE. */
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE]);

@@ -353,23 +353,23 @@ int run_get_key(struct run *run, bool *is_held)
 
     while (!status && !*is_held) {
         switch (run_next_session_event(run)) {
-        case HF_NEWS_READY:
+        case HF_SESSION_READY:
             if (!run->slots.count)
                 status = request_key(run);
             run->slots.is_choosing = run->slots.count > 0;
             break;
-        case HF_NEWS_GRANTED:
+        case HF_SESSION_GRANTED:
             if (run->slots.count)
                 status = slots_granted(run, is_held);
             else
                 *is_held = true;
             break;
-        case HF_NEWS_BUSY:
+        case HF_SESSION_BUSY:
             if (gives_up_when_busy(run))
                 return report_busy(run);
             status = run_open_session(run);
             break;
-        case HF_NEWS_PLACE_LOST:
+        case HF_SESSION_PLACE_LOST:
             run_event(run, EVENT_PLACE_LOST);
             say(&run->say,
                 "%s: lost the place in the queue because the lease expired "
@@ -378,20 +378,20 @@ int run_get_key(struct run *run, bool *is_held)
                 "the end",
                 run_name(run));
             break;
-        case HF_NEWS_NONE:
+        case HF_SESSION_NO_EVENT:
             status = wait_for_event(run);
             break;
-        case HF_NEWS_FAILED:
+        case HF_SESSION_FAILED:
             if (!slots_may_retry(run) && !has_outdated_rules(run))
                 return fail_or_run_unlocked(run, is_held);
             status = run_open_session(run);
             break;
-        case HF_NEWS_ENDED:
-        case HF_NEWS_RELEASED:
-        case HF_NEWS_DOUBT:
-        case HF_NEWS_RENEWED:
-        case HF_NEWS_TERM:
-        case HF_NEWS_KILL:
+        case HF_SESSION_ENDED:
+        case HF_SESSION_RELEASED:
+        case HF_SESSION_DOUBT:
+        case HF_SESSION_RENEWED:
+        case HF_SESSION_TERM:
+        case HF_SESSION_KILL:
             return run_fail(run, hf_session_error(run->session));
         }
     }

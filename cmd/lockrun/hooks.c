@@ -89,7 +89,7 @@ void hooks_doubt(struct run *run, const char *reason)
     }
     start_hook(run, HOOK_DOUBT, run->options->on_doubt, &words, &event);
     if (run->hooks[HOOK_DOUBT].fd >= 0)
-        tree_spare(&run->job.tree, run->hooks[HOOK_DOUBT].pid);
+        tree_exclude(&run->job.tree, run->hooks[HOOK_DOUBT].pid);
 }
 
 void hooks_lost(struct run *run, const char *reason, int status)
@@ -99,7 +99,7 @@ void hooks_lost(struct run *run, const char *reason, int status)
 
     start_hook(run, HOOK_LOST, run->options->on_lost, &words, &event);
     if (run->hooks[HOOK_LOST].fd >= 0)
-        tree_spare(&run->job.tree, run->hooks[HOOK_LOST].pid);
+        tree_exclude(&run->job.tree, run->hooks[HOOK_LOST].pid);
 }
 
 void hooks_failure(struct run *run, const char *reason, int status)

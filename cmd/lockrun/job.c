@@ -135,7 +135,7 @@ static void continue_stopped(struct job *job)
     job->resume_at = HF_TIME_NEVER;
     if (!job->is_stopped || job->guardian.seen != job->change_at_stop)
         return;
-    tree_wake(&job->tree);
+    tree_resume(&job->tree);
     job->is_stopped = false;
 }
 
@@ -234,7 +234,8 @@ static void release_held(struct job *job, struct held *held)
 
     held->at = HF_TIME_NEVER;
     job->was_sent_to_group =
-        !reached_all && sentinel_got(&job->sentinel, number, sender, since);
+        !reached_all &&
+        sentinel_received_signal(&job->sentinel, number, sender, since);
     if (reached_all) {
         say_step(job->say,
                  "SIG%s was sent to all processes of the job: not forwarded",
@@ -465,7 +466,7 @@ void job_terminate(struct job *job, struct hf_span left, struct hf_time now)
     job->is_terminating = true;
     guardian_note_termination(&job->guardian);
     begin_termination(job, left, now);
-    tree_wake(&job->tree);
+    tree_resume(&job->tree);
 }
 
 void job_end(struct job *job, struct hf_time now)
@@ -585,7 +586,7 @@ void job_tick(struct job *job, struct hf_time now)
     if (hf_time_reached(job->sentinel_at, now)) {
         job->sentinel_at = HF_TIME_NEVER;
         sentinel_start(&job->sentinel, job->sys);
-        tree_spare(&job->tree, job->sentinel.pid);
+        tree_exclude(&job->tree, job->sentinel.pid);
     }
     release_held_until(job, now);
     continue_termination(job, now);
@@ -625,7 +626,7 @@ static bool is_still_stopped(struct job *job)
     struct hf_proc_about about;
     sigset_t pending;
 
-    if (tree_can_walk(&job->tree) && !proc_is_to_stop(job->pid) &&
+    if (tree_can_walk(&job->tree) && !proc_is_stopping(job->pid) &&
         (!hf_proc_about(job->pid, &about) || about.state != 'T'))
         return false;
     sigpending(&pending);
@@ -645,7 +646,7 @@ static void detect_unreported_stop(struct job *job, struct hf_time now)
     job->stop_check_at = HF_TIME_NEVER;
     if (job->is_stopped || job->has_ended || !tree_can_walk(&job->tree))
         return;
-    if (proc_is_to_stop(job->pid))
+    if (proc_is_stopping(job->pid))
         job->is_stopped = job->must_stop_self = true;
     else if (!hf_time_reached(job->stop_until, now))
         job->stop_check_at = hf_time_add(now, STOP_CHECK_INTERVAL);

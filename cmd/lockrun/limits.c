@@ -155,7 +155,7 @@ enum hf_err limits_check(const struct lockrun_options *options,
         err = check_slots(options, rules, error);
     if (!err)
         err = check_span(&options->hold_min, "--hold-min", rules->hold_min_ms,
-                         hf_class_keep_max_ms(rules), rules, error);
+                         hf_class_min_hold_max_ms(rules), rules, error);
     if (!err && rules->hold_max_ms > 0)
         err = check_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);

@@ -131,7 +131,7 @@ enum hf_err naming_key(const struct lockrun_options *options,
 void naming_host(char host[HF_HOST_SIZE])
 {
     read_host(host);
-    hf_utf8_mend(host);
+    hf_utf8_replace_invalid(host);
 }
 
 void naming_holder(const struct lockrun_options *options,
@@ -145,6 +145,6 @@ void naming_holder(const struct lockrun_options *options,
     program_describe(program, options->command, holder->program);
     if (options->note)
         snprintf(holder->note, sizeof(holder->note), "%s", options->note);
-    hf_utf8_mend(holder->program);
-    hf_utf8_mend(holder->note);
+    hf_utf8_replace_invalid(holder->program);
+    hf_utf8_replace_invalid(holder->note);
 }

@@ -41,9 +41,9 @@ static void print_trace(const struct run *run)
     }
 }
 
-enum hf_news run_next_session_event(struct run *run)
+enum hf_session_event run_next_session_event(struct run *run)
 {
-    enum hf_news news;
+    enum hf_session_event news;
 
     run_read_clocks(run);
     news = hf_session_next(run->session, run->now, run->wall);
@@ -125,13 +125,13 @@ int run_take_ending_signal(struct run *run)
 void run_wait_for_session_end(struct run *run)
 {
     for (;;) {
-        enum hf_news news = run_next_session_event(run);
+        enum hf_session_event news = run_next_session_event(run);
         int number;
 
-        if (news == HF_NEWS_RELEASED || news == HF_NEWS_ENDED ||
-            news == HF_NEWS_FAILED)
+        if (news == HF_SESSION_RELEASED || news == HF_SESSION_ENDED ||
+            news == HF_SESSION_FAILED)
             return;
-        if (news != HF_NEWS_NONE)
+        if (news != HF_SESSION_NO_EVENT)
             continue;
         run_wait(run, HF_TIME_NEVER, -1);
         /* Read the signals, because an unread signal would end each wait

@@ -127,7 +127,7 @@ enum { STATUS_MAX_RUN = 124, STATUS_SIGNAL = 128 };
 void run_read_clocks(struct run *run);
 /* Returns the session's next event, without blocking. Reads the clocks before
  * and after. */
-enum hf_news run_next_session_event(struct run *run);
+enum hf_session_event run_next_session_event(struct run *run);
 /*
  * Sleeps until a signal arrives, a session needs attention, the job's cgroup
  * has an event on `events_fd` (which may be -1), or the time `at` has come.

@@ -79,7 +79,8 @@ const struct hf_hold_info *slots_holder(const struct hf_request *list,
 
 /* ---- turns --------------------------------------------------------------- */
 
-static enum hf_news next_turn_event(struct run *run, const struct turn *turn)
+static enum hf_session_event next_turn_event(struct run *run,
+                                             const struct turn *turn)
 {
     run_read_clocks(run);
     return hf_session_next(turn->session, run->now, run->wall);
@@ -91,7 +92,7 @@ static void end_turn(struct run *run, struct turn *turn)
         return;
     run_read_clocks(run);
     hf_session_release(turn->session, run->now, run->wall);
-    while (next_turn_event(run, turn) != HF_NEWS_RELEASED) {
+    while (next_turn_event(run, turn) != HF_SESSION_RELEASED) {
         struct pollfd ready = {.fd = hf_session_fd(turn->session),
                                .events = POLLIN};
 
@@ -114,7 +115,8 @@ static void renew_turns(struct run *run)
     for (size_t i = 0; i < TURN_COUNT; i++) {
         const struct turn *turn = &run->slots.turns[i];
 
-        while (turn->session && next_turn_event(run, turn) != HF_NEWS_NONE)
+        while (turn->session &&
+               next_turn_event(run, turn) != HF_SESSION_NO_EVENT)
             continue;
         if (!turn->session || !hf_session_is_lost(turn->session))
             continue;

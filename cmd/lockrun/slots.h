@@ -87,13 +87,13 @@ struct hf_time slots_wake_at(const struct slots *slots);
  * readable. */
 int slots_fd(const struct slots *slots, enum turn_kind kind);
 /*
- * Handles HF_NEWS_GRANTED. Sets *is_held if the run now holds a slot that it
+ * Handles HF_SESSION_GRANTED. Sets *is_held if the run now holds a slot that it
  * can use; otherwise the run continues with a new session. Returns 0, or an
  * exit status after printing the error.
  */
 int slots_granted(struct run *run, bool *is_held);
-/* Handles HF_NEWS_FAILED. Returns true if the run should try again with a new
- * session. */
+/* Handles HF_SESSION_FAILED. Returns true if the run should try again with a
+ * new session. */
 bool slots_may_retry(struct run *run);
 /* Releases the turns that we hold, and waits until that is done. */
 void slots_end_turns(struct run *run);

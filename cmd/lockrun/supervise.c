@@ -205,7 +205,7 @@ static int start_job(struct run *run)
     if (run->options->output == OUTPUT_ON_FAILURE)
         spawn.output_fd = output_start(&run->output, &run->say);
     if (spawn.output_fd)
-        tree_spare(&run->job.tree, run->output.pid);
+        tree_exclude(&run->job.tree, run->output.pid);
     status = start_in_cgroup(run, &spawn, environment.added);
     if (spawn.output_fd)
         close(spawn.output_fd);
@@ -229,7 +229,7 @@ static int start_job(struct run *run)
 static void report_renewal(const struct run *run)
 {
     const struct hf_class *rules = &run->rules;
-    struct hf_span stood = hf_session_stood(run->session);
+    struct hf_span stood = hf_session_stall(run->session);
 
     if (stood.ns < STALL_THRESHOLD.ns) {
         say_step(&run->say, "renewed the lease again");
@@ -270,7 +270,7 @@ static void stop_for_lease(struct run *run)
     job_terminate(&run->job, left, run->now);
 }
 
-static void handle_session_event(struct run *run, enum hf_news news)
+static void handle_session_event(struct run *run, enum hf_session_event news)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
     struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
@@ -278,12 +278,12 @@ static void handle_session_event(struct run *run, enum hf_news news)
     const char *why = hf_session_error(run->session)->text;
 
     switch (news) {
-    case HF_NEWS_DOUBT:
+    case HF_SESSION_DOUBT:
         say_step(&run->say, "could not renew the lease (%s); retrying", why);
         run_event_reason(run, EVENT_DOUBT, why);
         hooks_doubt(run, why);
         break;
-    case HF_NEWS_RENEWED:
+    case HF_SESSION_RENEWED:
         /* The renewal came too late if the guardian is already ending the job,
          * so do not report it. */
         if (guardian_has_intervened(&run->job.guardian) ||
@@ -292,34 +292,34 @@ static void handle_session_event(struct run *run, enum hf_news news)
         run_event(run, EVENT_RENEWED);
         report_renewal(run);
         break;
-    case HF_NEWS_TERM:
+    case HF_SESSION_TERM:
         stop_for_lease(run);
         break;
-    case HF_NEWS_KILL:
+    case HF_SESSION_KILL:
         say(&run->say, "sent SIGKILL to the job: %s", why);
         run_event_reason(run, EVENT_LOST, why);
         job_kill(&run->job, later.ns > end.ns ? later : end, run->now);
         break;
-    case HF_NEWS_NONE:
-    case HF_NEWS_READY:
-    case HF_NEWS_GRANTED:
-    case HF_NEWS_BUSY:
-    case HF_NEWS_PLACE_LOST:
-    case HF_NEWS_RELEASED:
-    case HF_NEWS_ENDED:
-    case HF_NEWS_FAILED:
+    case HF_SESSION_NO_EVENT:
+    case HF_SESSION_READY:
+    case HF_SESSION_GRANTED:
+    case HF_SESSION_BUSY:
+    case HF_SESSION_PLACE_LOST:
+    case HF_SESSION_RELEASED:
+    case HF_SESSION_ENDED:
+    case HF_SESSION_FAILED:
         break;
     }
 }
 
 static void handle_session_events(struct run *run)
 {
-    enum hf_news news = run_next_session_event(run);
+    enum hf_session_event news = run_next_session_event(run);
     struct guardian_limits limits;
 
-    while (news != HF_NEWS_NONE) {
+    while (news != HF_SESSION_NO_EVENT) {
         if (!run->is_unlocked &&
-            (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
+            (news == HF_SESSION_TERM || news == HF_SESSION_KILL)) {
             if (unlocked_may_continue(run))
                 unlocked_begin(run);
             else

@@ -35,7 +35,7 @@ const struct hf_class *hf_class_built_in(const char *name)
     return NULL;
 }
 
-int64_t hf_class_keep_max_ms(const struct hf_class *class)
+int64_t hf_class_min_hold_max_ms(const struct hf_class *class)
 {
     if (!class->hold_max_ms || class->hold_max_ms > HF_TTL_MOST_MS)
         return HF_TTL_MOST_MS;
@@ -85,7 +85,7 @@ int64_t hf_waiver_end(const struct hf_waiver *waiver)
 
 const char *const hf_quota_names[] = {"holds", "waiters", "rate"};
 
-uint32_t hf_class_naming(const struct hf_class *class)
+uint32_t hf_class_key_digest(const struct hf_class *class)
 {
     const uint8_t rest[] = {class->fleet, class->one_per_host,
                             (uint8_t)(class->slots >> 8),
@@ -99,7 +99,7 @@ uint32_t hf_class_digest(const struct hf_class *class)
 {
     char text[64];
     int size = snprintf(text, sizeof(text), "%" PRIu32 " %d",
-                        hf_class_naming(class), class->fails_open);
+                        hf_class_key_digest(class), class->fails_open);
 
     return (uint32_t)hf_fnv(HF_FNV_START, text, (size_t)size) | UINT32_C(1)
                                                                     << 31;
@@ -150,7 +150,7 @@ static bool matches_any(const char *pattern, size_t size, const char *names)
     return false;
 }
 
-bool hf_class_names(const char *list, const char *names)
+bool hf_names_match(const char *list, const char *names)
 {
     while (*(list += strspn(list, " "))) {
         size_t size = strcspn(list, " ");

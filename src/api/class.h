@@ -81,7 +81,7 @@ struct hf_class {
     /* The limits for each namespace; 0 means no limit. */
     int64_t quota[HF_QUOTA_KINDS];
     /* Who may acquire locks, and who may force a release. Each is a list of
-     * patterns separated by blanks; see hf_class_names. An empty `allow` admits
+     * patterns separated by blanks; see hf_names_match. An empty `allow` admits
      * everybody, and an empty `operators` only root. */
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
@@ -110,13 +110,13 @@ const struct hf_class *hf_class_built_in(const char *name);
  * Return the longest minimum hold that a client may ask for: the class's
  * hold_max, but at least its hold_min and at most 24 h.
  */
-int64_t hf_class_keep_max_ms(const struct hf_class *class);
+int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
 
 /*
  * Return a hash of the rules that determine which keys a job of the class
  * takes. It is never 0.
  */
-uint32_t hf_class_naming(const struct hf_class *class);
+uint32_t hf_class_key_digest(const struct hf_class *class);
 
 /*
  * Return a hash of all rules that a client applies by itself: those above, and
@@ -139,7 +139,7 @@ bool hf_class_has_quota(const struct hf_class *class);
  * begins with the rest. Names look like "unix:alice", "unix:1000", "group:ops",
  * "group:27", "cert:web1" or "spiffe://...".
  */
-bool hf_class_names(const char *list, const char *names);
+bool hf_names_match(const char *list, const char *names);
 
 /*
  * Return whether the class needs correctness but has no fence. Such a class

@@ -74,7 +74,7 @@ static const struct hf_field info_fields[] = {
 };
 
 /*
- * The fields that summarize a force-release, a struct hf_force_words at `at`.
+ * The fields that summarize a force-release, a struct hf_force_summary at `at`.
  */
 #define WORDS(type, at)                                                        \
     HF_FIELD_AS("id", type, at id, TEXT, OPTIONAL),                            \

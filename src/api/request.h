@@ -314,7 +314,7 @@ struct hf_hold_ref {
 };
 
 /* The summary of a force-release: its id, the two people, and the reason. */
-struct hf_force_words {
+struct hf_force_summary {
     char id[HF_FORCE_ID_SIZE];
     char asked_by[HF_PERSON_SIZE];
     char approved_by[HF_PERSON_SIZE]; /* "" until it is approved */
@@ -326,7 +326,7 @@ struct hf_force_words {
  * approved, or still open.
  */
 struct hf_force {
-    struct hf_force_words words;
+    struct hf_force_summary words;
     struct hf_hold_info hold; /* the hold to end, without age and lease data */
     /* If set, the approval deletes the hold at once. Otherwise it revokes the
      * holder's session. */
@@ -414,7 +414,7 @@ struct hf_event {
     /* The record, without lease data. For a delete it is the last state. */
     struct hf_hold_info info;
     /* Set for FORCE_ASKED, REVOKED, FORCED, FREED and operators' actions. */
-    struct hf_force_words force;
+    struct hf_force_summary force;
     /* For RELEASED and HANDED_OVER: how the job ended that had the key. */
     struct hf_result result;
     /* The last two members are for audit trails, and are not on the wire. */
@@ -547,7 +547,7 @@ struct hf_acquire_in {
     uint32_t digest;
     /* Fill in `blockers` and `position` as soon as the wait begins, and not
      * only in the answer BUSY. */
-    bool tell_early;
+    bool report_when_queued;
     bool has_succeeded; /* EXPECT: a run has just succeeded. */
     bool was_refused;   /* EXPECT: a run did not get the key. */
     uint32_t status;    /* NOT_STARTED: the exit status */
@@ -933,7 +933,7 @@ struct hf_caller {
     /* At an arbiter: the authenticated identity, such as "unix:1000" or
      * "cert:web1". */
     const char *identity;
-    /* All names of the caller that class rules can match (hf_class_names),
+    /* All names of the caller that class rules can match (hf_names_match),
      * separated by blanks; or NULL. */
     const char *names;
     /* The person behind `identity`, or NULL if none is known. */

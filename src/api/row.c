@@ -175,7 +175,7 @@ bool hf_audit_row_is_late(const struct hf_audit_row *row)
     return row->time_ms == row->seen_ms || strcmp(row->cause, "expired") == 0;
 }
 
-int64_t hf_audit_row_reach(const struct hf_audit_row *row)
+int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row)
 {
     return (row->key[0] || row->who.identity[0]) && row->time_ms == row->seen_ms
                ? row->earliest_ms

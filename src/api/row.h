@@ -60,7 +60,7 @@ struct hf_audit_row {
     /* The holder, without version, epoch, pid_namespace, since_steady_ms,
      * min_hold and kept_token. */
     struct hf_holder who;
-    struct hf_force_words force;
+    struct hf_force_summary force;
     struct hf_result result; /* how the job ended, as in struct hf_event */
 };
 
@@ -103,7 +103,7 @@ bool hf_audit_row_is_late(const struct hf_audit_row *row);
  * Return a lower bound for the time at which the store made this change, or 0
  * if none is known. The trail has certainly reached that time.
  */
-int64_t hf_audit_row_reach(const struct hf_audit_row *row);
+int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row);
 
 /*
  * Append the row as one line of JSON, with its newline. Errors: those of

@@ -54,7 +54,7 @@ struct hf_run {
      * cannot be read). "" while the run continues. */
     char ended_by[16];
     struct hf_result result;
-    struct hf_force_words force;
+    struct hf_force_summary force;
     struct hf_run_stamp steps[HF_RUN_STEPS];
     /* The run got the key directly from the previous holder's release. */
     bool was_handed_over;

@@ -26,7 +26,7 @@ bool hf_map_next(const char **list, char *to, size_t room)
     return true;
 }
 
-bool hf_map_lists(const char *list, const char *item)
+bool hf_map_list_contains(const char *list, const char *item)
 {
     return hf_word_index(list, ",", item) >= 0;
 }
@@ -58,8 +58,8 @@ struct hf_map_digest hf_map_digest(const struct hf_map *map)
 
 bool hf_map_uses(const struct hf_map *map, const char *cluster)
 {
-    return hf_map_lists(map->coord, cluster) ||
-           hf_map_lists(map->entity, cluster);
+    return hf_map_list_contains(map->coord, cluster) ||
+           hf_map_list_contains(map->entity, cluster);
 }
 
 bool hf_map_is_entity(const struct hf_map *map, const char *key)
@@ -111,11 +111,12 @@ bool hf_map_may_own(const struct hf_map *map, const char *cluster,
     const char *list = map->entity_keys;
     char longer[HF_MAP_LIST_SIZE];
 
-    if (hf_map_is_empty(map) || hf_map_lists(tier_of(map, prefix), cluster))
+    if (hf_map_is_empty(map) ||
+        hf_map_list_contains(tier_of(map, prefix), cluster))
         return true;
     while (hf_map_next(&list, longer, sizeof(longer)))
         if (hf_begins_with(longer, prefix))
-            return hf_map_lists(map->entity, cluster);
+            return hf_map_list_contains(map->entity, cluster);
     return false;
 }
 
@@ -130,12 +131,12 @@ static bool gains_at(const struct hf_map *from, const struct hf_map *to,
     const char *after = tier_of(to, prefix);
     char name[HF_CLUSTER_NAME_SIZE];
 
-    if (!hf_map_lists(after, cluster))
+    if (!hf_map_list_contains(after, cluster))
         return false;
-    if (!hf_map_lists(before, cluster))
+    if (!hf_map_list_contains(before, cluster))
         return true;
     while (hf_map_next(&before, name, sizeof(name)))
-        if (!hf_map_lists(after, name))
+        if (!hf_map_list_contains(after, name))
             return true;
     return false;
 }

@@ -102,7 +102,7 @@ struct hf_map_step {
 bool hf_map_next(const char **list, char *to, size_t room);
 
 /* Return whether the comma-separated `list` contains `item`. */
-bool hf_map_lists(const char *list, const char *item);
+bool hf_map_list_contains(const char *list, const char *item);
 
 /* Return whether there is no map, and whether two maps are equal. */
 bool hf_map_is_empty(const struct hf_map *map);

@@ -130,7 +130,7 @@ static void add_gap(struct hf_coverage *coverage,
 static bool record_hold(struct hf_covered_store *store,
                         const struct hf_audit_row *row)
 {
-    store->last_ms = MAX(store->last_ms, hf_audit_row_reach(row));
+    store->last_ms = MAX(store->last_ms, hf_audit_row_reached_ms(row));
     if (!store->first_ms || row->time_ms < store->first_ms)
         store->first_ms = row->time_ms;
     return row->who.mode == HF_EXCLUSIVE && !hf_key_slot(row->key);
@@ -161,8 +161,8 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
         add_gap(coverage, store, row);
     if (is_change(row, "present"))
         store->reached_ms = INT64_MAX;
-    else if (hf_audit_row_reach(row))
-        store->reached_ms = hf_audit_row_reach(row);
+    else if (hf_audit_row_reached_ms(row))
+        store->reached_ms = hf_audit_row_reached_ms(row);
     return reached_ms;
 }
 
@@ -197,7 +197,7 @@ void hf_coverage_add_run(struct hf_coverage *coverage, const struct hf_run *run)
         } else {
             store->has_hold |= has_hold;
             store->reached_ms =
-                MAX(store->reached_ms, hf_audit_row_reach(&row));
+                MAX(store->reached_ms, hf_audit_row_reached_ms(&row));
         }
     }
 }

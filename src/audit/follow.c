@@ -69,7 +69,7 @@ static enum hf_err read_store_state(struct hf_follow *follow,
 {
     struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW,
                                  .in.epoch_show.skip_leases = true};
-    struct hf_follow_look *latest = &follow->latest;
+    struct hf_follow_store_state *latest = &follow->latest;
 
     latest->at = now_of(follow);
     latest->ms = wall_ms_of(follow);
@@ -294,10 +294,10 @@ static void add_answer(struct hf_follow *follow,
  * "checkpoint" row if nothing has happened for a long time.
  */
 static void add_times(struct hf_follow *follow,
-                      const struct hf_follow_look *before)
+                      const struct hf_follow_store_state *before)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
-    struct hf_follow_look *now = &follow->latest;
+    struct hf_follow_store_state *now = &follow->latest;
     struct hf_time at = now_of(follow);
     int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
     int64_t due_ms = at.ns / 1000000 + follow->offset_ms;
@@ -395,7 +395,7 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
     const struct hf_epoch_info *store = &follow->latest.store;
     struct hf_follow_cursor *cursor = &follow->cursor;
     struct hf_follow_cursor start;
-    struct hf_follow_look before;
+    struct hf_follow_store_state before;
     enum hf_err err = HF_ERR_OK;
 
     *is_done = false;

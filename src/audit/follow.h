@@ -31,7 +31,7 @@ struct hf_follow_cursor {
 /*
  * The epoch and revision of the store, as read by a request sent at time `at`.
  */
-struct hf_follow_look {
+struct hf_follow_store_state {
     struct hf_epoch_info store;
     struct hf_time at;
     int64_t ms; /* the same time on the wall clock */
@@ -66,8 +66,8 @@ struct hf_follow {
     size_t count;         /* how many rows the last step has written */
     bool has_sink_failed; /* if set, call hf_follow_close_sink */
     /* The sink has all changes up to this state of the store. */
-    struct hf_follow_look whole;
-    struct hf_follow_look latest; /* the state that was read last */
+    struct hf_follow_store_state whole;
+    struct hf_follow_store_state latest; /* the state that was read last */
     struct hf_follow_cursor cursor;
     /*
      * The wall clock that the rows use, minus the monotonic clock; 0 if not

@@ -168,7 +168,7 @@ enum hf_err hf_history_newest_ms(struct hf_history *history, int64_t *time_ms,
 
     hf_history_execute(history, "BEGIN");
     hf_history_newest(history, &row);
-    *time_ms = hf_audit_row_reach(&row);
+    *time_ms = hf_audit_row_reached_ms(&row);
     return hf_history_finish(history, error);
 }
 
@@ -291,7 +291,7 @@ static bool is_full(const struct page *page)
  * turn one byte of free text into six.
  */
 static size_t bytes_of(const char *key, const struct hf_holder *who,
-                       const struct hf_force_words *force)
+                       const struct hf_force_summary *force)
 {
     return ITEM_BYTES + strlen(key) +
            6 * (strlen(who->identity) + strlen(who->host) +

@@ -387,8 +387,9 @@ static void interrupt_runs(struct hf_history *history,
     sqlite3_stmt *select = hf_history_query(
         history, UNFINISHED "AND until_ms = " OPEN " AND (lineage = ? OR ?)",
         "ti", row->at.lineage, (int64_t)(history->kind == HF_HISTORY_TRAIL));
-    int64_t sure_ms = row->earliest_ms ? row->earliest_ms
-                                       : hf_audit_row_reach(&history->last);
+    int64_t sure_ms = row->earliest_ms
+                          ? row->earliest_ms
+                          : hf_audit_row_reached_ms(&history->last);
 
     while (hf_history_next(history, select)) {
         struct stored_run stored;
@@ -489,14 +490,14 @@ static void set_earliest(struct hf_history *history, struct hf_audit_row *row)
                    (before->key[0] || is_change(before, "checkpoint"));
 
     if (!row->earliest_ms && (follows || is_change(row, "missed")))
-        row->earliest_ms = MIN(hf_audit_row_reach(before), row->time_ms);
+        row->earliest_ms = MIN(hf_audit_row_reached_ms(before), row->time_ms);
     if (is_change(row, "watching") && !row->at.revision) {
         struct hf_audit_row other;
 
         hf_history_newest(history, &other);
         if (other.at.epoch)
             row->earliest_ms =
-                MIN(MAX(hf_audit_row_reach(&other), 1), row->time_ms);
+                MIN(MAX(hf_audit_row_reached_ms(&other), 1), row->time_ms);
     }
 }
 

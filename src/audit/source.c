@@ -66,10 +66,10 @@ static enum hf_err emit_row(struct hf_source *source,
 {
     if (!row->key[0] || hf_key_matches(row->key, source->key, source->is_whole))
         return deliver_row(source, row, error);
-    if (!source->window || !hf_audit_row_reach(row))
+    if (!source->window || !hf_audit_row_reached_ms(row))
         return HF_ERR_OK;
-    return emit_event(source, "checkpoint", &row->at, hf_audit_row_reach(row),
-                      error);
+    return emit_event(source, "checkpoint", &row->at,
+                      hf_audit_row_reached_ms(row), error);
 }
 
 /* ---- the sink ------------------------------------------------------------ */
@@ -92,14 +92,14 @@ static enum hf_err prove_coverage(struct reading *reading,
     size_t count;
 
     if (!source->window || !last->at.epoch ||
-        hf_audit_row_reach(last) > source->window->last_ms)
+        hf_audit_row_reached_ms(last) > source->window->last_ms)
         return HF_ERR_OK;
     query.from_ms = source->window->last_ms + 1;
     if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
                                  error))
         return error->code;
     for (size_t i = 0; i < count; i++) {
-        int64_t ms = hf_audit_row_reach(&next[i]);
+        int64_t ms = hf_audit_row_reached_ms(&next[i]);
 
         if (ms > source->window->last_ms &&
             hf_audit_position_compare(&next[i].at, limit) < 0)

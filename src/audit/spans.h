@@ -47,7 +47,7 @@ struct hf_audit_span {
     char key[HF_KEY_SIZE];
     uint64_t token; /* 0 in a hold whose holder is not known */
     struct hf_holder who;
-    struct hf_force_words force;
+    struct hf_force_summary force;
     struct hf_result result;
 };
 

@@ -25,10 +25,10 @@ bool hf_who_may_be_over(const struct hf_spans *spans,
     return span->sure_ms < spans->window.first_ms;
 }
 
-enum hf_who_answer hf_who_verdict(const struct hf_source *source)
+enum hf_who_answer hf_who_decide(const struct hf_source *source)
 {
     const struct hf_spans *spans = source->spans;
-    enum hf_who_answer verdict = HF_VERDICT_FREE;
+    enum hf_who_answer verdict = HF_WHO_FREE;
     bool is_widened = source->skew_ms || source->clock_error_ms;
     bool has_gap = false;
     bool has_jumped = false;
@@ -44,15 +44,15 @@ enum hf_who_answer hf_who_verdict(const struct hf_source *source)
         has_jumped |= strcmp(span->end, "clock") == 0;
         if (covers_window(source, span) &&
             (!has_jumped || (source->is_now && !span->end[0])))
-            return HF_VERDICT_HELD;
+            return HF_WHO_HELD;
         if (span->kind != HF_SPAN_WAIT && !span->token)
             has_gap = true;
-        else if (!span->token || verdict == HF_VERDICT_HELD)
+        else if (!span->token || verdict == HF_WHO_HELD)
             continue;
         else if (hf_who_may_be_over(spans, span) || is_widened)
-            verdict = HF_VERDICT_UNKNOWN;
+            verdict = HF_WHO_UNKNOWN;
         else
-            verdict = HF_VERDICT_HELD;
+            verdict = HF_WHO_HELD;
     }
-    return has_gap ? HF_VERDICT_UNKNOWN : verdict;
+    return has_gap ? HF_WHO_UNKNOWN : verdict;
 }

@@ -9,13 +9,13 @@
 #include "audit/source.h"
 
 /* The values are also the exit statuses of `lockaudit who`. */
-enum hf_who_answer { HF_VERDICT_HELD, HF_VERDICT_FREE, HF_VERDICT_UNKNOWN };
+enum hf_who_answer { HF_WHO_HELD, HF_WHO_FREE, HF_WHO_UNKNOWN };
 
 /*
  * Decide for the window of a source that hf_source_read has read into its
  * spans, with `needs_certainty` set.
  */
-enum hf_who_answer hf_who_verdict(const struct hf_source *source);
+enum hf_who_answer hf_who_decide(const struct hf_source *source);
 /* May this span have ended before the time in question? */
 bool hf_who_may_be_over(const struct hf_spans *spans,
                         const struct hf_audit_span *span);

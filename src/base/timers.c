@@ -91,8 +91,8 @@ void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
     sift(timers, ++timers->count, timer);
 }
 
-struct hf_timer *hf_timers_ring(struct hf_timers *timers, struct hf_time now,
-                                uint64_t turns)
+struct hf_timer *hf_timers_pop_due(struct hf_timers *timers, struct hf_time now,
+                                   uint64_t turns)
 {
     struct hf_timer *first = timers->count ? heap_of(timers)[0] : NULL;
 

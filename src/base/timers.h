@@ -59,8 +59,8 @@ void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
  * that handles timers. A timer that was set since then is not returned, so that
  * loop always ends.
  */
-struct hf_timer *hf_timers_ring(struct hf_timers *timers, struct hf_time now,
-                                uint64_t turns);
+struct hf_timer *hf_timers_pop_due(struct hf_timers *timers, struct hf_time now,
+                                   uint64_t turns);
 
 /* Return when the earliest timer is due, or HF_TIME_NEVER if none is set. */
 struct hf_time hf_timers_next(const struct hf_timers *timers);

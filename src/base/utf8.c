@@ -54,7 +54,7 @@ bool hf_utf8_is_unsafe(uint32_t code)
            (code >= 0x2066 && code <= 0x2069);
 }
 
-void hf_utf8_mend(char *text)
+void hf_utf8_replace_invalid(char *text)
 {
     size_t size = strlen(text);
     uint32_t code;

@@ -29,6 +29,6 @@ bool hf_utf8_is_unsafe(uint32_t code);
  * Replace each byte that is not valid UTF-8 with '?', in place, since JSON must
  * be valid UTF-8.
  */
-void hf_utf8_mend(char *text);
+void hf_utf8_replace_invalid(char *text);
 
 #endif

@@ -216,7 +216,7 @@ enum hf_err hf_complete_print(const struct hf_tool *tool, char *const *words,
     hf_completion_init(&found, words[count - 1]);
     found.with_help = true;
     hf_complete(tool, words, count - 1, &found);
-    query = hf_offer_asked(found.due);
+    query = hf_offer_completer_word(found.due);
     if (found.job)
         hf_buf_printf(out, "job %zu\n", found.job);
     else if (query)

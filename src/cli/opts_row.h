@@ -72,7 +72,7 @@ hf_command_shown(const struct hf_command *command)
 
 /* Returns the argument with which the tool's `completer` lists this kind of
  * candidate, or NULL if the completer is not needed for it. */
-static inline const char *hf_offer_asked(enum hf_opt_offer offer)
+static inline const char *hf_offer_completer_word(enum hf_opt_offer offer)
 {
     if (offer == HF_OFFER_KEY)
         return "keys";

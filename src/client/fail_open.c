@@ -8,7 +8,7 @@ enum hf_failure hf_failure_of(enum hf_err code)
      * code is not classified. */
     switch (code) {
     case HF_ERR_UNAVAILABLE:
-        return HF_FAILURE_NOBODY_DECIDES;
+        return HF_FAILURE_OUTAGE;
     /* The class no longer exists, we may no longer use it, or the key is
      * frozen. These refusals must stay in effect even if the arbiters then
      * become unreachable. */
@@ -42,7 +42,7 @@ enum hf_failure hf_failure_of(enum hf_err code)
     case HF_ERR_COUNT:
         break;
     }
-    return HF_FAILURE_NO;
+    return HF_FAILURE_REFUSED;
 }
 
 static enum hf_failure failure_of(const struct hf_session *session)
@@ -55,7 +55,7 @@ static enum hf_failure failure_of(const struct hf_session *session)
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder)
 {
-    return failure_of(session) == HF_FAILURE_NOBODY_DECIDES && !has_seen_holder;
+    return failure_of(session) == HF_FAILURE_OUTAGE && !has_seen_holder;
 }
 
 bool hf_fail_open_is_withdrawn(const struct hf_session *session)
@@ -66,5 +66,5 @@ bool hf_fail_open_is_withdrawn(const struct hf_session *session)
 bool hf_fail_open_may_go_on(const struct hf_session *session)
 {
     return hf_session_in_doubt(session) &&
-           failure_of(session) == HF_FAILURE_NOBODY_DECIDES;
+           failure_of(session) == HF_FAILURE_OUTAGE;
 }

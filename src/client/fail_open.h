@@ -10,12 +10,13 @@
 #include "client/session.h"
 
 /* What an error means for a job of an open class. The job may run without a
- * lock only after HF_FAILURE_NOBODY_DECIDES, which means that no arbiter with a
- * quorum has answered. Every deliberate refusal by an arbiter is HF_FAILURE_NO.
+ * lock only after HF_FAILURE_OUTAGE, which means that no arbiter with a
+ * quorum has answered. Every deliberate refusal by an arbiter is
+ * HF_FAILURE_REFUSED.
  */
 enum hf_failure {
-    HF_FAILURE_NOBODY_DECIDES,
-    HF_FAILURE_NO,
+    HF_FAILURE_OUTAGE,
+    HF_FAILURE_REFUSED,
     /* A refusal after which the host must forget that the class is open. */
     HF_FAILURE_REFUSED_PERMANENTLY
 };

@@ -13,7 +13,7 @@
 #include "base/err.h"
 #include "base/retry.h"
 
-enum { HF_ADDRESSES_MAX = 16, HF_HTTP_TELL_MS = 1000 };
+enum { HF_ADDRESSES_MAX = 16, HF_HTTP_SEND_WAIT_MS = 1000 };
 
 struct hf_http_request {
     const char *method;
@@ -56,10 +56,10 @@ struct hf_http_client_ops {
      * `wake_at`. */
     void (*run)(struct hf_http_client *client, struct hf_time now);
     /*
-     * Send a request to this address, and block for up to HF_HTTP_TELL_MS until
-     * it is answered. The answer is discarded. We wait only because an arbiter
-     * drops a queued request whose client has disconnected. Returns false if
-     * the caller should try another address.
+     * Send a request to this address, and block for up to HF_HTTP_SEND_WAIT_MS
+     * until it is answered. The answer is discarded. We wait only because an
+     * arbiter drops a queued request whose client has disconnected. Returns
+     * false if the caller should try another address.
      */
     bool (*send_and_wait)(struct hf_http_client *client, size_t address,
                           const struct hf_http_request *request);

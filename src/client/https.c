@@ -424,7 +424,8 @@ static bool https_send_and_wait(struct hf_http_client *self, size_t address,
     if (!transfer)
         return false;
     hf_buf_init(&call.answer, 1 << 16);
-    curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)HF_HTTP_TELL_MS);
+    curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS,
+                     (long)HF_HTTP_SEND_WAIT_MS);
     if (!add_token(https_client_of(self), transfer) &&
         curl_easy_perform(transfer->easy) == CURLE_OK)
         curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);

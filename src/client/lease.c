@@ -26,7 +26,7 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
     lease->renew_at = hf_deadline_renew_at(&lease->deadline);
 }
 
-bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now)
+bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now)
 {
     return hf_time_reached(hf_deadline_renew_at(&lease->deadline), now);
 }
@@ -109,14 +109,14 @@ static struct hf_time kill_at(const struct hf_lease *lease)
     return hf_time_min(lease->kill_due, hf_deadline_kill_at(&lease->deadline));
 }
 
-struct hf_time hf_lease_judge_at(const struct hf_lease *lease)
+struct hf_time hf_lease_next_deadline(const struct hf_lease *lease)
 {
     if (lease->verdict == HF_VERDICT_RUN)
         return hf_deadline_term_at(&lease->deadline);
     return lease->verdict == HF_VERDICT_TERM ? kill_at(lease) : HF_TIME_NEVER;
 }
 
-bool hf_lease_judge(struct hf_lease *lease, struct hf_time now)
+bool hf_lease_check_deadline(struct hf_lease *lease, struct hf_time now)
 {
     if (lease->verdict == HF_VERDICT_KILL)
         return false;
@@ -125,7 +125,7 @@ bool hf_lease_judge(struct hf_lease *lease, struct hf_time now)
         return true;
     }
     if (lease->verdict == HF_VERDICT_TERM ||
-        !hf_time_reached(hf_lease_judge_at(lease), now))
+        !hf_time_reached(hf_lease_next_deadline(lease), now))
         return false;
     lease->verdict = HF_VERDICT_TERM;
     lease->kill_due = kill_at(lease);
@@ -142,7 +142,8 @@ struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,
                                     struct hf_time now)
 {
     struct hf_time least = hf_time_add(now, BLOCK_MIN);
-    struct hf_time next = has_job ? hf_lease_judge_at(lease) : HF_TIME_NEVER;
+    struct hf_time next =
+        has_job ? hf_lease_next_deadline(lease) : HF_TIME_NEVER;
     struct hf_time until = hf_time_add(now, BLOCK_MAX);
 
     if (hf_time_reached(hf_time_add(next, LATE), now)) {

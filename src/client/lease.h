@@ -24,7 +24,7 @@ struct hf_lease {
      * flight, and after the hold is lost. */
     struct hf_time renew_at;
     struct hf_time was_due;  /* when the most recent renewal was due */
-    struct hf_span stall;    /* see hf_session_stood */
+    struct hf_span stall;    /* see hf_session_stall */
     struct hf_time kill_due; /* when to kill; set with the verdict TERM */
     enum hf_verdict verdict;
     unsigned slow_renewals; /* slow renewals before the job has started */
@@ -38,7 +38,7 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
                     struct hf_span ttl, struct hf_span grace);
 /* Is a renewal already due? The lease must then be renewed before a job is
  * started. */
-bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now);
+bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now);
 /*
  * Call this for each answer to such a renewal before the job. Returns true if,
  * for the fifth time, the next renewal was already due when the answer arrived.
@@ -74,10 +74,10 @@ bool hf_lease_revoke(struct hf_lease *lease, struct hf_time now);
 
 /* Compare `now` with the deadline, and update the verdict. Call this while a
  * job runs. Returns true if the verdict has changed. */
-bool hf_lease_judge(struct hf_lease *lease, struct hf_time now);
+bool hf_lease_check_deadline(struct hf_lease *lease, struct hf_time now);
 /* Return when the verdict will change next unless a renewal succeeds, or
  * HF_TIME_NEVER if it is already KILL. */
-struct hf_time hf_lease_judge_at(const struct hf_lease *lease);
+struct hf_time hf_lease_next_deadline(const struct hf_lease *lease);
 /* Return until when a renewal that is sent now may block the calling
  * process. */
 struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,

@@ -85,8 +85,7 @@ enum hf_err hf_local_open(struct hf_sys *sys,
     err = hf_sqlite_open(sys, &with, &store, error);
     if (err)
         return err;
-    made =
-        hf_local_over(sys, store, options->classes, path, options->read_only);
+    made = hf_local_new(sys, store, options->classes, path, options->read_only);
     if (!made) {
         store->ops->close(store);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for a service");
@@ -112,13 +111,13 @@ const char *hf_local_trace(struct hf_transport *transport)
     return hf_service_trace(((struct hf_local *)transport)->service);
 }
 
-enum hf_local_lease hf_local_lease_stands(struct hf_sys *sys, int state_fd)
+enum hf_local_lease hf_local_lease_state(struct hf_sys *sys, int state_fd)
 {
     bool has_ended;
 
     if (hf_sqlite_lease_has_ended(sys, state_fd, &has_ended))
         return HF_LOCAL_UNKNOWN;
-    return has_ended ? HF_LOCAL_ENDED : HF_LOCAL_STANDS;
+    return has_ended ? HF_LOCAL_ENDED : HF_LOCAL_NOT_ENDED;
 }
 
 int hf_local_job_phase(struct hf_sys *sys, int state_fd,

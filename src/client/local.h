@@ -28,7 +28,7 @@ const char *hf_local_trace(struct hf_transport *transport);
  * the session's owner. They do not block, and do not read the database. */
 enum hf_local_lease {
     /* No other process has the key, although the lease may have expired. */
-    HF_LOCAL_STANDS,
+    HF_LOCAL_NOT_ENDED,
     /* The hold was revoked or released, or it expired and another process has
      * asked for the key. */
     HF_LOCAL_ENDED,
@@ -36,7 +36,7 @@ enum hf_local_lease {
 };
 /* Find out from the state file whether the lease has ended. Returns
  * HF_LOCAL_UNKNOWN if the file cannot be read. */
-enum hf_local_lease hf_local_lease_stands(struct hf_sys *sys, int state_fd);
+enum hf_local_lease hf_local_lease_state(struct hf_sys *sys, int state_fd);
 /* Record the phase of the job, like hf_session_job, on behalf of the session's
  * owner. The owner must not call hf_session_job at the same time. The recorded
  * cgroup is not changed. Returns 0 or -errno. */

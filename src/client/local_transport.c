@@ -143,9 +143,9 @@ static bool copy_text(char **to, const char *text)
     return *to != NULL;
 }
 
-struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
-                                   const char *classes, const char *path,
-                                   bool read_only)
+struct hf_transport *hf_local_new(struct hf_sys *sys, struct hf_store *store,
+                                  const char *classes, const char *path,
+                                  bool read_only)
 {
     struct hf_core_options options = {
         .traits = store->traits,

@@ -35,8 +35,8 @@ struct hf_local {
  * nothing is created in the store, not even an epoch record. Returns NULL if
  * out of memory; the caller then still owns the store.
  */
-struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
-                                   const char *classes, const char *path,
-                                   bool read_only);
+struct hf_transport *hf_local_new(struct hf_sys *sys, struct hf_store *store,
+                                  const char *classes, const char *path,
+                                  bool read_only);
 
 #endif

@@ -74,8 +74,8 @@ struct hf_session {
     int state_fd;
 
     struct hf_error error;
-    enum hf_news ending;
-    enum hf_news events[EVENTS_MAX];
+    enum hf_session_event ending;
+    enum hf_session_event events[EVENTS_MAX];
     size_t event_count;
 };
 
@@ -98,7 +98,7 @@ static void set_state(struct hf_session *session, enum state to)
     session->state = to;
 }
 
-static void queue_event(struct hf_session *session, enum hf_news event)
+static void queue_event(struct hf_session *session, enum hf_session_event event)
 {
     hf_assert(session->event_count < EVENTS_MAX);
     session->events[session->event_count++] = event;
@@ -185,7 +185,7 @@ static void send_acquire(struct hf_session *session, struct hf_time now,
         request->in.acquire.wait_ms = session->rules.wait_max_ms;
     request->in.acquire.hold_min_ms =
         hf_span_to_ms_up(session->options.hold_min);
-    request->in.acquire.tell_early = true;
+    request->in.acquire.report_when_queued = true;
     request->in.acquire.holder = session->options.holder;
     pick_random(session, 8, request->in.acquire.grant,
                 sizeof(request->in.acquire.grant));
@@ -208,7 +208,7 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
     session->renew.in.renew.tries_next =
         session->state == VERIFYING && session->lease.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
-        session->renew.needed_by = hf_lease_judge_at(&session->lease);
+        session->renew.needed_by = hf_lease_next_deadline(&session->lease);
     if (session->state != ACQUIRING) {
         session->renew.in.renew.holds = &session->hold;
         session->renew.in.renew.hold_count = 1;
@@ -235,8 +235,9 @@ static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
     submit(session, &session->job, &session->job_in_flight, now, wall);
 }
 
-static void close_session(struct hf_session *session, enum hf_news ending,
-                          struct hf_time now, struct hf_wall wall)
+static void close_session(struct hf_session *session,
+                          enum hf_session_event ending, struct hf_time now,
+                          struct hf_wall wall)
 {
     cancel_request(session, &session->renew, &session->renew_in_flight, now,
                    wall);
@@ -261,7 +262,7 @@ static void fail_session(struct hf_session *session,
                          struct hf_wall wall)
 {
     session->error = request->error;
-    close_session(session, HF_NEWS_FAILED, now, wall);
+    close_session(session, HF_SESSION_FAILED, now, wall);
 }
 
 /* The session has expired, but we still want the key. Open a new session, and
@@ -280,8 +281,8 @@ static void rejoin_queue(struct hf_session *session, struct hf_time now,
     init_request(session, &session->close, HF_REQUEST_SESSION_CLOSE);
     submit(session, &session->close, &session->close_in_flight, now, wall);
     if (session->event_count == 0 ||
-        session->events[session->event_count - 1] != HF_NEWS_PLACE_LOST)
-        queue_event(session, HF_NEWS_PLACE_LOST);
+        session->events[session->event_count - 1] != HF_SESSION_PLACE_LOST)
+        queue_event(session, HF_SESSION_PLACE_LOST);
     open_session(session, now, wall);
 }
 
@@ -306,7 +307,7 @@ static void handle_opened(struct hf_session *session, struct hf_time now,
 static void enter_held(struct hf_session *session)
 {
     set_state(session, HELD);
-    queue_event(session, HF_NEWS_GRANTED);
+    queue_event(session, HF_SESSION_GRANTED);
 }
 
 /* Report the grant. If a renewal is already due, renew first, because the lease
@@ -314,7 +315,7 @@ static void enter_held(struct hf_session *session)
 static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
-    if (!hf_lease_is_old(&session->lease, now)) {
+    if (!hf_lease_needs_renewal(&session->lease, now)) {
         enter_held(session);
         return;
     }
@@ -353,7 +354,7 @@ static void handle_acquire_answer(struct hf_session *session,
         handle_granted(session, now, wall);
         return;
     case HF_ANSWER_BUSY:
-        close_session(session, HF_NEWS_BUSY, now, wall);
+        close_session(session, HF_SESSION_BUSY, now, wall);
         return;
     case HF_ANSWER_LOST:
         rejoin_queue(session, now, wall);
@@ -378,7 +379,7 @@ static void handle_main_answer(struct hf_session *session, struct hf_time now,
     if (session->state == RELEASING) {
         if (request->answer == HF_ANSWER_FAILED)
             session->error = request->error;
-        close_session(session, HF_NEWS_RELEASED, now, wall);
+        close_session(session, HF_SESSION_RELEASED, now, wall);
         return;
     }
     if (request->answer != HF_ANSWER_DONE) {
@@ -388,7 +389,7 @@ static void handle_main_answer(struct hf_session *session, struct hf_time now,
     if (session->state == DESCRIBING) {
         session->rules = request->out.rules;
         set_state(session, CHOOSING);
-        queue_event(session, HF_NEWS_READY);
+        queue_event(session, HF_SESSION_READY);
     } else {
         hf_assert(session->state == OPENING);
         handle_opened(session, now, wall);
@@ -403,7 +404,7 @@ static void handle_lost_hold(struct hf_session *session)
                        "the lock on %s is lost: its lease expired, or somebody "
                        "released it",
                        session->hold.key);
-    queue_event(session, HF_NEWS_KILL);
+    queue_event(session, HF_SESSION_KILL);
 }
 
 static void handle_failed_renewal(struct hf_session *session,
@@ -412,11 +413,11 @@ static void handle_failed_renewal(struct hf_session *session,
     session->error = session->renew.error;
     if (session->renew.revoked && session->state == HELD) {
         if (hf_lease_revoke(&session->lease, now))
-            queue_event(session, HF_NEWS_TERM);
+            queue_event(session, HF_SESSION_TERM);
         return;
     }
     if (hf_lease_failed(&session->lease, now) && session->state == HELD)
-        queue_event(session, HF_NEWS_DOUBT);
+        queue_event(session, HF_SESSION_DOUBT);
 }
 
 static void handle_renewed(struct hf_session *session, struct hf_time now,
@@ -440,12 +441,12 @@ static void handle_renewed(struct hf_session *session, struct hf_time now,
     if (session->state == VERIFYING) {
         /* The process may have been stalled during this renewal too, so check
          * the age of the lease again. */
-        if (hf_lease_is_old(&session->lease, now))
+        if (hf_lease_needs_renewal(&session->lease, now))
             send_renewal(session, now, wall);
         else
             enter_held(session);
     } else if (must_notify) {
-        queue_event(session, HF_NEWS_RENEWED);
+        queue_event(session, HF_SESSION_RENEWED);
     }
 }
 
@@ -467,7 +468,7 @@ static void handle_renew_answer(struct hf_session *session, struct hf_time now,
     switch (session->renew.answer) {
     case HF_ANSWER_DONE:
         if (is_too_slow(session, now))
-            close_session(session, HF_NEWS_FAILED, now, wall);
+            close_session(session, HF_SESSION_FAILED, now, wall);
         else
             handle_renewed(session, now, wall);
         return;
@@ -493,11 +494,11 @@ static void handle_close_answer(struct hf_session *session)
 {
     /* Closing the session frees the key too, so a successful close cancels the
      * error of a failed release. */
-    if (session->ending == HF_NEWS_RELEASED &&
+    if (session->ending == HF_SESSION_RELEASED &&
         session->close.answer == HF_ANSWER_DONE)
         session->error.code = HF_ERR_OK;
     else if (session->close.answer == HF_ANSWER_FAILED &&
-             session->ending == HF_NEWS_RELEASED)
+             session->ending == HF_SESSION_RELEASED)
         session->error = session->close.error;
     set_state(session, OVER);
     queue_event(session, session->ending);
@@ -555,7 +556,7 @@ static bool check_overdue_renewal(struct hf_session *session)
         !hf_lease_overdue(&session->lease))
         return false;
     session->error = session->renew.error;
-    queue_event(session, HF_NEWS_DOUBT);
+    queue_event(session, HF_SESSION_DOUBT);
     return true;
 }
 
@@ -564,15 +565,16 @@ static bool check_overdue_renewal(struct hf_session *session)
  * has failed, because the hold may still exist after the deadline. */
 static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
-    if (session->state != HELD || !hf_lease_judge(&session->lease, now))
+    if (session->state != HELD ||
+        !hf_lease_check_deadline(&session->lease, now))
         return false;
     if (!session->lease.in_doubt)
         (void)hf_error_set(&session->error, HF_ERR_LOST,
                            "the lease of %s was not renewed in time",
                            session->hold.key);
     queue_event(session, session->lease.verdict == HF_VERDICT_KILL
-                             ? HF_NEWS_KILL
-                             : HF_NEWS_TERM);
+                             ? HF_SESSION_KILL
+                             : HF_SESSION_TERM);
     return true;
 }
 
@@ -584,10 +586,10 @@ static void send_describe(struct hf_session *session, struct hf_time now,
     submit(session, &session->main, &session->main_in_flight, now, wall);
 }
 
-enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
-                             struct hf_wall wall)
+enum hf_session_event hf_session_next(struct hf_session *session,
+                                      struct hf_time now, struct hf_wall wall)
 {
-    enum hf_news first;
+    enum hf_session_event first;
 
     if (session->state == NEW)
         send_describe(session, now, wall);
@@ -603,7 +605,7 @@ enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
             continue;
         }
         if (!check_deadline(session, now))
-            return HF_NEWS_NONE;
+            return HF_SESSION_NO_EVENT;
     }
     first = session->events[0];
     session->event_count--;
@@ -624,7 +626,7 @@ struct hf_time hf_session_wake_at(const struct hf_session *session)
     if (session->event_count > 0)
         return (struct hf_time){INT64_MIN};
     if (session->state == HELD)
-        at = hf_time_min(at, hf_lease_judge_at(&session->lease));
+        at = hf_time_min(at, hf_lease_next_deadline(&session->lease));
     return hf_time_min(at, renew_at(session));
 }
 
@@ -646,7 +648,7 @@ void hf_session_acquire(struct hf_session *session,
             hf_duration_print(hf_span_ms(wait_ms)).text, session->rules.name,
             hf_duration_print(hf_span_ms(session->rules.wait_max_ms)).text);
         set_state(session, OVER);
-        queue_event(session, HF_NEWS_FAILED);
+        queue_event(session, HF_SESSION_FAILED);
         return;
     }
     session->want = *want;
@@ -721,7 +723,7 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
     cancel_request(session, &session->job, &session->job_in_flight, now, wall);
     session->error.code = HF_ERR_OK;
     if (session->lease.is_gone) {
-        close_session(session, HF_NEWS_RELEASED, now, wall);
+        close_session(session, HF_SESSION_RELEASED, now, wall);
         return;
     }
     set_state(session, RELEASING);
@@ -737,16 +739,16 @@ void hf_session_abandon(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall)
 {
     if (session->state == OVER || session->state == CLOSING) {
-        session->ending = HF_NEWS_ENDED;
+        session->ending = HF_SESSION_ENDED;
         if (session->state == OVER)
-            queue_event(session, HF_NEWS_ENDED);
+            queue_event(session, HF_SESSION_ENDED);
         return;
     }
     cancel_request(session, &session->main, &session->main_in_flight, now,
                    wall);
     cancel_request(session, &session->job, &session->job_in_flight, now, wall);
     session->event_count = 0;
-    close_session(session, HF_NEWS_ENDED, now, wall);
+    close_session(session, HF_SESSION_ENDED, now, wall);
 }
 
 void hf_session_free(struct hf_session *session, struct hf_time now,
@@ -806,7 +808,7 @@ const struct hf_deadline *hf_session_deadline(const struct hf_session *session)
     return &session->lease.deadline;
 }
 
-struct hf_span hf_session_stood(const struct hf_session *session)
+struct hf_span hf_session_stall(const struct hf_session *session)
 {
     return session->lease.stall;
 }

@@ -7,8 +7,8 @@
  * same code.
  *
  * The owner of the session calls hf_session_next, each time with the current
- * time, until it returns HF_NEWS_NONE. It must do so after each command such as
- * hf_session_acquire, when hf_session_fd is readable, and at
+ * time, until it returns HF_SESSION_NO_EVENT. It must do so after each command
+ * such as hf_session_acquire, when hf_session_fd is readable, and at
  * hf_session_wake_at. The returned events tell the owner what to do with the
  * job.
  */
@@ -23,40 +23,40 @@
 #include "client/deadline.h"
 #include "client/transport.h"
 
-enum hf_news {
-    HF_NEWS_NONE,
+enum hf_session_event {
+    HF_SESSION_NO_EVENT,
     /* The rules of the class are available from hf_session_rules. The owner now
      * chooses the key and calls hf_session_acquire. */
-    HF_NEWS_READY,
+    HF_SESSION_READY,
     /* The key is granted: start the job. hf_session_token has the fencing
      * token. */
-    HF_NEWS_GRANTED,
+    HF_SESSION_GRANTED,
     /* Another client has the key, and the session is over. hf_session_busy
      * lists the holders. */
-    HF_NEWS_BUSY,
+    HF_SESSION_BUSY,
     /* The session expired while it was waiting, for example because the process
      * was stopped, the machine was suspended, or the store was restored. A new
      * session now waits at the end of the queue. */
-    HF_NEWS_PLACE_LOST,
+    HF_SESSION_PLACE_LOST,
     /* The lease is in doubt: a renewal has failed or is overdue. The job may
      * continue until the deadline. hf_session_error has the reason. */
-    HF_NEWS_DOUBT,
-    /* A renewal has succeeded after HF_NEWS_DOUBT, or after the process woke up
-     * late. */
-    HF_NEWS_RENEWED,
+    HF_SESSION_DOUBT,
+    /* A renewal has succeeded after HF_SESSION_DOUBT, or after the process woke
+     * up late. */
+    HF_SESSION_RENEWED,
     /* Send SIGTERM to the job; its grace period begins. Renewals continue, so
      * that the key stays locked until the job has exited. But the job must end
      * even if a renewal succeeds. */
-    HF_NEWS_TERM,
+    HF_SESSION_TERM,
     /* The deadline has passed or the hold is gone: kill the job now. */
-    HF_NEWS_KILL,
+    HF_SESSION_KILL,
     /* hf_session_release has finished, and the session is over. */
-    HF_NEWS_RELEASED,
+    HF_SESSION_RELEASED,
     /* hf_session_abandon has finished, and the session is over. */
-    HF_NEWS_ENDED,
+    HF_SESSION_ENDED,
     /* The session has failed and is over, and it holds nothing.
      * hf_session_error has the reason. */
-    HF_NEWS_FAILED
+    HF_SESSION_FAILED
 };
 
 struct hf_session_options {
@@ -104,23 +104,24 @@ void hf_session_free(struct hf_session *session, struct hf_time now,
 /* Handle answers, send a renewal if one is due, check the deadline, and return
  * the next event. With a local store this can block while other processes use
  * the database. */
-enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
-                             struct hf_wall wall);
+enum hf_session_event hf_session_next(struct hf_session *session,
+                                      struct hf_time now, struct hf_wall wall);
 /* Return the descriptor to poll for reading. */
 int hf_session_fd(const struct hf_session *session);
 /* Return when hf_session_next must be called at the latest. */
 struct hf_time hf_session_wake_at(const struct hf_session *session);
 
-/* Ask for the key. Call this once, after HF_NEWS_READY. */
+/* Ask for the key. Call this once, after HF_SESSION_READY. */
 void hf_session_acquire(struct hf_session *session,
                         const struct hf_session_want *want, struct hf_time now,
                         struct hf_wall wall);
 /*
- * After HF_NEWS_GRANTED, record the phase of the job (HF_PHASE_*) in the store:
- * STARTED before the job is spawned, and GONE when the kernel reports that all
- * its processes have exited. Start the job only if recording STARTED has
- * succeeded. Otherwise, if this process died, the store would wrongly conclude
- * that no job is running. With an arbiter this returns HF_ERR_OK immediately.
+ * After HF_SESSION_GRANTED, record the phase of the job (HF_PHASE_*) in the
+ * store: STARTED before the job is spawned, and GONE when the kernel reports
+ * that all its processes have exited. Start the job only if recording STARTED
+ * has succeeded. Otherwise, if this process died, the store would wrongly
+ * conclude that no job is running. With an arbiter this returns HF_ERR_OK
+ * immediately.
  */
 enum hf_err hf_session_job(struct hf_session *session,
                            enum hf_lease_phase phase, const char *cgroup,
@@ -134,18 +135,18 @@ enum hf_err hf_session_left(struct hf_session *session, int status,
 /* Set the outcome of the job, which a later hf_session_release records. */
 void hf_session_set_result(struct hf_session *session,
                            const struct hf_result *result);
-/* Release the key after the job has ended. This leads to HF_NEWS_RELEASED even
- * if the store is unreachable; hf_session_error then has the reason. */
+/* Release the key after the job has ended. This leads to HF_SESSION_RELEASED
+ * even if the store is unreachable; hf_session_error then has the reason. */
 void hf_session_release(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall);
 /* Cancel the wait, if any, and close the session. This leads to
- * HF_NEWS_ENDED. */
+ * HF_SESSION_ENDED. */
 void hf_session_abandon(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall);
 
-/* Return the rules of the class. They are valid after HF_NEWS_READY. */
+/* Return the rules of the class. They are valid after HF_SESSION_READY. */
 const struct hf_class *hf_session_rules(const struct hf_session *session);
-/* Return the fencing token. It is valid after HF_NEWS_GRANTED. */
+/* Return the fencing token. It is valid after HF_SESSION_GRANTED. */
 uint64_t hf_session_token(const struct hf_session *session);
 /* Return the id of the session in the lock service, or "" if it has none
  * yet. */
@@ -160,18 +161,18 @@ int hf_session_state_fd(const struct hf_session *session);
 bool hf_session_is_local(const struct hf_session *session);
 /* Return the current deadline. Each successful renewal updates its sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
-/* After HF_NEWS_RENEWED: if that renewal succeeded only after SIGTERM was due,
- * return how long after its scheduled time it did. Otherwise return 0. */
-struct hf_span hf_session_stood(const struct hf_session *session);
+/* After HF_SESSION_RENEWED: if that renewal succeeded only after SIGTERM was
+ * due, return how long after its scheduled time it did. Otherwise return 0. */
+struct hf_span hf_session_stall(const struct hf_session *session);
 /* Has the last renewal failed, or is it overdue? */
 bool hf_session_in_doubt(const struct hf_session *session);
-/* Has HF_NEWS_TERM or HF_NEWS_KILL occurred? The lease is then lost, or is
- * about to be. */
+/* Has HF_SESSION_TERM or HF_SESSION_KILL occurred? The lease is then lost, or
+ * is about to be. */
 bool hf_session_is_lost(const struct hf_session *session);
 /* Return the reason for the most recent failure, doubt or loss. */
 const struct hf_error *hf_session_error(const struct hf_session *session);
 /* Return the ACQUIRE request, whose answer lists the holders that block us and
- * our place in the queue. It is valid after HF_NEWS_BUSY. During a wait it
+ * our place in the queue. It is valid after HF_SESSION_BUSY. During a wait it
  * shows the state when we joined the queue. */
 const struct hf_request *hf_session_busy(const struct hf_session *session);
 

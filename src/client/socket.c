@@ -210,7 +210,7 @@ static bool socket_send_and_wait(struct hf_http_client *client, size_t address,
     if (!write_request(request, &conn->out) &&
         !send_more(socket_client_of(client), conn))
         (void)poll(&(struct pollfd){.fd = conn->fd, .events = POLLIN}, 1,
-                   HF_HTTP_TELL_MS);
+                   HF_HTTP_SEND_WAIT_MS);
     conn_free(socket_client_of(client), conn);
     return true;
 }

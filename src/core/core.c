@@ -523,7 +523,7 @@ static void take_timer(struct hf_core *core)
     uint64_t waiters = core->queues.timers.turns;
     struct hf_timer *timer;
 
-    while ((timer = hf_timers_ring(&core->timers, core->now, ops))) {
+    while ((timer = hf_timers_pop_due(&core->timers, core->now, ops))) {
         struct hf_op *op = (struct hf_op *)timer;
 
         if (op->txn.send.out)
@@ -533,7 +533,8 @@ static void take_timer(struct hf_core *core)
         else
             op->kind->timer(op);
     }
-    while ((timer = hf_timers_ring(&core->queues.timers, core->now, waiters)))
+    while (
+        (timer = hf_timers_pop_due(&core->queues.timers, core->now, waiters)))
         hf_wait_wake(core, (struct hf_waiter *)timer);
 }
 

@@ -757,7 +757,7 @@ static void handle_try(struct hf_op *op)
         return;
     hf_trace(op, "has to wait: %s",
              hf_is_frozen(op) ? "it is frozen" : hf_acquire_why_busy(&seen));
-    if (op->request->in.acquire.tell_early && hf_acquire_is_crowded(op))
+    if (op->request->in.acquire.report_when_queued && hf_acquire_is_crowded(op))
         hf_acquire_report_blocker(op, &seen);
     acquire->waits = true;
     hf_acquire_next_step(op);

@@ -195,7 +195,7 @@ static enum hf_err enroll(const struct hf_op *op, struct change *change,
                             "the join token %s is %s; make another with "
                             "lockctl join-token create",
                             token->id, hf_enrollment_state_names[state]);
-    if (!hf_class_names(token->names, in->host.name))
+    if (!hf_names_match(token->names, in->host.name))
         return hf_error_set(error, HF_ERR_DENIED,
                             "the join token %s is for %s, not for %s; choose "
                             "another name with --name",

@@ -180,7 +180,7 @@ void hf_wait_enqueued(struct hf_op *op)
         return;
     }
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen.waits);
-    if (op->request && op->request->in.acquire.tell_early)
+    if (op->request && op->request->in.acquire.report_when_queued)
         hf_acquire_report_blocker(op, &seen);
     acquire->saw_free = is_our_turn(op, &seen);
     if (acquire->saw_free)
@@ -493,7 +493,7 @@ static void continue_after_poll(struct hf_op *op,
         hf_acquire_retry(op);
         return;
     }
-    if (op->request && op->request->in.acquire.tell_early &&
+    if (op->request && op->request->in.acquire.report_when_queued &&
         !op->request->out.acquire.blockers.infos)
         hf_acquire_report_blocker(op, seen);
     again = seen->wait->changed != acquire->wait_revision;

@@ -45,7 +45,7 @@ struct seen {
      * action. */
     bool is_force;
     enum hf_event_kind force_kind;
-    struct hf_force_words force;
+    struct hf_force_summary force;
 };
 
 /*

@@ -240,7 +240,7 @@ static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
     const char *names = op->request->caller.names;
 
-    if (!class->allow[0] || (names && hf_class_names(class->allow, names)))
+    if (!class->allow[0] || (names && hf_names_match(class->allow, names)))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "you are not among those who may lock with class %s (allow)",
@@ -257,10 +257,10 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
     const struct hf_core_classes *classes = op->core->classes;
     const char *key = op->request->key;
 
-    if (!op->core->options.in_arbiter || hf_class_names(class->reserves, key))
+    if (!op->core->options.in_arbiter || hf_names_match(class->reserves, key))
         return true;
     for (size_t i = 0; i < classes->count; i++) {
-        if (!hf_class_names(classes->list[i]->reserves, key))
+        if (!hf_names_match(classes->list[i]->reserves, key))
             continue;
         hf_op_fail(
             op, HF_ERR_DENIED,
@@ -277,8 +277,8 @@ bool hf_policy_shows_class(const struct hf_op *op, const struct hf_class *class)
         op->request->caller.names ? op->request->caller.names : "";
 
     return op->request->caller.sees_all || !class->allow[0] ||
-           hf_class_names(class->allow, names) ||
-           hf_class_names(class->operators, names);
+           hf_names_match(class->allow, names) ||
+           hf_names_match(class->operators, names);
 }
 
 bool hf_policy_shows(const struct hf_op *op, const char *key)
@@ -292,7 +292,7 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
         const struct hf_class *class = classes->list[i];
 
         if (!class->reserves[0] ||
-            (key && !hf_class_names(class->reserves, key)))
+            (key && !hf_names_match(class->reserves, key)))
             continue;
         if (!hf_policy_shows_class(op, class))
             is_hidden = true;
@@ -337,7 +337,7 @@ static bool is_operator(const struct hf_op *op, const char *class_name)
         class && class->operators[0] ? class->operators : "unix:0";
 
     return op->request && op->request->caller.names &&
-           hf_class_names(operators, op->request->caller.names);
+           hf_names_match(operators, op->request->caller.names);
 }
 
 struct caller_name {
@@ -603,7 +603,7 @@ static bool allows_wait(struct hf_op *op, const struct hf_class *class)
 static bool allows_min_hold(struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_acquire_in *asked = &op->request->in.acquire;
-    int64_t most_ms = hf_class_keep_max_ms(class);
+    int64_t most_ms = hf_class_min_hold_max_ms(class);
 
     if (asked->hold_min_ms == 0 ||
         (asked->mode == HF_EXCLUSIVE && asked->hold_min_ms >= HF_TTL_LEAST_MS &&
@@ -647,7 +647,7 @@ bool hf_policy_may_retire_any(const struct hf_op *op)
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
-        bool reserves = hf_class_names(class->reserves, op->request->key);
+        bool reserves = hf_names_match(class->reserves, op->request->key);
 
         is_reserved |= reserves;
         is_of_reserver |= reserves && is_operator(op, class->name);
@@ -674,14 +674,14 @@ bool hf_policy_allows_forget(struct hf_op *op)
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
 
-        if (!hf_class_names(class->reserves, request->key))
+        if (!hf_names_match(class->reserves, request->key))
             continue;
         is_reserved = true;
-        is_allowed |= !class->allow[0] || hf_class_names(class->allow, names);
+        is_allowed |= !class->allow[0] || hf_names_match(class->allow, names);
     }
     for (size_t i = 0; !is_reserved && i < classes->count; i++)
         is_allowed |= !classes->list[i]->allow[0] ||
-                      hf_class_names(classes->list[i]->allow, names);
+                      hf_names_match(classes->list[i]->allow, names);
     if (is_allowed)
         return allows_owner(op);
     hf_op_fail(op, HF_ERR_DENIED,

@@ -45,17 +45,17 @@ void hf_fence_file_clear(struct hf_fence_file *file)
  * file may still make its one write.
  */
 static enum hf_err check_token(const struct hf_fence_file_mark *mark,
-                               const struct hf_fence_claim *holder,
+                               const struct hf_fence_holder *holder,
                                const char *path, struct hf_error *error)
 {
-    struct hf_fence_claim effective = *holder;
+    struct hf_fence_holder effective = *holder;
 
     effective.strict = holder->strict && !mark->is_unwritten;
     return hf_fence_check(&mark->mark, &effective, path, error);
 }
 
 enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
-                                   const struct hf_fence_claim *holder,
+                                   const struct hf_fence_holder *holder,
                                    struct hf_error *error)
 {
     struct hf_fence_file_mark mark;
@@ -101,7 +101,7 @@ struct writing {
  */
 static enum hf_err begin_writing(struct writing *writing,
                                  struct hf_fence_file *file,
-                                 const struct hf_fence_claim *holder,
+                                 const struct hf_fence_holder *holder,
                                  struct hf_error *error)
 {
     struct hf_fence_path *location = &file->location;
@@ -199,7 +199,7 @@ static enum hf_err rename_into_place(struct writing *writing,
 }
 
 static enum hf_err replace(struct writing *writing,
-                           const struct hf_fence_claim *holder,
+                           const struct hf_fence_holder *holder,
                            struct hf_error *error)
 {
     uint64_t inode = 0;
@@ -275,7 +275,7 @@ static int append_staged_contents(struct hf_fence_file *file, int fd,
  * the file, so that an interrupted append can be undone.
  */
 static enum hf_err append_to_fd(struct writing *writing, int fd,
-                                const struct hf_fence_claim *holder,
+                                const struct hf_fence_holder *holder,
                                 struct hf_error *error)
 {
     struct hf_fence_file *file = writing->file;
@@ -325,7 +325,7 @@ static enum hf_err append_to_fd(struct writing *writing, int fd,
 }
 
 static enum hf_err append(struct writing *writing,
-                          const struct hf_fence_claim *holder,
+                          const struct hf_fence_holder *holder,
                           struct hf_error *error)
 {
     struct hf_fence_file *file = writing->file;
@@ -344,7 +344,7 @@ static enum hf_err append(struct writing *writing,
 }
 
 enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
-                                 const struct hf_fence_claim *holder,
+                                 const struct hf_fence_holder *holder,
                                  bool appends, struct hf_error *error)
 {
     struct writing writing;
@@ -387,7 +387,7 @@ static enum hf_err undo_append_before_reading(struct writing *writing,
 }
 
 static enum hf_err raise_mark(struct writing *writing,
-                              const struct hf_fence_claim *holder,
+                              const struct hf_fence_holder *holder,
                               struct hf_error *error)
 {
     const struct hf_fence_path *location = &writing->file->location;
@@ -413,7 +413,7 @@ static enum hf_err raise_mark(struct writing *writing,
 }
 
 static enum hf_err claim_file(struct hf_fence_file *file,
-                              const struct hf_fence_claim *holder,
+                              const struct hf_fence_holder *holder,
                               struct hf_error *error)
 {
     struct writing writing;
@@ -430,7 +430,7 @@ static enum hf_err claim_file(struct hf_fence_file *file,
  * reader holds the lock in shared mode.
  */
 static enum hf_err admit_reader(struct hf_fence_file *file,
-                                const struct hf_fence_claim *holder,
+                                const struct hf_fence_holder *holder,
                                 struct hf_error *error)
 {
     struct hf_fence_file_mark mark;
@@ -443,7 +443,7 @@ static enum hf_err admit_reader(struct hf_fence_file *file,
      * A job that holds another key may read the file: its token cannot be
      * compared with this mark.
      */
-    if (err || hf_fence_judge(&mark.mark, holder) == HF_FENCE_OTHER_KEY)
+    if (err || hf_fence_decide(&mark.mark, holder) == HF_FENCE_OTHER_KEY)
         return err;
     err = check_token(&mark, holder, file->location.path, error);
     if (err || holder->shared)
@@ -462,7 +462,7 @@ static enum hf_err admit_reader(struct hf_fence_file *file,
 }
 
 enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
-                               const struct hf_fence_claim *holder, int *fd,
+                               const struct hf_fence_holder *holder, int *fd,
                                struct hf_error *error)
 {
     struct hf_fence_file file = {.sys = sys, .stage = {.fd = -1}};
@@ -487,9 +487,9 @@ enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
 
 /* ---- status ------------------------------------------------------------- */
 
-enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
-                               struct hf_fence_file_status *status,
-                               struct hf_error *error)
+enum hf_err hf_fence_file_read_status(struct hf_sys *sys, const char *path,
+                                      struct hf_fence_file_status *status,
+                                      struct hf_error *error)
 {
     struct hf_fence_path location;
     enum hf_err err = hf_fence_path_find(&location, sys, path, error);

@@ -56,7 +56,7 @@ void hf_fence_file_clear(struct hf_fence_file *file);
  * Errors: those of hf_fence_check, DAMAGED, DENIED, UNAVAILABLE.
  */
 enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
-                                   const struct hf_fence_claim *holder,
+                                   const struct hf_fence_holder *holder,
                                    struct hf_error *error);
 
 /*
@@ -78,7 +78,7 @@ enum hf_err hf_fence_file_stage(struct hf_fence_file *file, int input,
  * power failure or the next writer may undo the change.
  */
 enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
-                                 const struct hf_fence_claim *holder,
+                                 const struct hf_fence_holder *holder,
                                  bool appends, struct hf_error *error);
 
 /*
@@ -95,7 +95,7 @@ enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
  * hf_fence_file_open.
  */
 enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
-                               const struct hf_fence_claim *holder, int *fd,
+                               const struct hf_fence_holder *holder, int *fd,
                                struct hf_error *error);
 
 /* What `lockfence file status` shows. */
@@ -113,8 +113,8 @@ struct hf_fence_file_status {
  * Errors: DAMAGED, DENIED, UNAVAILABLE, and USAGE and UNFENCED as for
  * hf_fence_file_open.
  */
-enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
-                               struct hf_fence_file_status *status,
-                               struct hf_error *error);
+enum hf_err hf_fence_file_read_status(struct hf_sys *sys, const char *path,
+                                      struct hf_fence_file_status *status,
+                                      struct hf_error *error);
 
 #endif

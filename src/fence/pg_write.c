@@ -20,7 +20,7 @@ enum { TEXT_BYTES_MAX = 512 << 20 };
 
 /* ---- the claim ---------------------------------------------------------- */
 
-enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *holder,
+enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
                         struct hf_error *error)
 {
     char sql[HF_KEY_SIZE + HF_FENCE_GRANT_SIZE + 256];
@@ -64,7 +64,7 @@ struct xact_identity {
  * *identity.
  */
 static enum hf_err call_guard(struct hf_pg *pg,
-                              const struct hf_fence_claim *holder,
+                              const struct hf_fence_holder *holder,
                               struct xact_identity *identity,
                               struct hf_error *error)
 {
@@ -211,7 +211,7 @@ static enum hf_err resolve_lost_commit(struct hf_sys *sys, const char *dsn,
 
 static enum hf_err try_once(struct hf_sys *sys, struct hf_pg *pg,
                             const struct hf_pg_write *write,
-                            const struct hf_fence_claim *holder,
+                            const struct hf_fence_holder *holder,
                             struct hf_error *error)
 {
     struct xact_identity identity = {"", ""};
@@ -250,7 +250,7 @@ static void back_off(struct hf_sys *sys, int64_t retry)
 }
 
 enum hf_err hf_pg_write(struct hf_sys *sys, const struct hf_pg_write *write,
-                        const struct hf_fence_claim *holder,
+                        const struct hf_fence_holder *holder,
                         struct hf_error *error)
 {
     int64_t tries = write->copy ? 1 : write->tries;

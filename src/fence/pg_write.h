@@ -47,7 +47,7 @@ struct hf_pg_write {
  * of hf_pg_run; UNAVAILABLE also if other transactions still block the claim
  * after six to nine seconds.
  */
-enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *holder,
+enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
                         struct hf_error *error);
 
 /*
@@ -60,7 +60,7 @@ enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *holder,
  * changed.
  */
 enum hf_err hf_pg_write(struct hf_sys *sys, const struct hf_pg_write *write,
-                        const struct hf_fence_claim *holder,
+                        const struct hf_fence_holder *holder,
                         struct hf_error *error);
 
 #endif

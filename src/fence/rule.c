@@ -29,8 +29,8 @@ enum hf_err hf_fence_verdict_error(enum hf_fence_verdict verdict)
     return errors[verdict];
 }
 
-enum hf_fence_verdict hf_fence_judge(const struct hf_fence_mark *mark,
-                                     const struct hf_fence_claim *holder)
+enum hf_fence_verdict hf_fence_decide(const struct hf_fence_mark *mark,
+                                      const struct hf_fence_holder *holder)
 {
     if (mark->token == 0)
         return HF_FENCE_FIRST;
@@ -47,7 +47,7 @@ enum hf_fence_verdict hf_fence_judge(const struct hf_fence_mark *mark,
 }
 
 void hf_fence_raise(struct hf_fence_mark *mark,
-                    const struct hf_fence_claim *holder)
+                    const struct hf_fence_holder *holder)
 {
     mark->token = holder->token;
     memcpy(mark->grant, holder->grant, sizeof(mark->grant));
@@ -62,10 +62,10 @@ static const char *grant_for_message(const char *grant)
 }
 
 enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
-                           const struct hf_fence_claim *holder,
+                           const struct hf_fence_holder *holder,
                            const char *what, struct hf_error *error)
 {
-    enum hf_fence_verdict verdict = hf_fence_judge(mark, holder);
+    enum hf_fence_verdict verdict = hf_fence_decide(mark, holder);
     enum hf_err err = hf_fence_verdict_error(verdict);
 
     switch (verdict) {
@@ -131,7 +131,7 @@ static const char *token_origin(const struct hf_fence_words *words)
 }
 
 static enum hf_err make_token(const struct hf_fence_words *words,
-                              struct hf_fence_claim *holder,
+                              struct hf_fence_holder *holder,
                               struct hf_error *error)
 {
     bool is_option = words->token != NULL;
@@ -167,7 +167,7 @@ static bool is_env_token(const struct hf_fence_words *words)
 }
 
 static enum hf_err make_grant(const struct hf_fence_words *words,
-                              struct hf_fence_claim *holder,
+                              struct hf_fence_holder *holder,
                               struct hf_error *error)
 {
     const char *session = nonempty_or_null(words->env_session);
@@ -188,7 +188,7 @@ static enum hf_err make_grant(const struct hf_fence_words *words,
 }
 
 static enum hf_err make_key(const struct hf_fence_words *words,
-                            struct hf_fence_claim *holder,
+                            struct hf_fence_holder *holder,
                             struct hf_error *error)
 {
     const char *env = nonempty_or_null(words->env_key);
@@ -205,9 +205,9 @@ static enum hf_err make_key(const struct hf_fence_words *words,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
-                                struct hf_fence_claim *holder,
-                                struct hf_error *error)
+enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
+                                 struct hf_fence_holder *holder,
+                                 struct hf_error *error)
 {
     struct hf_error ignored;
     enum hf_err err;

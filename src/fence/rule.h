@@ -43,7 +43,7 @@ struct hf_fence_mark {
 };
 
 /* What the holder of a lock presents to a fence when it reads or writes. */
-struct hf_fence_claim {
+struct hf_fence_holder {
     uint64_t token;
     char grant[HF_FENCE_GRANT_SIZE];
     char key[HF_KEY_SIZE];
@@ -72,23 +72,23 @@ enum hf_err hf_fence_verdict_error(enum hf_fence_verdict verdict);
  * keys are known, they are compared before the tokens, because tokens of
  * different keys have no common order.
  */
-enum hf_fence_verdict hf_fence_judge(const struct hf_fence_mark *mark,
-                                     const struct hf_fence_claim *holder);
+enum hf_fence_verdict hf_fence_decide(const struct hf_fence_mark *mark,
+                                      const struct hf_fence_holder *holder);
 
 /*
  * Set the mark to the token, grant id and key of a holder that was accepted. If
  * the holder names no key, the mark keeps its key.
  */
 void hf_fence_raise(struct hf_fence_mark *mark,
-                    const struct hf_fence_claim *holder);
+                    const struct hf_fence_holder *holder);
 
 /*
- * Like hf_fence_judge, but a refusal becomes an error with a message. `what` is
- * the name of the resource in that message. Errors: STALE, OTHER_GRANT,
+ * Like hf_fence_decide, but a refusal becomes an error with a message. `what`
+ * is the name of the resource in that message. Errors: STALE, OTHER_GRANT,
  * REPEATED, OTHER_KEY.
  */
 enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
-                           const struct hf_fence_claim *holder,
+                           const struct hf_fence_holder *holder,
                            const char *what, struct hf_error *error);
 
 /* ---- options and environment -------------------------------------------- */
@@ -112,9 +112,9 @@ struct hf_fence_words {
  * are not changed. Errors: NO_TOKEN (no token was given), USAGE (a value is
  * malformed).
  */
-enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
-                                struct hf_fence_claim *holder,
-                                struct hf_error *error);
+enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
+                                 struct hf_fence_holder *holder,
+                                 struct hf_error *error);
 
 /* Is it a valid grant id? "" means no id, and is valid too. */
 bool hf_fence_grant_is_valid(const char *grant);

@@ -44,11 +44,11 @@ static bool is_unchanged_since_claim(const struct hf_s3_object *object,
 }
 
 /* Adapt the holder's flags for a check against the claim object's mark. */
-static struct hf_fence_claim
-for_claim_object(const struct hf_fence_claim *holder,
+static struct hf_fence_holder
+for_claim_object(const struct hf_fence_holder *holder,
                  const struct hf_s3_object *object)
 {
-    struct hf_fence_claim presented = *holder;
+    struct hf_fence_holder presented = *holder;
 
     /*
      * If the object has a mark, the key in that mark counts, and the key in the
@@ -62,10 +62,10 @@ for_claim_object(const struct hf_fence_claim *holder,
 static enum hf_err check_against_claim(const struct hf_s3_name *name,
                                        const struct hf_s3_object *object,
                                        const struct hf_s3_object *claimed,
-                                       const struct hf_fence_claim *holder,
+                                       const struct hf_fence_holder *holder,
                                        struct hf_error *error)
 {
-    const struct hf_fence_claim presented = for_claim_object(holder, object);
+    const struct hf_fence_holder presented = for_claim_object(holder, object);
     char what[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX + 16];
     enum hf_err err;
 
@@ -83,7 +83,7 @@ static enum hf_err check_against_claim(const struct hf_s3_name *name,
 
 enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
                               const struct hf_s3_object *object,
-                              const struct hf_fence_claim *holder,
+                              const struct hf_fence_holder *holder,
                               struct hf_error *error)
 {
     struct hf_s3_name claim_name;
@@ -108,10 +108,10 @@ enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
 static enum hf_err put_claim_object(struct hf_s3 *s3,
                                     const struct hf_s3_name *claim_name,
                                     const struct hf_s3_object *object,
-                                    const struct hf_fence_claim *holder,
+                                    const struct hf_fence_holder *holder,
                                     struct hf_error *error)
 {
-    struct hf_fence_claim presented = for_claim_object(holder, object);
+    struct hf_fence_holder presented = for_claim_object(holder, object);
     struct hf_s3_headers headers = {.count = 0};
     char version[HF_S3_VERSION_SIZE];
     struct hf_s3_put_result result;
@@ -134,7 +134,7 @@ static enum hf_err put_claim_object(struct hf_s3 *s3,
 
 enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
                         const struct hf_s3_object *object,
-                        const struct hf_fence_claim *holder,
+                        const struct hf_fence_holder *holder,
                         struct hf_error *error)
 {
     struct hf_s3_name claim_name;

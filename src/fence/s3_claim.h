@@ -24,7 +24,7 @@
  */
 enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
                         const struct hf_s3_object *object,
-                        const struct hf_fence_claim *holder,
+                        const struct hf_fence_holder *holder,
                         struct hf_error *error);
 
 /*
@@ -38,7 +38,7 @@ enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
  */
 enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
                               const struct hf_s3_object *object,
-                              const struct hf_fence_claim *holder,
+                              const struct hf_fence_holder *holder,
                               struct hf_error *error);
 
 #endif

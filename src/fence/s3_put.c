@@ -53,7 +53,7 @@ static enum hf_err write_once(struct attempt *attempt,
                               struct hf_error *error)
 {
     const struct hf_s3_put *put = attempt->put;
-    const struct hf_fence_claim *holder = put->holder;
+    const struct hf_fence_holder *holder = put->holder;
     const struct hf_s3_object *object = &attempt->object;
     const char *key = holder->key[0] ? holder->key : object->mark.key;
     char token[HF_TOKEN_TEXT_SIZE + 1];
@@ -114,7 +114,7 @@ static enum hf_err check_token(const struct attempt *attempt,
             "%s has no mark: it was last written by a program that does not "
             "use the fence; nothing was changed (use --adopt once to fence it)",
             attempt->what);
-    result->verdict = hf_fence_judge(&object->mark, put->holder);
+    result->verdict = hf_fence_decide(&object->mark, put->holder);
     err = hf_fence_check(&object->mark, put->holder, attempt->what, error);
     if (!err && !put->is_guard)
         err = hf_s3_claim_check(attempt->s3, put->name, object, put->holder,
@@ -202,7 +202,7 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
 }
 
 static enum hf_err make_guard_bytes(struct hf_sys *sys,
-                                    const struct hf_fence_claim *holder,
+                                    const struct hf_fence_holder *holder,
                                     const char *id, struct hf_s3_bytes *bytes,
                                     struct hf_error *error)
 {

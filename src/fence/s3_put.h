@@ -15,7 +15,7 @@
 
 struct hf_s3_put {
     const struct hf_s3_name *name;
-    const struct hf_fence_claim *holder;
+    const struct hf_fence_holder *holder;
     const struct hf_s3_bytes *bytes;
     const struct hf_s3_headers *headers; /* such as content-type; or NULL */
     const char *id;                      /* from hf_s3_put_id */

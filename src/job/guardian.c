@@ -134,7 +134,7 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
          */
         (void)kill(guardian->pid, SIGCONT);
         if (has_timed_out)
-            tree_wake(tree);
+            tree_resume(tree);
         has_timed_out = true;
     }
     guardian->was_late = guardian->was_late || page->was_late;

@@ -303,7 +303,7 @@ static void terminate(struct guard *guard, struct hf_time kill_at)
     guard->kill_at = kill_at;
     termination_begin(&guard->termination, guard->tree,
                       hf_time_since(kill_at, guard->now), guard->now, &refused);
-    tree_wake(guard->tree);
+    tree_resume(guard->tree);
     pids_clear(&refused);
     report_action(guard, GUARDIAN_TERMINATED);
 }
@@ -371,10 +371,10 @@ static bool may_delay_kill(struct guard *guard)
      * key. */
     if (guard->options->state_fd < 0)
         return false;
-    switch (hf_local_lease_stands(sys, guard->options->state_fd)) {
+    switch (hf_local_lease_state(sys, guard->options->state_fd)) {
     case HF_LOCAL_ENDED:
         return false;
-    case HF_LOCAL_STANDS:
+    case HF_LOCAL_NOT_ENDED:
         delay = is_stopped ? KILL_DELAY_STOPPED : KILL_DELAY_RUNNING;
         break;
     case HF_LOCAL_UNKNOWN:
@@ -437,7 +437,7 @@ static bool check_pending_stop(struct guard *guard)
 
     if (terminate_at(guard).ns == INT64_MAX ||
         !hf_time_reached(at, guard->now) || guard->has_ended ||
-        !tree_can_walk(guard->tree) || !proc_is_to_stop(guard->page->job))
+        !tree_can_walk(guard->tree) || !proc_is_stopping(guard->page->job))
         return false;
     guard->resumed_at = guard->now;
     return true;

@@ -140,7 +140,7 @@ static bool waits_for_stopped_child(pid_t pid, pid_t thread)
     return waits;
 }
 
-bool proc_is_to_stop(pid_t pid)
+bool proc_is_stopping(pid_t pid)
 {
     bool is_stopping = has_stop_pending(pid);
     DIR *dir = open_threads(pid);

@@ -20,7 +20,7 @@ bool proc_is_pending(pid_t pid, int number);
  * in vfork(2) for a child that was stopped before execve(). Returns false if
  * /proc cannot tell.
  */
-bool proc_is_to_stop(pid_t pid);
+bool proc_is_stopping(pid_t pid);
 /* Puts the name of the kernel function in which the process sleeps into `to`,
  * or "" if that is unknown. */
 void proc_wait_channel(pid_t pid, char to[64]);

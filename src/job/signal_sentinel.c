@@ -70,8 +70,8 @@ void sentinel_stop(struct sentinel *sentinel)
     *sentinel = (struct sentinel){.received = NULL};
 }
 
-bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
-                  struct hf_time since)
+bool sentinel_received_signal(struct sentinel *sentinel, int number,
+                              pid_t sender, struct hf_time since)
 {
     int64_t at;
 

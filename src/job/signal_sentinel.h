@@ -37,7 +37,7 @@ void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys);
 void sentinel_stop(struct sentinel *sentinel);
 /* Whether `sender` has sent signal `number` to the process group since `since`.
  * Returns true only once for each signal that was sent. */
-bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
-                  struct hf_time since);
+bool sentinel_received_signal(struct sentinel *sentinel, int number,
+                              pid_t sender, struct hf_time since);
 
 #endif

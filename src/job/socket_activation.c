@@ -47,7 +47,7 @@ void activation_find(struct activation *activation, char **environment,
         remove_variable(environment, "LISTEN_PIDFDID=");
 }
 
-void activation_readdress(struct activation *activation, pid_t pid)
+void activation_set_pid(struct activation *activation, pid_t pid)
 {
     char digits[16];
     int size = 0;

@@ -35,6 +35,6 @@ void activation_find(struct activation *activation, char **environment,
  * other function, so that it is safe in a child that shares its parent's
  * memory.
  */
-void activation_readdress(struct activation *activation, pid_t pid);
+void activation_set_pid(struct activation *activation, pid_t pid);
 
 #endif

@@ -115,7 +115,7 @@ static int become_command(void *argument)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != child->parent)
         return 127;
-    activation_readdress(spawn->activation, getpid());
+    activation_set_pid(spawn->activation, getpid());
     pass_to_command(spawn->session_fd);
     pass_to_command(spawn->marker_fd);
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {

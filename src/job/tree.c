@@ -38,7 +38,7 @@ void tree_take_over(struct tree *tree)
     tree->walk_is_known = false;
 }
 
-void tree_spare(struct tree *tree, pid_t pid)
+void tree_exclude(struct tree *tree, pid_t pid)
 {
     pids_add(&tree->excluded, pid);
 }
@@ -323,10 +323,11 @@ static bool is_stopped(pid_t pid)
     struct hf_proc_about about;
 
     return hf_proc_about(pid, &about) &&
-           (about.state == 'T' || (about.state == 'D' && proc_is_to_stop(pid)));
+           (about.state == 'T' ||
+            (about.state == 'D' && proc_is_stopping(pid)));
 }
 
-void tree_wake(struct tree *tree)
+void tree_resume(struct tree *tree)
 {
     struct pids all = {.list = NULL};
 

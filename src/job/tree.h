@@ -24,7 +24,7 @@
 struct tree {
     struct cgroup cgroup; /* its fd is -1 if the job has no cgroup */
     /* Our children that are not part of the job: those that lockrun already had
-     * when it started, and those passed to tree_spare. */
+     * when it started, and those passed to tree_exclude. */
     struct pids excluded;
     /* The guardian, which is our child but not part of the job; 0 if there is
      * none. */
@@ -59,7 +59,7 @@ void tree_clear(struct tree *tree);
 void tree_take_over(struct tree *tree);
 /* Declares that the child `pid` is not part of the job, so that it is neither
  * signalled nor waited for. */
-void tree_spare(struct tree *tree, pid_t pid);
+void tree_exclude(struct tree *tree, pid_t pid);
 /* Sets the command's process. The process must not have been reaped yet,
  * because its pid could otherwise have been reused. */
 void tree_set_job(struct tree *tree, pid_t job);
@@ -127,7 +127,7 @@ bool tree_signal_one(struct tree *tree, pid_t pid, int number);
  * to signal it. */
 bool tree_signal_job(struct tree *tree, int number);
 /* Resumes stopped and frozen processes. */
-void tree_wake(struct tree *tree);
+void tree_resume(struct tree *tree);
 /*
  * Sends SIGKILL to all processes of the job. Call this repeatedly until
  * tree_is_gone, to reach processes that were created in the meantime.

@@ -391,9 +391,9 @@ static void describe_holder(const char *note, struct hf_holder *holder)
     snprintf(holder->program, sizeof(holder->program), "%s",
              program_invocation_name);
     snprintf(holder->note, sizeof(holder->note), "%s", note ? note : "");
-    hf_utf8_mend(holder->host);
-    hf_utf8_mend(holder->program);
-    hf_utf8_mend(holder->note);
+    hf_utf8_replace_invalid(holder->host);
+    hf_utf8_replace_invalid(holder->program);
+    hf_utf8_replace_invalid(holder->note);
 }
 
 /*

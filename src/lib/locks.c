@@ -346,7 +346,7 @@ static void handle_grant(struct hf_lock *lock)
     lock->hold.token = request->out.acquire.token;
     memcpy(lock->hold.grant, request->out.acquire.grant, HF_GRANT_ID_SIZE);
     if (session->stage != OPEN ||
-        hf_lease_is_old(&session->lease, now_of(lock->locks)))
+        hf_lease_needs_renewal(&session->lease, now_of(lock->locks)))
         lock->stage = VERIFYING;
     else
         mark_held(lock);
@@ -481,7 +481,7 @@ static void check_hold(struct hf_lock *lock)
             mark_lost(lock, now, NULL);
     } else if (!lock->listed->is_held) {
         restart_acquisition(lock);
-    } else if (!hf_lease_is_old(&lock->session->lease, now)) {
+    } else if (!hf_lease_needs_renewal(&lock->session->lease, now)) {
         mark_held(lock);
     } else if (++lock->delays >= DELAYS_MAX) {
         (void)hf_error_set(&error, HF_ERR_OVERLOADED,
@@ -507,7 +507,7 @@ static void renewal_answered(struct hf_locks *locks, struct session *session)
         end_session(locks, session, now, NULL);
     } else if (request->revoked) {
         (void)hf_lease_revoke(&session->lease, now);
-        end_session(locks, session, hf_lease_judge_at(&session->lease),
+        end_session(locks, session, hf_lease_next_deadline(&session->lease),
                     &request->error);
     } else if (request->answer != HF_ANSWER_DONE) {
         (void)hf_lease_failed(&session->lease, now);
@@ -528,7 +528,7 @@ static void renewal_answered(struct hf_locks *locks, struct session *session)
 static void check_deadline(struct hf_locks *locks, struct session *session)
 {
     if (session->stage == OPEN &&
-        hf_lease_judge(&session->lease, now_of(locks)))
+        hf_lease_check_deadline(&session->lease, now_of(locks)))
         end_session(locks, session, HF_TIME_NEVER, NULL);
 }
 
@@ -581,7 +581,7 @@ static void renew(struct hf_locks *locks, struct session *session)
         }
     }
     request->session = session->ref;
-    request->needed_by = hf_lease_judge_at(&session->lease);
+    request->needed_by = hf_lease_next_deadline(&session->lease);
     hf_lease_sent(&session->lease);
     submit(locks, &session->call);
 }
@@ -774,7 +774,7 @@ struct hf_time hf_locks_wake_at(const struct hf_locks *locks)
          session = session->next) {
         if (session->stage == OPEN)
             at = hf_time_min(hf_time_min(at, session->lease.renew_at),
-                             hf_lease_judge_at(&session->lease));
+                             hf_lease_next_deadline(&session->lease));
     }
     for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
         if (waits_to_send(lock))

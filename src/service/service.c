@@ -124,15 +124,16 @@ bool hf_service_has_session(const struct hf_service *service,
     return hf_core_has_session(service->core, request);
 }
 
-void hf_service_aside(struct hf_service *service,
-                      struct hf_store_request *request, struct hf_time now)
+void hf_service_submit_direct(struct hf_service *service,
+                              struct hf_store_request *request,
+                              struct hf_time now)
 {
     hf_assert(!service->aside);
     service->aside = request;
     hf_store_submit(service->store, request, now);
 }
 
-bool hf_service_has_aside(const struct hf_service *service)
+bool hf_service_has_direct(const struct hf_service *service)
 {
     return service->aside != NULL;
 }

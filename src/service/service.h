@@ -63,11 +63,12 @@ struct hf_stamp hf_service_stamp(const struct hf_service *service);
 /*
  * Send the caller's own request directly to the store, bypassing the core. Only
  * one such request may be outstanding. Its answer is filled in during a call of
- * hf_service_next, and hf_service_has_aside returns true until then.
+ * hf_service_next, and hf_service_has_direct returns true until then.
  */
-void hf_service_aside(struct hf_service *service,
-                      struct hf_store_request *request, struct hf_time now);
-bool hf_service_has_aside(const struct hf_service *service);
+void hf_service_submit_direct(struct hf_service *service,
+                              struct hf_store_request *request,
+                              struct hf_time now);
+bool hf_service_has_direct(const struct hf_service *service);
 
 /*
  * Return a descriptor that becomes readable when hf_service_next has work, or

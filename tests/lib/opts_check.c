@@ -113,7 +113,7 @@ static enum hf_err check_row(const struct check *check,
         return bad(check, row, "the type of the member does not match");
     if (!range_is_right(row))
         return bad(check, row, "least, most or words do not match the kind");
-    if (hf_offer_asked(row->offer) && !check->tool->completer)
+    if (hf_offer_completer_word(row->offer) && !check->tool->completer)
         return bad(check, row, "the tool has no completer");
     if (hf_opt_takes_value(row) != (row->argument != NULL))
         return bad(check, row,
@@ -229,7 +229,7 @@ static enum hf_err check_command(const struct check *check,
          command->operands_most < command->operands_least) ||
         (command->operands_most == 0) != (command->operands == NULL))
         return bad(check, &shown, "`operands` and their number do not match");
-    if (hf_offer_asked(command->offer) && !check->tool->completer)
+    if (hf_offer_completer_word(command->offer) && !check->tool->completer)
         return bad(check, &shown, "the tool has no completer");
     for (const struct hf_command *c = check->tool->commands; c < command; c++) {
         if (c->id == command->id)

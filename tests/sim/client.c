@@ -342,21 +342,21 @@ static void must_die(struct sim_run *run, struct sim_process *process,
 }
 
 static void is_over(struct sim_run *run, struct sim_client *client,
-                    enum hf_news news)
+                    enum hf_session_event news)
 {
     struct sim_process *process = client->process;
 
     switch (news) {
-    case HF_NEWS_BUSY:
+    case HF_SESSION_BUSY:
         run->counts.busy++;
         sim_say(run, "%s busy", sim_process_name(process));
         break;
-    case HF_NEWS_FAILED:
+    case HF_SESSION_FAILED:
         run->counts.failed++;
         sim_say(run, "%s failed: %s", sim_process_name(process),
                 hf_session_error(process->session)->text);
         break;
-    case HF_NEWS_RELEASED:
+    case HF_SESSION_RELEASED:
         sim_say(run, "%s released%s", sim_process_name(process),
                 hf_session_error(process->session)->code ? ", perhaps" : "");
         if (!hf_session_error(process->session)->code)
@@ -370,43 +370,43 @@ static void is_over(struct sim_run *run, struct sim_client *client,
 }
 
 static void hear(struct sim_run *run, struct sim_client *client,
-                 enum hf_news news, struct hf_time now)
+                 enum hf_session_event news, struct hf_time now)
 {
     struct sim_process *process = client->process;
 
     switch (news) {
-    case HF_NEWS_NONE:
+    case HF_SESSION_NO_EVENT:
         break;
-    case HF_NEWS_READY:
+    case HF_SESSION_READY:
         want_key(run, process, now);
         break;
-    case HF_NEWS_GRANTED:
+    case HF_SESSION_GRANTED:
         was_granted(run, process, now);
         break;
-    case HF_NEWS_PLACE_LOST:
+    case HF_SESSION_PLACE_LOST:
         run->counts.places_lost++;
         process->rejoined = true;
         sim_say(run, "%s lost its place in the queue",
                 sim_process_name(process));
         break;
-    case HF_NEWS_DOUBT:
+    case HF_SESSION_DOUBT:
         run->counts.doubts++;
         sim_say(run, "%s in doubt: %s", sim_process_name(process),
                 hf_session_error(process->session)->text);
         break;
-    case HF_NEWS_RENEWED:
+    case HF_SESSION_RENEWED:
         sim_say(run, "%s is no longer in doubt", sim_process_name(process));
         break;
-    case HF_NEWS_TERM:
+    case HF_SESSION_TERM:
         must_end(run, process);
         break;
-    case HF_NEWS_KILL:
+    case HF_SESSION_KILL:
         must_die(run, process, now);
         break;
-    case HF_NEWS_BUSY:
-    case HF_NEWS_RELEASED:
-    case HF_NEWS_ENDED:
-    case HF_NEWS_FAILED:
+    case HF_SESSION_BUSY:
+    case HF_SESSION_RELEASED:
+    case HF_SESSION_ENDED:
+    case HF_SESSION_FAILED:
         is_over(run, client, news);
         break;
     }
@@ -473,7 +473,7 @@ static void process_turn(struct sim_run *run, struct sim_client *client)
 {
     struct sim_process *process = client->process;
     struct hf_time now = read_clock(run, client->index);
-    enum hf_news news;
+    enum hf_session_event news;
 
     while (client->process == process && !run->broken &&
            (news = hf_session_next(process->session, now, sim_wall(run)))) {

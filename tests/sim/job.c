@@ -104,12 +104,12 @@ struct hf_time sim_writes_wake_at(const struct sim_run *run)
 static void arrive(struct sim_run *run, const struct sim_write *write)
 {
     struct hf_fence_mark *mark = &run->marks[write->key];
-    struct hf_fence_claim claim = {.token = write->token};
+    struct hf_fence_holder claim = {.token = write->token};
     uint64_t before = mark->token;
     bool taken;
 
     memcpy(claim.grant, write->session, sizeof(write->session));
-    taken = !hf_fence_verdict_error(hf_fence_judge(mark, &claim));
+    taken = !hf_fence_verdict_error(hf_fence_decide(mark, &claim));
     if (taken)
         hf_fence_raise(mark, &claim);
 

@@ -299,16 +299,16 @@ static void names_fit_whole_or_with_a_star(void **state)
     static const char names[] = "unix:1000 unix:alice group:27 cert:web12";
 
     (void)state;
-    assert_true(hf_class_names("unix:alice", names));
-    assert_true(hf_class_names("unix:bob group:27", names));
-    assert_true(hf_class_names("cert:web*", names));
-    assert_true(hf_class_names("*", names));
-    assert_false(hf_class_names("unix:ali", names));
-    assert_false(hf_class_names("unix:alices", names));
-    assert_false(hf_class_names("group:2", names));
-    assert_false(hf_class_names("cert:web1", names));
-    assert_false(hf_class_names("", names));
-    assert_false(hf_class_names("*", ""));
+    assert_true(hf_names_match("unix:alice", names));
+    assert_true(hf_names_match("unix:bob group:27", names));
+    assert_true(hf_names_match("cert:web*", names));
+    assert_true(hf_names_match("*", names));
+    assert_false(hf_names_match("unix:ali", names));
+    assert_false(hf_names_match("unix:alices", names));
+    assert_false(hf_names_match("group:2", names));
+    assert_false(hf_names_match("cert:web1", names));
+    assert_false(hf_names_match("", names));
+    assert_false(hf_names_match("*", ""));
 }
 
 int main(void)

@@ -77,7 +77,7 @@ static void make_folder(struct bed *bed)
 
 /* ---- a client, step by step ---------------------------------------------- */
 
-static enum hf_news next(struct client *client)
+static enum hf_session_event next(struct client *client)
 {
     return hf_session_next(client->session, client->fake->steady,
                            client->fake->wall);
@@ -128,35 +128,35 @@ static bool hear(struct client *client)
     const struct hf_session_want want = {.key = KEY};
 
     switch (next(client)) {
-    case HF_NEWS_NONE:
+    case HF_SESSION_NO_EVENT:
         return false;
-    case HF_NEWS_READY:
+    case HF_SESSION_READY:
         hf_session_acquire(client->session, &want, client->fake->steady,
                            client->fake->wall);
         return true;
-    case HF_NEWS_GRANTED:
+    case HF_SESSION_GRANTED:
         client->is_granted = true;
         client->token = hf_session_token(client->session);
         return true;
-    case HF_NEWS_TERM:
-    case HF_NEWS_KILL:
+    case HF_SESSION_TERM:
+    case HF_SESSION_KILL:
         client->is_lost = true;
         client->error = *hf_session_error(client->session);
         return true;
-    case HF_NEWS_FAILED:
+    case HF_SESSION_FAILED:
         client->error = *hf_session_error(client->session);
         is_told(client);
         client->is_over = true;
         return true;
-    case HF_NEWS_BUSY:
-    case HF_NEWS_RELEASED:
-    case HF_NEWS_ENDED:
+    case HF_SESSION_BUSY:
+    case HF_SESSION_RELEASED:
+    case HF_SESSION_ENDED:
         client->error = *hf_session_error(client->session);
         client->is_over = true;
         return true;
-    case HF_NEWS_PLACE_LOST:
-    case HF_NEWS_DOUBT:
-    case HF_NEWS_RENEWED:
+    case HF_SESSION_PLACE_LOST:
+    case HF_SESSION_DOUBT:
+    case HF_SESSION_RENEWED:
         return true;
     }
     return false;

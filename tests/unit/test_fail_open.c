@@ -7,7 +7,7 @@ static void only_the_absence_of_an_answer_opens_a_class(void **state)
 {
     (void)state;
     for (enum hf_err code = HF_ERR_OK; code < HF_ERR_COUNT; code++)
-        assert_int_equal(hf_failure_of(code) == HF_FAILURE_NOBODY_DECIDES,
+        assert_int_equal(hf_failure_of(code) == HF_FAILURE_OUTAGE,
                          code == HF_ERR_UNAVAILABLE);
 }
 
@@ -20,7 +20,7 @@ static void another_shard_map_is_a_no(void **state)
 
     (void)state;
     assert_int_not_equal(hf_map_check(&config, &record, &error), HF_ERR_OK);
-    assert_int_equal(hf_failure_of(error.code), HF_FAILURE_NO);
+    assert_int_equal(hf_failure_of(error.code), HF_FAILURE_REFUSED);
 }
 
 int main(void)

@@ -232,33 +232,34 @@ static void sleep_until(int64_t until)
 }
 
 /* The first news that matter to the job; NONE if there are none for `span`. */
-static enum hf_news run(int64_t span)
+static enum hf_session_event run(int64_t span)
 {
     const struct hf_session_want want = {.key = "t/n/k",
                                          .wait_ms = world.free_at};
 
     for (int64_t until = world.now + span; world.now < until;) {
-        enum hf_news news = hf_session_next(world.session, now(), wall);
+        enum hf_session_event news =
+            hf_session_next(world.session, now(), wall);
 
-        if (news == HF_NEWS_READY) {
+        if (news == HF_SESSION_READY) {
             world.renewed_at = world.now;
             hf_session_acquire(world.session, &want, now(), wall);
-        } else if (news == HF_NEWS_NONE) {
+        } else if (news == HF_SESSION_NO_EVENT) {
             sleep_until(until);
-        } else if (news != HF_NEWS_DOUBT && news != HF_NEWS_RENEWED) {
+        } else if (news != HF_SESSION_DOUBT && news != HF_SESSION_RENEWED) {
             return news;
         }
         /* Safety: an answer counts from when its own attempt was sent. */
         assert_true(hf_session_deadline(world.session)->sent_at.ns <=
                     hf_span_ms(world.renewed_at).ns);
     }
-    return HF_NEWS_NONE;
+    return HF_SESSION_NO_EVENT;
 }
 
 static void hold(size_t addresses, int64_t ttl)
 {
     begin(addresses, ttl);
-    assert_int_equal(run(ttl), HF_NEWS_GRANTED);
+    assert_int_equal(run(ttl), HF_SESSION_GRANTED);
 }
 
 static void ask(struct hf_request *request)
@@ -283,7 +284,7 @@ static void J11_a_job_survives_slow_answers(void **state)
             for (int tenth = 1; tenth <= 10; tenth++) {
                 hold(addresses, row->ttl);
                 world.delay = row->delay * tenth / 10;
-                assert_int_equal(run(5 * row->ttl), HF_NEWS_NONE);
+                assert_int_equal(run(5 * row->ttl), HF_SESSION_NO_EVENT);
             }
         }
     }
@@ -294,11 +295,11 @@ static void answers_of_ten_seconds_cost_no_extra_requests(void **state)
     (void)state;
     begin(2, 60000);
     world.delay = 10000;
-    assert_int_equal(run(60000), HF_NEWS_GRANTED);
+    assert_int_equal(run(60000), HF_SESSION_GRANTED);
     world.requests[0] = world.requests[1] = 0;
-    assert_int_equal(run(600000), HF_NEWS_NONE);
+    assert_int_equal(run(600000), HF_SESSION_NO_EVENT);
     hf_session_release(world.session, now(), wall);
-    assert_int_equal(run(60000), HF_NEWS_RELEASED);
+    assert_int_equal(run(60000), HF_SESSION_RELEASED);
     assert_int_equal(hf_session_error(world.session)->code, HF_ERR_OK);
     assert_int_equal(world.requests[0], 31);
     assert_int_equal(world.requests[1], 0);
@@ -313,7 +314,7 @@ static void a_job_survives_a_blackout_at_any_moment(void **state)
                 hold(addresses, row->ttl);
                 world.dark_from = world.now + row->ttl * moment / 150;
                 world.dark_until = world.dark_from + row->blackout;
-                assert_int_equal(run(2 * row->ttl), HF_NEWS_NONE);
+                assert_int_equal(run(2 * row->ttl), HF_SESSION_NO_EVENT);
             }
         }
     }
@@ -326,14 +327,14 @@ static void without_answers_the_job_ends_on_time(void **state)
     world.faults[0] = SILENT;
     world.faults[1] = REFUSES;
     world.faults[2] = BAD_GATEWAY;
-    assert_int_equal(run(64000), HF_NEWS_TERM);
+    assert_int_equal(run(64000), HF_SESSION_TERM);
     assert_int_equal(world.now, world.renewed_at + 53500);
     assert_true(hf_session_in_doubt(world.session));
     assert_string_equal(hf_session_error(world.session)->text,
                         "the arbiter at A does not answer; cannot reach the "
                         "arbiter at B: refused; C: a proxy answered with "
                         "status 502, since it gets no answer from the arbiter");
-    assert_int_equal(run(64000), HF_NEWS_KILL);
+    assert_int_equal(run(64000), HF_SESSION_KILL);
     assert_int_equal(world.now, world.renewed_at + 63500);
 }
 
@@ -343,9 +344,9 @@ static void a_client_stays_with_the_address_that_answered(void **state)
     for (enum fault fault = REFUSES; fault <= OVERLOADED; fault++) {
         hold(3, 60000);
         world.faults[0] = fault;
-        assert_int_equal(run(30000), HF_NEWS_NONE);
+        assert_int_equal(run(30000), HF_SESSION_NO_EVENT);
         world.faults[0] = WORKS;
-        assert_int_equal(run(600000), HF_NEWS_NONE);
+        assert_int_equal(run(600000), HF_SESSION_NO_EVENT);
         assert_int_equal(world.requests[0], 3);
         assert_int_equal(world.requests[2], 0);
     }
@@ -360,7 +361,7 @@ static void J15_no_error_of_a_proxy_hides_the_next_address(void **state)
         hold(2, 60000);
         world.faults[0] = BAD_GATEWAY;
         world.proxy_status = *status;
-        assert_int_equal(run(120000), HF_NEWS_NONE);
+        assert_int_equal(run(120000), HF_SESSION_NO_EVENT);
     }
 }
 
@@ -369,10 +370,10 @@ static void a_job_leaves_a_cut_off_arbiter_behind_a_balancer(void **state)
     (void)state;
     hold(1, 60000);
     world.faults[0] = CUT_OFF;
-    assert_int_equal(run(120000), HF_NEWS_NONE);
+    assert_int_equal(run(120000), HF_SESSION_NO_EVENT);
     assert_false(world.http.reconnects[0]);
     world.faults[0] = OVERLOADED;
-    assert_int_equal(run(25000), HF_NEWS_NONE);
+    assert_int_equal(run(25000), HF_SESSION_NO_EVENT);
     assert_false(world.http.reconnects[0]);
 }
 
@@ -401,10 +402,10 @@ static void J16_a_waiter_leaves_a_silent_arbiter(void **state)
     (void)state;
     begin(2, 60000);
     world.free_at = START + 101000;
-    assert_int_equal(run(101000), HF_NEWS_NONE);
+    assert_int_equal(run(101000), HF_SESSION_NO_EVENT);
     assert_int_equal(world.requests[1], 0);
     world.faults[0] = SILENT;
-    assert_int_equal(run(14000), HF_NEWS_GRANTED);
+    assert_int_equal(run(14000), HF_SESSION_GRANTED);
 }
 
 static void an_approval_is_never_sent_twice(void **state)
@@ -427,7 +428,7 @@ static void J17_a_refusal_outweighs_a_dead_address(void **state)
             begin(2, 60000);
             world.faults[full] = OVERLOADED;
             world.faults[!full] = fault;
-            assert_int_equal(run(60000), HF_NEWS_FAILED);
+            assert_int_equal(run(60000), HF_SESSION_FAILED);
             assert_int_equal(hf_session_error(world.session)->code,
                              HF_ERR_OVERLOADED);
             /* No more often than Retry-After says, and once at the end. */
@@ -445,7 +446,7 @@ static void J17_a_proxy_that_refuses_is_no_outage(void **state)
         begin(1, 60000);
         world.faults[0] = BAD_GATEWAY;
         world.proxy_status = *status;
-        assert_int_equal(run(60000), HF_NEWS_FAILED);
+        assert_int_equal(run(60000), HF_SESSION_FAILED);
         assert_int_not_equal(hf_session_error(world.session)->code,
                              HF_ERR_UNAVAILABLE);
     }
@@ -456,7 +457,7 @@ static void a_401_is_tried_again_on_a_new_connection(void **state)
     (void)state;
     begin(1, 60000);
     world.faults[0] = OLD_CERTIFICATE;
-    assert_int_equal(run(60000), HF_NEWS_GRANTED);
+    assert_int_equal(run(60000), HF_SESSION_GRANTED);
 }
 
 static void a_job_that_can_never_start_gives_up_its_key(void **state)
@@ -464,7 +465,7 @@ static void a_job_that_can_never_start_gives_up_its_key(void **state)
     (void)state;
     begin(1, 6000);
     world.delay = 2500;
-    assert_int_equal(run(60000), HF_NEWS_FAILED);
+    assert_int_equal(run(60000), HF_SESSION_FAILED);
 }
 
 static void a_job_leaves_an_arbiter_that_is_too_slow_to_start_it(void **state)
@@ -472,11 +473,11 @@ static void a_job_leaves_an_arbiter_that_is_too_slow_to_start_it(void **state)
     (void)state;
     begin(2, 6000);
     world.delay = 2100;
-    assert_int_equal(run(2200), HF_NEWS_NONE);
+    assert_int_equal(run(2200), HF_SESSION_NO_EVENT);
     world.first_delay = world.delay;
     world.delay = 1;
     world.http.endpoints.current = 0;
-    assert_int_equal(run(60000), HF_NEWS_GRANTED);
+    assert_int_equal(run(60000), HF_SESSION_GRANTED);
 }
 
 static void the_backoff_doubles_and_has_jitter(void **state)

@@ -57,7 +57,7 @@ static enum hf_err put(struct fixture *fixture, enum how how, uint64_t token,
                        const char *grant, const char *text,
                        struct hf_error *error)
 {
-    struct hf_fence_claim claim = {.token = token};
+    struct hf_fence_holder claim = {.token = token};
     struct hf_fence_file file;
     enum hf_err err;
     int input = input_of(text);
@@ -128,9 +128,9 @@ static void look(struct fixture *fixture, struct hf_fence_file_status *status)
 {
     struct hf_error error;
 
-    assert_int_equal(
-        hf_fence_file_look(&fixture->fake.sys, fixture->path, status, &error),
-        HF_ERR_OK);
+    assert_int_equal(hf_fence_file_read_status(&fixture->fake.sys,
+                                               fixture->path, status, &error),
+                     HF_ERR_OK);
 }
 
 static void a_file_is_replaced_by_a_token_that_is_not_lower(void **state)
@@ -187,7 +187,7 @@ static void a_writer_that_gets_stale_while_reading_is_refused(void **state)
 {
     struct fixture fixture;
     struct hf_error error;
-    struct hf_fence_claim slow = {.token = 5, .grant = "a"};
+    struct hf_fence_holder slow = {.token = 5, .grant = "a"};
     struct hf_fence_file file;
     int input = input_of("slow");
 
@@ -320,7 +320,7 @@ static void no_kill_leaves_a_partial_write(void **state)
 static enum hf_err get(struct fixture *fixture, uint64_t token, char found[256],
                        struct hf_error *error)
 {
-    const struct hf_fence_claim claim = {.token = token, .grant = "d"};
+    const struct hf_fence_holder claim = {.token = token, .grant = "d"};
     int fd = -1;
     enum hf_err err = hf_fence_file_read(&fixture->fake.sys, fixture->path,
                                          &claim, &fd, error);

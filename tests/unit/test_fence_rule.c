@@ -39,9 +39,9 @@ static void tokens_are_strict_decimals_from_one_to_the_largest(void **state)
     while (read_line(table, line, sizeof(line))) {
         char *tab = strchr(line, '\t');
         struct hf_fence_words words = {.token = tab ? tab + 1 : ""};
-        struct hf_fence_claim claim = {0};
+        struct hf_fence_holder claim = {0};
         struct hf_error error = {HF_ERR_OK, ""};
-        enum hf_err err = hf_fence_claim_make(&words, &claim, &error);
+        enum hf_err err = hf_fence_holder_make(&words, &claim, &error);
 
         assert_non_null(tab);
         *tab = '\0';
@@ -62,11 +62,12 @@ static void tokens_are_strict_decimals_from_one_to_the_largest(void **state)
 static void a_line_end_is_no_part_of_a_token(void **state)
 {
     struct hf_fence_words words = {.env_token = "7\n"};
-    struct hf_fence_claim claim = {0};
+    struct hf_fence_holder claim = {0};
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
+                     HF_ERR_USAGE);
     assert_null(strchr(error.text, '\n'));
 }
 
@@ -90,7 +91,7 @@ static void marks_and_tokens_are_compared_as_in_the_table(void **state)
     (void)state;
     while (read_line(table, line, sizeof(line))) {
         struct hf_fence_mark mark = {0};
-        struct hf_fence_claim claim = {0};
+        struct hf_fence_holder claim = {0};
         struct hf_error error = {HF_ERR_OK, ""};
         enum hf_fence_verdict verdict;
         char *rest = line;
@@ -102,7 +103,7 @@ static void marks_and_tokens_are_compared_as_in_the_table(void **state)
         snprintf(claim.grant, sizeof(claim.grant), "%s", word(&rest));
         snprintf(claim.key, sizeof(claim.key), "%s", word(&rest));
         claim.strict = word(&rest)[0] != '\0';
-        verdict = hf_fence_judge(&mark, &claim);
+        verdict = hf_fence_decide(&mark, &claim);
         assert_string_equal(hf_fence_verdict_name(verdict), word(&rest));
         assert_int_equal(hf_fence_check(&mark, &claim, "it", &error),
                          hf_fence_verdict_error(verdict));
@@ -110,7 +111,7 @@ static void marks_and_tokens_are_compared_as_in_the_table(void **state)
         if (!hf_fence_verdict_error(verdict)) {
             hf_fence_raise(&mark, &claim);
             claim.strict = false;
-            assert_int_equal(hf_fence_judge(&mark, &claim), HF_FENCE_SAME);
+            assert_int_equal(hf_fence_decide(&mark, &claim), HF_FENCE_SAME);
         }
         rows++;
     }
@@ -121,22 +122,22 @@ static void marks_and_tokens_are_compared_as_in_the_table(void **state)
 static void a_resource_may_move_to_another_key(void **state)
 {
     struct hf_fence_mark mark = {5, "a", "t/n/old"};
-    struct hf_fence_claim claim = {.token = 6, .grant = "b", .key = "t/n/new"};
+    struct hf_fence_holder claim = {.token = 6, .grant = "b", .key = "t/n/new"};
 
     (void)state;
     claim.rekey = true;
-    assert_int_equal(hf_fence_judge(&mark, &claim), HF_FENCE_RAISED);
+    assert_int_equal(hf_fence_decide(&mark, &claim), HF_FENCE_RAISED);
     hf_fence_raise(&mark, &claim);
     assert_string_equal(mark.key, "t/n/new");
     claim.token = 5;
     claim.rekey = true;
-    assert_int_equal(hf_fence_judge(&mark, &claim), HF_FENCE_STALE);
+    assert_int_equal(hf_fence_decide(&mark, &claim), HF_FENCE_STALE);
 }
 
 static void without_a_key_the_mark_keeps_its_own(void **state)
 {
     struct hf_fence_mark mark = {5, "a", "t/n/k"};
-    struct hf_fence_claim claim = {.token = 6, .grant = "b"};
+    struct hf_fence_holder claim = {.token = 6, .grant = "b"};
 
     (void)state;
     hf_fence_raise(&mark, &claim);
@@ -148,28 +149,28 @@ static void without_a_key_the_mark_keeps_its_own(void **state)
 static void without_a_token_the_message_names_likely_causes(void **state)
 {
     struct hf_fence_words words = {.env_token = ""};
-    struct hf_fence_claim claim = {0};
+    struct hf_fence_holder claim = {0};
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error),
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
                      HF_ERR_NO_TOKEN);
     assert_non_null(strstr(error.text, "LOCK_TOKEN"));
     assert_non_null(strstr(error.text, "sudo"));
     assert_non_null(strstr(error.text, "ssh"));
     assert_non_null(strstr(error.text, "docker exec"));
     words.env_token = NULL;
-    assert_int_equal(hf_fence_claim_make(&words, &claim, NULL),
+    assert_int_equal(hf_fence_holder_make(&words, &claim, NULL),
                      HF_ERR_NO_TOKEN);
 }
 
 /* "" means no ID. */
 static void expect_grant(struct hf_fence_words words, const char *grant)
 {
-    struct hf_fence_claim claim = {0};
+    struct hf_fence_holder claim = {0};
     struct hf_error error;
 
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_OK);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error), HF_ERR_OK);
     assert_string_equal(claim.grant, grant);
 }
 
@@ -202,7 +203,7 @@ static void the_session_is_only_used_with_its_own_token(void **state)
 static void ids_have_an_alphabet_and_a_length(void **state)
 {
     struct hf_fence_words words = {.token = "7"};
-    struct hf_fence_claim claim = {0};
+    struct hf_fence_holder claim = {0};
     struct hf_error error;
     char grant[HF_FENCE_GRANT_SIZE + 1];
 
@@ -210,33 +211,38 @@ static void ids_have_an_alphabet_and_a_length(void **state)
     memset(grant, 'x', sizeof(grant));
     grant[HF_FENCE_GRANT_SIZE] = '\0';
     words.grant = grant;
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
+                     HF_ERR_USAGE);
     grant[HF_FENCE_GRANT_MAX] = '\0';
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_OK);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error), HF_ERR_OK);
     words.grant = "a b";
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
+                     HF_ERR_USAGE);
     words.grant = "a'b";
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
+                     HF_ERR_USAGE);
 }
 
 static void keys_are_checked_and_names_completed(void **state)
 {
     struct hf_fence_words words = {.token = "7", .env_key = "t/n/k"};
-    struct hf_fence_claim claim = {0};
+    struct hf_fence_holder claim = {0};
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_OK);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error), HF_ERR_OK);
     assert_string_equal(claim.key, "t/n/k");
     words.key = "orders";
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_OK);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error), HF_ERR_OK);
     assert_string_equal(claim.key, HF_KEY_DEFAULT_HOME "/orders");
     words.key = "a//b";
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
+                     HF_ERR_USAGE);
     assert_non_null(strstr(error.text, "--key"));
     words.key = NULL;
     words.env_key = "a";
-    assert_int_equal(hf_fence_claim_make(&words, &claim, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
+                     HF_ERR_USAGE);
     assert_non_null(strstr(error.text, "LOCK_KEY"));
 }
 

@@ -383,17 +383,17 @@ static void ask_who(void)
     sys.wall = read_wall;
     name_key(key, source.key);
     REQUIRE(!hf_source_read(&source, &error));
-    answer = hf_who_verdict(&source);
-    REQUIRE(answer != (is_held ? HF_VERDICT_FREE : HF_VERDICT_HELD));
-    for (size_t i = 0; answer == HF_VERDICT_HELD && i < spans.found.count; i++)
+    answer = hf_who_decide(&source);
+    REQUIRE(answer != (is_held ? HF_WHO_FREE : HF_WHO_HELD));
+    for (size_t i = 0; answer == HF_WHO_HELD && i < spans.found.count; i++)
         REQUIRE(!spans.found.list[i].token ||
                 spans.found.list[i].token == around.before->token);
     if (around.before && is_intact(around.before) &&
         (is_held ||
          (around.after && is_intact(around.after) &&
           !touches_loss(around.before->until_ms, around.after->since_ms))))
-        REQUIRE(answer != HF_VERDICT_UNKNOWN);
-    model.certain_answers += answer != HF_VERDICT_UNKNOWN;
+        REQUIRE(answer != HF_WHO_UNKNOWN);
+    model.certain_answers += answer != HF_WHO_UNKNOWN;
     hf_spans_clear(&spans);
 }
 

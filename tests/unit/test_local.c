@@ -29,8 +29,8 @@ static struct hf_transport *open_over(struct bed *bed, bool read_only)
     struct hf_transport *transport;
 
     assert_non_null(store);
-    transport = hf_local_over(&bed->fake.sys, store, bed->folder,
-                              "/somewhere/lock.db", read_only);
+    transport = hf_local_new(&bed->fake.sys, store, bed->folder,
+                             "/somewhere/lock.db", read_only);
     assert_non_null(transport);
     return transport;
 }
@@ -174,7 +174,7 @@ static void an_age_needs_no_clock_of_another_host(void **state)
 
     assert_non_null(store);
     store->traits.local = false;
-    remote = hf_local_over(&bed->fake.sys, store, NULL, NULL, false);
+    remote = hf_local_new(&bed->fake.sys, store, NULL, NULL, false);
     assert_non_null(remote);
     get_key(bed, &open, &acquire);
     assert_int_equal(age_ms(bed, bed->transport), 0);
@@ -319,8 +319,8 @@ static void without_memory_the_caller_keeps_the_store(void **state)
     assert_non_null(store);
     for (n = 1;; n++) {
         nth_malloc_fail(n);
-        transport = hf_local_over(&bed->fake.sys, store, bed->folder,
-                                  "/somewhere/lock.db", false);
+        transport = hf_local_new(&bed->fake.sys, store, bed->folder,
+                                 "/somewhere/lock.db", false);
         if (!nth_malloc_end())
             break;
         assert_null(transport);

@@ -65,7 +65,7 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
     return true;
 }
 
-bool proc_is_to_stop(pid_t pid)
+bool proc_is_stopping(pid_t pid)
 {
     assert_int_equal(pid, listed);
     return false;
@@ -166,7 +166,7 @@ static void a_process_with_a_reused_pid_gets_no_signal(void **state_)
     tree_signal(&tree, SIGTERM, TREE_ALL, &refused);
     tree_kill(&tree, &refused);
     state = 'T';
-    tree_wake(&tree);
+    tree_resume(&tree);
     lives(pid);
     assert_int_equal(refused.count, 0);
     tree_clear(&tree);
@@ -181,7 +181,7 @@ static void inherited_children_get_no_signal(void **state_)
 
     (void)state_;
     pid = plant(&tree, getpid());
-    tree_spare(&tree, pid);
+    tree_exclude(&tree, pid);
     tree_signal(&tree, SIGTERM, TREE_ALL, &refused);
     tree_kill(&tree, &refused);
     lives(pid);

@@ -345,7 +345,7 @@ static void variables_with_lockruns_pid_get_that_of_the_command(void **state)
 
     (void)state;
     activation_find(&activation, list, 4711);
-    activation_readdress(&activation, 1234567);
+    activation_set_pid(&activation, 1234567);
     assert_string_equal(list[0], "A=1");
     assert_string_equal(list[1], "LISTEN_PID=1234567");
     assert_string_equal(list[2], "LISTEN_FDS=2");
@@ -353,7 +353,7 @@ static void variables_with_lockruns_pid_get_that_of_the_command(void **state)
     assert_string_equal(list[4], "XLISTEN_PID=4711");
     assert_null(list[5]);
     /* Another command in its place, with a shorter pid. */
-    activation_readdress(&activation, 8);
+    activation_set_pid(&activation, 8);
     assert_string_equal(list[1], "LISTEN_PID=8");
     assert_string_equal(entries[1], "LISTEN_PID=4711");
 }
@@ -367,7 +367,7 @@ static void variables_with_another_pid_are_kept(void **state)
 
     (void)state;
     activation_find(&activation, list, 4711);
-    activation_readdress(&activation, 5);
+    activation_set_pid(&activation, 5);
     assert_int_equal(activation.count, 0);
     for (size_t i = 0; i < 4; i++)
         assert_ptr_equal(list[i], entries[i]);

@@ -61,7 +61,7 @@ static void those_who_matter_least_make_room(void **state)
             net_lab_answer(lab, exchange, "");
         if (i == 2 || i == 3) {
             waiting[i - 2] = exchange;
-            hf_exchange_may_wait(exchange, lab->now);
+            hf_exchange_mark_long_poll(exchange, lab->now);
         }
         net_lab_quiet(lab);
         if (i >= 4)
@@ -160,7 +160,7 @@ static void waiting_clients_leave_a_reserve(void **state)
         net_lab_send(fds[i], GET("/a"));
         exchange = net_lab_request(lab, "GET /a");
         first = first ? first : exchange;
-        hf_exchange_may_wait(exchange, lab->now);
+        hf_exchange_mark_long_poll(exchange, lab->now);
         if (i < 6)
             net_lab_quiet(lab);
     }

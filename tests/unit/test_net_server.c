@@ -504,13 +504,13 @@ static void sockets_can_be_handed_over(void **state)
     int fd;
 
     assert_int_equal(setenv("LISTEN_FDS", "2", 1), 0);
-    assert_int_equal(hf_server_handed(), 0);
+    assert_int_equal(hf_server_inherited_sockets(), 0);
     assert_null(getenv("LISTEN_FDS"));
     (void)snprintf(pid, sizeof(pid), "%d", (int)getpid());
     assert_int_equal(setenv("LISTEN_PID", pid, 1), 0);
     assert_int_equal(setenv("LISTEN_FDS", "2", 1), 0);
-    assert_int_equal(hf_server_handed(), 2);
-    assert_int_equal(hf_server_handed(), 0);
+    assert_int_equal(hf_server_inherited_sockets(), 2);
+    assert_int_equal(hf_server_inherited_sockets(), 0);
 
     net_lab_start(lab);
     /* Take the socket of one server for the other. */

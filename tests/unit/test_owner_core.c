@@ -16,8 +16,8 @@ static struct hf_transport *serve(struct owner_lab *lab)
 
     owner_open(lab);
     assert_int_equal(chmod(lab->folder, 0755), 0);
-    transport = hf_local_over(&lab->fake.sys, lab->store, lab->folder,
-                              lab->path, false);
+    transport =
+        hf_local_new(&lab->fake.sys, lab->store, lab->folder, lab->path, false);
     assert_non_null(transport);
     lab->store = NULL; /* the transport closes it */
     return transport;

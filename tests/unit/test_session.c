@@ -168,8 +168,8 @@ static void script_init(struct script *script, bool local)
 }
 
 /* The next event at `ms`, or NONE. */
-static enum hf_news at(struct script *script, struct hf_session *session,
-                       int64_t ms)
+static enum hf_session_event at(struct script *script,
+                                struct hf_session *session, int64_t ms)
 {
     script->now = (struct hf_time){ms * 1000000};
     return hf_session_next(session, script->now, wall);
@@ -184,10 +184,10 @@ static struct hf_session *holding(struct script *script)
     struct hf_session_want want = {.key = "t/n/k"};
     struct hf_session *session = hf_session_new(&script->transport, &options);
 
-    assert_int_equal(at(script, session, 0), HF_NEWS_READY);
+    assert_int_equal(at(script, session, 0), HF_SESSION_READY);
     hf_session_acquire(session, &want, script->now, wall);
-    assert_int_equal(at(script, session, 0), HF_NEWS_GRANTED);
-    assert_int_equal(at(script, session, 0), HF_NEWS_NONE);
+    assert_int_equal(at(script, session, 0), HF_SESSION_GRANTED);
+    assert_int_equal(at(script, session, 0), HF_SESSION_NO_EVENT);
     assert_int_equal(hf_session_token(session), 1234);
     /* The scripted session gets the TTL that it asked for. */
     assert_true(hf_session_deadline(session)->ttl.ns == INT64_C(6000000000));
@@ -213,9 +213,9 @@ static void renewal_is_asked_for_at_a_third_of_the_ttl(void **state)
     script_init(&script, true);
     session = holding(&script);
     assert_true(hf_session_wake_at(session).ns == INT64_C(2000000000));
-    assert_int_equal(at(&script, session, 1999), HF_NEWS_NONE);
+    assert_int_equal(at(&script, session, 1999), HF_SESSION_NO_EVENT);
     assert_int_equal(asked(&script, HF_REQUEST_RENEW), 0);
-    assert_int_equal(at(&script, session, 2000), HF_NEWS_NONE);
+    assert_int_equal(at(&script, session, 2000), HF_SESSION_NO_EVENT);
     assert_int_equal(asked(&script, HF_REQUEST_RENEW), 1);
     assert_true(hf_session_wake_at(session).ns == INT64_C(4000000000));
     hf_session_free(session, script.now, wall);
@@ -235,9 +235,9 @@ static void time_spent_in_a_call_counts_afterwards(void **state)
     script_init(&script, true);
     script.stands_for = hf_span_ms(5);
     session = hf_session_new(&script.transport, &options);
-    assert_int_equal(at(&script, session, 0), HF_NEWS_READY);
+    assert_int_equal(at(&script, session, 0), HF_SESSION_READY);
     hf_session_acquire(session, &want, script.latest, wall);
-    assert_int_equal(at(&script, session, 5), HF_NEWS_GRANTED);
+    assert_int_equal(at(&script, session, 5), HF_SESSION_GRANTED);
     assert_true(script.latest.ns == 15000000);
     assert_int_equal(
         hf_session_job(session, HF_PHASE_STARTED, "", script.latest, wall),
@@ -246,9 +246,9 @@ static void time_spent_in_a_call_counts_afterwards(void **state)
     /* A renewal that takes longer than its own deadline. */
     script.stands_for = hf_span_ms(7000);
     script.renewal = HF_ANSWER_FAILED;
-    assert_int_equal(at(&script, session, 2005), HF_NEWS_DOUBT);
+    assert_int_equal(at(&script, session, 2005), HF_SESSION_DOUBT);
     assert_true(script.latest.ns == INT64_C(9005000000));
-    assert_int_equal(at(&script, session, 9005), HF_NEWS_KILL);
+    assert_int_equal(at(&script, session, 9005), HF_SESSION_KILL);
     hf_session_free(session, script.latest, wall);
 }
 
@@ -275,7 +275,7 @@ static void setting_the_wall_clock_changes_no_deadline(void **state)
     for (size_t i = 0; i < sizeof(looks) / sizeof(looks[0]); i++) {
         script.now.ns = looks[i].ms * 1000000;
         assert_int_equal(hf_session_next(session, script.now, looks[i].wall),
-                         HF_NEWS_NONE);
+                         HF_SESSION_NO_EVENT);
         assert_int_equal(asked(&script, HF_REQUEST_RENEW), looks[i].renewals);
         assert_false(hf_session_in_doubt(session));
         assert_false(hf_session_is_lost(session));
@@ -298,15 +298,15 @@ static void failed_renewals_end_in_doubt_term_and_kill(void **state)
     script.renewal = HF_ANSWER_FAILED;
     for (ms = 0; ms < 7000 && !kill; ms++) {
         switch (at(&script, session, ms)) {
-        case HF_NEWS_DOUBT:
+        case HF_SESSION_DOUBT:
             assert_int_equal(doubt, 0);
             doubt = ms;
             break;
-        case HF_NEWS_TERM:
+        case HF_SESSION_TERM:
             assert_int_equal(term, 0);
             term = ms;
             break;
-        case HF_NEWS_KILL:
+        case HF_SESSION_KILL:
             kill = ms;
             break;
         default:
@@ -342,7 +342,7 @@ static void a_renewal_does_not_wait_beyond_a_deadline(void **state)
     script.renewal = HF_ANSWER_FAILED;
     assert_int_equal(stands_until(&script, session, 2000), 3000);
     assert_int_equal(stands_until(&script, session, 4600), 4953);
-    assert_int_equal(at(&script, session, 4954), HF_NEWS_TERM);
+    assert_int_equal(at(&script, session, 4954), HF_SESSION_TERM);
     assert_int_equal(stands_until(&script, session, 5200), 5953);
     assert_int_equal(stands_until(&script, session, 5800), 5953);
     hf_session_free(session, script.now, wall);
@@ -363,9 +363,9 @@ the_deadline_counts_from_the_sending_not_from_the_answer(void **state)
     script_init(&script, true);
     session = holding(&script);
     script.silent = true;
-    assert_int_equal(at(&script, session, 2000), HF_NEWS_NONE);
+    assert_int_equal(at(&script, session, 2000), HF_SESSION_NO_EVENT);
     script.silent = false;
-    assert_int_equal(at(&script, session, 3500), HF_NEWS_NONE);
+    assert_int_equal(at(&script, session, 3500), HF_SESSION_NO_EVENT);
     /* Sent at 2 s, answered at 3.5 s: the TTL ends 6 s after 2 s. */
     assert_true(hf_session_deadline(session)->sent_at.ns ==
                 INT64_C(2000000000));
@@ -381,14 +381,14 @@ static void doubt_is_over_when_a_renewal_succeeds(void **state)
     script_init(&script, true);
     session = holding(&script);
     script.renewal = HF_ANSWER_FAILED;
-    assert_int_equal(at(&script, session, 2005), HF_NEWS_DOUBT);
+    assert_int_equal(at(&script, session, 2005), HF_SESSION_DOUBT);
     assert_true(hf_session_in_doubt(session));
     script.renewal = HF_ANSWER_DONE;
-    assert_int_equal(at(&script, session, 3000), HF_NEWS_RENEWED);
+    assert_int_equal(at(&script, session, 3000), HF_SESSION_RENEWED);
     /* It was slow, but in time. */
-    assert_int_equal(hf_session_stood(session).ns, 0);
+    assert_int_equal(hf_session_stall(session).ns, 0);
     assert_false(hf_session_in_doubt(session));
-    assert_int_equal(at(&script, session, 4900), HF_NEWS_NONE);
+    assert_int_equal(at(&script, session, 4900), HF_SESSION_NO_EVENT);
     hf_session_free(session, script.now, wall);
 }
 
@@ -402,13 +402,13 @@ static void after_a_stall_a_local_holder_asks_the_store_first(void **state)
     script_init(&script, true);
     session = holding(&script);
     /* Nobody took the key, so the lease is renewed and the job continues. */
-    assert_int_equal(at(&script, session, 20000), HF_NEWS_RENEWED);
+    assert_int_equal(at(&script, session, 20000), HF_SESSION_RENEWED);
     /* Counted from the time when the renewal was due. */
-    assert_int_equal(hf_session_stood(session).ns, hf_span_ms(18000).ns);
+    assert_int_equal(hf_session_stall(session).ns, hf_span_ms(18000).ns);
     assert_false(hf_session_is_lost(session));
     /* Somebody took the key: SIGKILL immediately, without SIGTERM. */
     script.stands = false;
-    assert_int_equal(at(&script, session, 40000), HF_NEWS_KILL);
+    assert_int_equal(at(&script, session, 40000), HF_SESSION_KILL);
     assert_true(hf_session_is_lost(session));
     hf_session_free(session, script.now, wall);
 }
@@ -421,7 +421,7 @@ static void after_a_stall_a_remote_holder_kills_the_job_first(void **state)
     (void)state;
     script_init(&script, false);
     session = holding(&script);
-    assert_int_equal(at(&script, session, 20000), HF_NEWS_KILL);
+    assert_int_equal(at(&script, session, 20000), HF_SESSION_KILL);
     assert_int_equal(asked(&script, HF_REQUEST_RENEW), 0);
     hf_session_free(session, script.now, wall);
 }
@@ -435,10 +435,10 @@ static void a_lost_session_is_killed_at_once(void **state)
     script_init(&script, true);
     session = holding(&script);
     script.renewal = HF_ANSWER_LOST;
-    assert_int_equal(at(&script, session, 2000), HF_NEWS_KILL);
+    assert_int_equal(at(&script, session, 2000), HF_SESSION_KILL);
     /* A lost lease is neither released nor renewed any more. */
     hf_session_release(session, script.now, wall);
-    assert_int_equal(at(&script, session, 2001), HF_NEWS_RELEASED);
+    assert_int_equal(at(&script, session, 2001), HF_SESSION_RELEASED);
     assert_int_equal(asked(&script, HF_REQUEST_RELEASE), 0);
     assert_int_equal(asked(&script, HF_REQUEST_SESSION_CLOSE), 1);
     hf_session_free(session, script.now, wall);
@@ -453,15 +453,15 @@ static void renewal_goes_on_after_term_but_kill_keeps_its_time(void **state)
     script_init(&script, true);
     session = holding(&script);
     script.renewal = HF_ANSWER_FAILED;
-    assert_int_equal(at(&script, session, 2005), HF_NEWS_DOUBT);
-    while (at(&script, session, 4960) == HF_NEWS_NONE)
+    assert_int_equal(at(&script, session, 2005), HF_SESSION_DOUBT);
+    while (at(&script, session, 4960) == HF_SESSION_NO_EVENT)
         continue;
     assert_true(hf_session_is_lost(session));
     script.renewal = HF_ANSWER_DONE;
-    assert_int_equal(at(&script, session, 5500), HF_NEWS_NONE);
+    assert_int_equal(at(&script, session, 5500), HF_SESSION_NO_EVENT);
     assert_true(hf_session_deadline(session)->sent_at.ns >=
                 INT64_C(4960000000));
-    assert_int_equal(at(&script, session, 5954), HF_NEWS_KILL);
+    assert_int_equal(at(&script, session, 5954), HF_SESSION_KILL);
     hf_session_free(session, script.now, wall);
 }
 
@@ -476,9 +476,9 @@ static void busy_closes_the_session_first(void **state)
     script_init(&script, true);
     script.acquisition = HF_ANSWER_BUSY;
     session = hf_session_new(&script.transport, &options);
-    assert_int_equal(at(&script, session, 0), HF_NEWS_READY);
+    assert_int_equal(at(&script, session, 0), HF_SESSION_READY);
     hf_session_acquire(session, &want, script.now, wall);
-    assert_int_equal(at(&script, session, 0), HF_NEWS_BUSY);
+    assert_int_equal(at(&script, session, 0), HF_SESSION_BUSY);
     assert_int_equal(asked(&script, HF_REQUEST_SESSION_CLOSE), 1);
     assert_int_equal(script.out_count, 0);
     hf_session_free(session, script.now, wall);
@@ -495,9 +495,9 @@ static void a_wait_beyond_the_class_is_refused(void **state)
     (void)state;
     script_init(&script, true);
     session = hf_session_new(&script.transport, &options);
-    assert_int_equal(at(&script, session, 0), HF_NEWS_READY);
+    assert_int_equal(at(&script, session, 0), HF_SESSION_READY);
     hf_session_acquire(session, &want, script.now, wall);
-    assert_int_equal(at(&script, session, 0), HF_NEWS_FAILED);
+    assert_int_equal(at(&script, session, 0), HF_SESSION_FAILED);
     assert_int_equal(hf_session_error(session)->code, HF_ERR_USAGE);
     hf_session_free(session, script.now, wall);
 }

@@ -31,7 +31,7 @@ static void timers_ring_in_the_order_of_their_times(void **state)
         hf_timers_set(&timers, &list[i < MANY ? i : random % MANY],
                       i < (size_t)2 * MANY ? at(random >> 22) : HF_TIME_NEVER);
     }
-    while ((timer = hf_timers_ring(&timers, at(1 << 10), UINT64_MAX))) {
+    while ((timer = hf_timers_pop_due(&timers, at(1 << 10), UINT64_MAX))) {
         assert_true(!last || last->at.ns < timer->at.ns ||
                     (last->at.ns == timer->at.ns && last->turn < timer->turn));
         assert_int_equal(timer->place, 0);
@@ -52,9 +52,9 @@ static void a_timer_rings_once_and_not_before_its_time(void **state)
     (void)state;
     hf_timers_set(&timers, &timer, at(20));
     assert_int_equal(hf_timers_next(&timers).ns, 20);
-    assert_null(hf_timers_ring(&timers, at(19), UINT64_MAX));
-    assert_ptr_equal(hf_timers_ring(&timers, at(20), UINT64_MAX), &timer);
-    assert_null(hf_timers_ring(&timers, at(20), UINT64_MAX));
+    assert_null(hf_timers_pop_due(&timers, at(19), UINT64_MAX));
+    assert_ptr_equal(hf_timers_pop_due(&timers, at(20), UINT64_MAX), &timer);
+    assert_null(hf_timers_pop_due(&timers, at(20), UINT64_MAX));
 }
 
 static void a_timer_that_was_set_meanwhile_waits_for_the_next_time(void **state)
@@ -67,10 +67,10 @@ static void a_timer_that_was_set_meanwhile_waits_for_the_next_time(void **state)
     (void)state;
     hf_timers_set(&timers, &first, at(1));
     turns = timers.turns;
-    assert_ptr_equal(hf_timers_ring(&timers, at(1), turns), &first);
+    assert_ptr_equal(hf_timers_pop_due(&timers, at(1), turns), &first);
     hf_timers_set(&timers, &second, at(1));
-    assert_null(hf_timers_ring(&timers, at(1), turns));
-    assert_ptr_equal(hf_timers_ring(&timers, at(1), timers.turns), &second);
+    assert_null(hf_timers_pop_due(&timers, at(1), turns));
+    assert_ptr_equal(hf_timers_pop_due(&timers, at(1), timers.turns), &second);
 }
 
 static void a_few_timers_need_no_memory(void **state)

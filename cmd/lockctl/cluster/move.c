@@ -153,7 +153,7 @@ static enum hf_err check_record(struct move *move,
             record->next.entity_keys);
     for (size_t i = 0; i < 2; i++)
         while (hf_map_next(&lists[i], name, sizeof(name)))
-            if (!hf_map_lists(move->config.clusters, name))
+            if (!hf_map_list_contains(move->config.clusters, name))
                 return hf_error_set(
                     &move->error, HF_ERR_CONFIG,
                     "cluster %s has keys by the map in cluster %s; keep it in "

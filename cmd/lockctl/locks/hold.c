@@ -12,7 +12,7 @@
 #include "cli/user.h"
 
 _Static_assert(sizeof(struct phrase) >=
-                   HF_KEY_SIZE + sizeof(struct hf_force_words),
+                   HF_KEY_SIZE + sizeof(struct hf_force_summary),
                "a phrase has room for a key, and for who forced it and why");
 
 bool hold_is_valid(enum hold_state state)
@@ -171,7 +171,7 @@ const char *hold_event_text(enum hf_event_kind kind)
                : hf_event_names[kind];
 }
 
-void hold_force_json(struct hf_json *json, const struct hf_force_words *force)
+void hold_force_json(struct hf_json *json, const struct hf_force_summary *force)
 {
     if (!force->asked_by[0])
         return;
@@ -181,7 +181,7 @@ void hold_force_json(struct hf_json *json, const struct hf_force_words *force)
     hf_json_text(json, "reason", force->reason);
 }
 
-struct phrase hold_force_text(const struct hf_force_words *force)
+struct phrase hold_force_text(const struct hf_force_summary *force)
 {
     if (!force->asked_by[0])
         return (struct phrase){""};

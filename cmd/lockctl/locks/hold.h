@@ -75,10 +75,11 @@ void hold_event_json(struct hf_json *json, const struct hf_event *event);
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
 /* Adds the members that say who forced the release of a hold, and why. Adds
  * nothing if nobody did. */
-void hold_force_json(struct hf_json *json, const struct hf_force_words *force);
+void hold_force_json(struct hf_json *json,
+                     const struct hf_force_summary *force);
 /* Returns the same as "alice and bob: REASON", not escaped; or "" if nobody
  * forced the release. */
-struct phrase hold_force_text(const struct hf_force_words *force);
+struct phrase hold_force_text(const struct hf_force_summary *force);
 /* Returns the name of a kind of event for people, such as "released" or "ended:
  * expired or died". */
 const char *hold_event_text(enum hf_event_kind kind);

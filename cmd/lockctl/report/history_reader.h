@@ -21,7 +21,7 @@ enum { HISTORY_FORGOTTEN = -1 };
 struct history_run {
     struct hf_hold_info info;
     /* Who forced or revoked the hold, if anybody did. */
-    struct hf_force_words force;
+    struct hf_force_summary force;
     bool has_ended;
     /* The run ended during a gap, so `end` is meaningless. */
     bool is_end_unknown;

@@ -66,8 +66,8 @@ static bool was_delivered(struct child *child, struct hf_sys *sys,
     if (info->si_signo >= RECEIVED_SIGNALS)
         return false; /* the sentinel does not record real-time signals */
     poll(NULL, 0, HELD_MS);
-    return sentinel_got(&child->sentinel, info->si_signo, info->si_pid,
-                        since) &&
+    return sentinel_received_signal(&child->sentinel, info->si_signo,
+                                    info->si_pid, since) &&
            getpgid(child->pid) == getpgrp();
 }
 

@@ -172,9 +172,9 @@ static enum hf_err choose_below(const struct lockfence_run *run,
     if (given) {
         const struct hf_fence_words words = {.token = given,
                                              .token_name = "--below"};
-        struct hf_fence_claim holder = {.token = 0};
+        struct hf_fence_holder holder = {.token = 0};
 
-        err = hf_fence_claim_make(&words, &holder, run->error);
+        err = hf_fence_holder_make(&words, &holder, run->error);
         *below = holder.token;
         return err;
     }

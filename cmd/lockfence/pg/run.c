@@ -39,7 +39,7 @@ static enum hf_err add_option(const char *name, const char *value,
     return err;
 }
 
-static enum hf_err set_options(const struct hf_fence_claim *holder,
+static enum hf_err set_options(const struct hf_fence_holder *holder,
                                struct hf_error *error)
 {
     char token[HF_TOKEN_TEXT_SIZE];
@@ -81,7 +81,7 @@ static const char *given_name(const struct lockfence_run *run)
  */
 static enum hf_err set_session_name(const struct lockfence_run *run,
                                     struct hf_pg *pg,
-                                    const struct hf_fence_claim *holder)
+                                    const struct hf_fence_holder *holder)
 {
     char token[HF_TOKEN_TEXT_SIZE];
     const char *const parameters[] = {holder->key, token};
@@ -119,7 +119,7 @@ static const char other_keys_sql[] =
  * tables is accepted, because its functions may call holdfast.guard.
  */
 static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
-                              const struct hf_fence_claim *holder)
+                              const struct hf_fence_holder *holder)
 {
     const char *const parameters[] = {holder->key};
     struct hf_pg_rows rows = {0};
@@ -140,7 +140,7 @@ static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
 /* Return UNFENCED if a table of this key has lost its guard. */
 static enum hf_err check_tables(const struct lockfence_run *run,
                                 struct hf_pg *pg,
-                                const struct hf_fence_claim *holder)
+                                const struct hf_fence_holder *holder)
 {
     const char *const parameters[] = {holder->key};
     struct hf_pg_rows rows = {0};
@@ -202,7 +202,7 @@ static enum hf_err open_database(const struct lockfence_run *run,
  */
 static enum hf_err check_token(const struct lockfence_run *run,
                                struct hf_pg *pg,
-                               const struct hf_fence_claim *holder,
+                               const struct hf_fence_holder *holder,
                                struct refusal_count *refusals)
 {
     char token[HF_TOKEN_TEXT_SIZE];
@@ -247,7 +247,7 @@ static void show_warning(const char *text)
  * claim comes last, so that a job that fails a check shuts nobody out.
  */
 static enum hf_err check_and_claim(const struct lockfence_run *run,
-                                   const struct hf_fence_claim *holder,
+                                   const struct hf_fence_holder *holder,
                                    struct refusal_count *refusals)
 {
     struct hf_pg *pg = NULL;
@@ -285,7 +285,7 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
  */
 static enum hf_err check_refusals(const struct lockfence_run *run,
                                   struct hf_pg *pg,
-                                  const struct hf_fence_claim *holder,
+                                  const struct hf_fence_holder *holder,
                                   const struct refusal_count *before)
 {
     char token[HF_TOKEN_TEXT_SIZE];
@@ -318,7 +318,7 @@ static enum hf_err check_refusals(const struct lockfence_run *run,
  * Its exit status does not show that, because it may have ignored a refusal.
  */
 static enum hf_err check_after_command(const struct lockfence_run *run,
-                                       const struct hf_fence_claim *holder,
+                                       const struct hf_fence_holder *holder,
                                        const struct refusal_count *before,
                                        int status)
 {
@@ -352,7 +352,7 @@ static enum hf_err check_after_command(const struct lockfence_run *run,
 
 enum hf_err command_pg_run(const struct lockfence_run *run)
 {
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     struct refusal_count refusals = {""};
     bool was_interrupted = false;
     enum hf_err err = frame_writer(run->options, &holder, run->error);

@@ -94,7 +94,7 @@ enum hf_err command_pg_write(const struct lockfence_run *run)
         .on_notice = show_notice,
     };
     struct hf_buf script = HF_BUF_INIT(SCRIPT_BYTES_MAX);
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     enum hf_err err = frame_writer(options, &holder, run->error);
 
     if (!err && !holder.key[0])

@@ -98,7 +98,7 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
  */
 static enum hf_err admit_reader(const struct lockfence_run *run,
                                 struct s3_session *session,
-                                const struct hf_fence_claim *holder,
+                                const struct hf_fence_holder *holder,
                                 const struct hf_s3_object *object)
 {
     bool is_fenced =
@@ -110,7 +110,7 @@ static enum hf_err admit_reader(const struct lockfence_run *run,
      * compared with this mark.
      */
     if (!holder->token ||
-        hf_fence_judge(&object->mark, holder) == HF_FENCE_OTHER_KEY)
+        hf_fence_decide(&object->mark, holder) == HF_FENCE_OTHER_KEY)
         return HF_ERR_OK;
     err = hf_fence_check(&object->mark, holder, session->url, run->error);
     if (err || holder->shared || !is_fenced)
@@ -120,7 +120,7 @@ static enum hf_err admit_reader(const struct lockfence_run *run,
 
 static enum hf_err check_object(const struct lockfence_run *run,
                                 struct s3_session *session,
-                                const struct hf_fence_claim *holder,
+                                const struct hf_fence_holder *holder,
                                 struct hf_s3_object *object)
 {
     enum hf_err err =
@@ -136,7 +136,7 @@ static enum hf_err check_object(const struct lockfence_run *run,
 
 enum hf_err command_s3_get(const struct lockfence_run *run)
 {
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     struct hf_s3_object object;
     struct s3_session session;
     struct hf_temp_file target;

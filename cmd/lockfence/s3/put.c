@@ -103,7 +103,7 @@ static void warn_of_same_bytes(const struct lockfence_run *run,
 
 static enum hf_err raise_guard(const struct lockfence_run *run,
                                struct hf_s3 *s3, const struct hf_s3_name *name,
-                               const struct hf_fence_claim *holder,
+                               const struct hf_fence_holder *holder,
                                bool prints_result)
 {
     struct hf_s3_put_result result;
@@ -121,7 +121,7 @@ static enum hf_err raise_guard(const struct lockfence_run *run,
 
 enum hf_err command_s3_guard(const struct lockfence_run *run)
 {
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     struct s3_session session;
     enum hf_err err = frame_writer(run->options, &holder, run->error);
 
@@ -147,7 +147,7 @@ static enum hf_s3_stamp stamp_of(const struct lockfence_options *options)
 
 static enum hf_err add_stamp(const struct lockfence_run *run,
                              struct hf_s3_bytes *bytes,
-                             const struct hf_fence_claim *holder,
+                             const struct hf_fence_holder *holder,
                              const char *id)
 {
     char text[sizeof(holder->grant) + HF_S3_PUT_ID_SIZE + 64];
@@ -165,7 +165,7 @@ static enum hf_err add_stamp(const struct lockfence_run *run,
  */
 static enum hf_err precheck_token(const struct lockfence_run *run,
                                   struct s3_session *session,
-                                  const struct hf_fence_claim *holder)
+                                  const struct hf_fence_holder *holder)
 {
     struct hf_s3_object object;
     enum hf_err err =
@@ -178,7 +178,7 @@ static enum hf_err precheck_token(const struct lockfence_run *run,
 
 static enum hf_err put_bytes(const struct lockfence_run *run,
                              struct s3_session *session,
-                             const struct hf_fence_claim *holder,
+                             const struct hf_fence_holder *holder,
                              struct hf_s3_bytes *bytes)
 {
     const struct lockfence_options *options = run->options;
@@ -216,7 +216,7 @@ static enum hf_err put_bytes(const struct lockfence_run *run,
 enum hf_err command_s3_put(const struct lockfence_run *run)
 {
     const char *path = run->operand_count > 1 ? run->operands[1] : "-";
-    struct hf_fence_claim holder;
+    struct hf_fence_holder holder;
     struct s3_session session;
     struct hf_s3_bytes bytes;
     enum hf_err err = frame_writer(run->options, &holder, run->error);

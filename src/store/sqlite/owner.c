@@ -140,7 +140,8 @@ static void sweep(struct hf_owner *owner)
     if (db->meta.grace_until &&
         (db->meta.grace_until <= db->now.ns || hf_owner_is_resumed(owner)))
         db->meta.grace_until = 0;
-    while ((timer = hf_timers_ring(&owner->expiries, owner->turn, UINT64_MAX)))
+    while (
+        (timer = hf_timers_pop_due(&owner->expiries, owner->turn, UINT64_MAX)))
         end_lease(owner, (struct hf_owner_lease *)timer);
 }
 

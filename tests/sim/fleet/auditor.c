@@ -113,7 +113,7 @@ static void check_holders(const char *key, int64_t at,
                           enum hf_who_answer answer,
                           const struct hf_spans *spans)
 {
-    bool is_possible = answer != HF_VERDICT_HELD;
+    bool is_possible = answer != HF_WHO_HELD;
 
     for (size_t i = 0; i < spans->found.count; i++)
         is_possible |= spans->found.list[i].token &&
@@ -125,7 +125,7 @@ static void check_holders(const char *key, int64_t at,
          deed < auditor.deeds + auditor.count; deed++) {
         if (strcmp(deed->key, key) == 0 && at > deed->started_at + TOLERANCE &&
             at < deed->held_until - TOLERANCE &&
-            (answer == HF_VERDICT_FREE || !names(spans, deed->token)))
+            (answer == HF_WHO_FREE || !names(spans, deed->token)))
             verdict_fail(
                 "who", "token %u:%" PRIu64 " had %s at %.1f s, but is left out",
                 hf_token_epoch(deed->token), hf_token_revision(deed->token),
@@ -146,7 +146,7 @@ static void ask_who(struct tool_place place, struct deed about)
     tell(DETAIL_STORY, "auditor", "who had %s at %.1f s, by %s: %d", about.key,
          seconds(at), place.only ? place.only->machine->name : "all",
          (int)answer);
-    if (answer != HF_VERDICT_UNKNOWN)
+    if (answer != HF_WHO_UNKNOWN)
         check_holders(about.key, at, answer, &spans);
     else if (!fleet.plan.fault_count && !task_is_killed() &&
              at > about.started_at + TOLERANCE &&

@@ -190,7 +190,7 @@ static bool tell_arbiter(struct hf_http_client *http, size_t address,
 {
     struct hf_http_call call;
 
-    http_client_ask(http, address, request, HF_HTTP_TELL_MS * MS, &call);
+    http_client_ask(http, address, request, HF_HTTP_SEND_WAIT_MS * MS, &call);
     hf_buf_clear(&call.answer);
     return call.status && call.status < 500;
 }

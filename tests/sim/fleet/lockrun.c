@@ -31,10 +31,11 @@ static const struct hf_error *error_of(const struct process *process)
 }
 
 /* NONE: `until` has come, or the process has got a signal. */
-static enum hf_news next_news(struct process *process, int64_t until)
+static enum hf_session_event next_news(struct process *process, int64_t until)
 {
     while (!task_is_killed()) {
-        enum hf_news news = hf_session_next(process->session, NOW(process));
+        enum hf_session_event news =
+            hf_session_next(process->session, NOW(process));
         const struct hf_records *blockers =
             &hf_session_busy(process->session)->out.acquire.blockers;
 
@@ -54,7 +55,7 @@ static enum hf_news next_news(struct process *process, int64_t until)
             judge_writes(
                 process->run); /* after a suspension, the job may be first */
     }
-    return HF_NEWS_NONE;
+    return HF_SESSION_NO_EVENT;
 }
 
 /* ---- getting the key ----------------------------------------------------- */
@@ -111,17 +112,17 @@ static void open_session(struct process *process)
 }
 
 /* Returns GRANTED, BUSY or FAILED; or NONE after a signal. */
-static enum hf_news get_key(struct process *process)
+static enum hf_session_event get_key(struct process *process)
 {
     for (;;) {
-        enum hf_news news = next_news(process, NEVER);
+        enum hf_session_event news = next_news(process, NEVER);
 
-        if (news == HF_NEWS_READY)
+        if (news == HF_SESSION_READY)
             request_key(process);
-        else if (news == HF_NEWS_FAILED &&
+        else if (news == HF_SESSION_FAILED &&
                  error_of(process)->code == HF_ERR_OUTDATED)
             open_session(process);
-        else if (news == HF_NEWS_PLACE_LOST)
+        else if (news == HF_SESSION_PLACE_LOST)
             SAY(process, "has lost its place in the queue");
         else
             return news;
@@ -150,7 +151,7 @@ static struct hf_result supervise(struct process *process)
                                .status = one_in(&run->random, 8)};
     int64_t started_at = world.now;
     int64_t ends_at = draw_job_end(run);
-    enum hf_news news;
+    enum hf_session_event news;
 
     do {
         if (!run->is_unlocked)
@@ -158,7 +159,8 @@ static struct hf_result supervise(struct process *process)
                 process->machine,
                 hf_deadline_kill_at(hf_session_deadline(process->session)));
         news = next_news(process, MIN(ends_at, world.now + SECOND));
-        if (run->is_unlocked || (news != HF_NEWS_TERM && news != HF_NEWS_KILL))
+        if (run->is_unlocked ||
+            (news != HF_SESSION_TERM && news != HF_SESSION_KILL))
             continue;
         if (process->rules.fails_open && result.ending != HF_ENDING_LOST &&
             hf_fail_open_may_go_on(process->session)) {
@@ -166,12 +168,12 @@ static struct hf_result supervise(struct process *process)
             continue;
         }
         SAY(process, "gets %s: %s",
-            news == HF_NEWS_TERM ? "SIGTERM" : "SIGKILL",
+            news == HF_SESSION_TERM ? "SIGTERM" : "SIGKILL",
             error_of(process)->text);
         if (result.ending != HF_ENDING_LOST)
             judge_stopped(run, error_of(process));
         result = (struct hf_result){.ending = HF_ENDING_LOST};
-        if (news == HF_NEWS_KILL)
+        if (news == HF_SESSION_KILL)
             ends_at = world.now;
     } while (world.now < ends_at && !task_is_killed());
     result.ran_ms = (world.now - started_at) / MS;
@@ -181,12 +183,12 @@ static struct hf_result supervise(struct process *process)
 /* Wait for the end of the session. True: it has left nothing behind. */
 static bool see_session_out(struct process *process)
 {
-    enum hf_news news;
+    enum hf_session_event news;
 
     do {
         news = next_news(process, NEVER);
-    } while (news && news != HF_NEWS_RELEASED && news != HF_NEWS_ENDED);
-    return news == HF_NEWS_RELEASED && !error_of(process)->code;
+    } while (news && news != HF_SESSION_RELEASED && news != HF_SESSION_ENDED);
+    return news == HF_SESSION_RELEASED && !error_of(process)->code;
 }
 
 /* The command is missing on this host. */
@@ -232,19 +234,19 @@ static bool run_locked(struct process *process)
 static bool run_line(struct process *process)
 {
     struct run *run = process->run;
-    enum hf_news news = get_key(process);
+    enum hf_session_event news = get_key(process);
 
     if (task_is_killed())
         return true;
-    if (news == HF_NEWS_GRANTED)
+    if (news == HF_SESSION_GRANTED)
         return one_in(&run->random, 16) ? fail_to_start(process)
                                         : run_locked(process);
-    if (news == HF_NEWS_BUSY) {
+    if (news == HF_SESSION_BUSY) {
         SAY(process, "finds its key taken");
         judge_busy(run);
         return true;
     }
-    if (news == HF_NEWS_NONE) {
+    if (news == HF_SESSION_NO_EVENT) {
         judge_job_ends(run);
         hf_session_abandon(process->session, NOW(process));
         (void)see_session_out(process);

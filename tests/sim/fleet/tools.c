@@ -232,12 +232,12 @@ enum hf_who_answer tools_who(struct tool_place place, const char *key,
                                .now_ms = machine_wall(machine).ns / MS,
                                .window = &spans->window,
                                .needs_certainty = true};
-    enum hf_who_answer answer = HF_VERDICT_UNKNOWN;
+    enum hf_who_answer answer = HF_WHO_UNKNOWN;
     struct hf_error error;
 
     snprintf(source.key, sizeof(source.key), "%s", key);
     if (!hf_source_read(&source, &error))
-        answer = hf_who_verdict(&source);
+        answer = hf_who_decide(&source);
     close_blocking(source.transport);
     return answer;
 }

@@ -95,7 +95,7 @@ void world_run_until(int64_t until)
     while (hf_timers_next(&events).ns <= until) {
         struct hf_time at = hf_timers_next(&events);
         struct event *event =
-            (struct event *)hf_timers_ring(&events, at, UINT64_MAX);
+            (struct event *)hf_timers_pop_due(&events, at, UINT64_MAX);
 
         world.now = at.ns;
         count = world.now / SECOND == second ? count + 1 : 0;

@@ -284,7 +284,7 @@ static struct hf_timer *ring(struct hf_etcd *etcd)
     etcd->is_turn_of_fixed = !is_fixed;
     if (!hf_time_reached(hf_timers_next(&etcd->timers[is_fixed]), etcd->now))
         is_fixed = !is_fixed;
-    return hf_timers_ring(&etcd->timers[is_fixed], etcd->now, UINT64_MAX);
+    return hf_timers_pop_due(&etcd->timers[is_fixed], etcd->now, UINT64_MAX);
 }
 
 /* One page at a time, so that renewals never wait behind much of this. A timer
