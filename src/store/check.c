@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Validation of store requests, and other helpers for stores. See check.h. */
 #include "store/check.h"
 
 #include <string.h>
 
 enum { TTL_MS_MIN = 1000, TTL_MS_MAX = 24 * 60 * 60 * 1000 };
 
-static enum hf_err wrong(struct hf_error *error, const char *what)
+static enum hf_err invalid_request(struct hf_error *error, const char *what)
 {
     return hf_error_set(error, HF_ERR_USAGE, "store request: %s", what);
 }
@@ -36,12 +37,12 @@ static enum hf_err check_condition(const struct hf_condition *condition,
 {
     if (condition->kind != HF_IF_ABSENT && condition->kind != HF_IF_UNCHANGED &&
         condition->kind != HF_IF_PREFIX_ABSENT)
-        return wrong(error, "unknown kind of condition");
+        return invalid_request(error, "unknown kind of condition");
     if (is_missing(condition->key) ||
         (!condition->key.size && condition->kind != HF_IF_PREFIX_ABSENT))
-        return wrong(error, "a condition without a key");
+        return invalid_request(error, "a condition without a key");
     if (condition->key.size > HF_STORE_KEY_BYTES_MAX)
-        return wrong(error, "the key of a condition is too long");
+        return invalid_request(error, "the key of a condition is too long");
     return HF_ERR_OK;
 }
 
@@ -51,22 +52,23 @@ static enum hf_err check_action(const struct hf_action *action,
     bool prefix = hf_action_has_prefix(action);
 
     if ((unsigned int)action->kind > HF_DO_COUNT)
-        return wrong(error, "unknown kind of action");
+        return invalid_request(error, "unknown kind of action");
     if (is_missing(action->key) || (!action->key.size && !prefix))
-        return wrong(error, "an action without a key");
+        return invalid_request(error, "an action without a key");
     if (action->key.size > HF_STORE_KEY_BYTES_MAX)
-        return wrong(error, "the key of an action is too long");
+        return invalid_request(error, "the key of an action is too long");
     if (action->kind == HF_DO_PUT &&
         (is_missing(action->value) ||
          action->value.size > HF_STORE_VALUE_BYTES_MAX))
-        return wrong(error, "the value is missing or too long");
+        return invalid_request(error, "the value is missing or too long");
     if (action->kind == HF_DO_RANGE &&
         (is_missing(action->value) ||
          action->value.size > HF_STORE_KEY_BYTES_MAX))
-        return wrong(error, "the start of a range is missing or too long");
+        return invalid_request(error,
+                               "the start of a range is missing or too long");
     if ((action->kind == HF_DO_LIST || action->kind == HF_DO_RANGE) &&
         (action->limit < 1 || action->limit > HF_STORE_LIST_MAX))
-        return wrong(error, "the limit of a list is out of range");
+        return invalid_request(error, "the limit of a list is out of range");
     return HF_ERR_OK;
 }
 
@@ -74,9 +76,10 @@ static enum hf_err check_side(const struct hf_action *actions, size_t count,
                               struct hf_error *error)
 {
     if (count > HF_STORE_ACTIONS_MAX)
-        return wrong(error, "too many actions on one side of a branch");
+        return invalid_request(error,
+                               "too many actions on one side of a branch");
     if (count && !actions)
-        return wrong(error, "the actions of a branch are missing");
+        return invalid_request(error, "the actions of a branch are missing");
     for (size_t i = 0; i < count; i++) {
         enum hf_err err = check_action(&actions[i], error);
 
@@ -92,9 +95,9 @@ static enum hf_err check_branch(const struct hf_branch *branch,
     enum hf_err err;
 
     if (branch->condition_count > HF_STORE_CONDITIONS_MAX)
-        return wrong(error, "too many conditions in one branch");
+        return invalid_request(error, "too many conditions in one branch");
     if (branch->condition_count && !branch->conditions)
-        return wrong(error, "the conditions of a branch are missing");
+        return invalid_request(error, "the conditions of a branch are missing");
     for (size_t i = 0; i < branch->condition_count; i++) {
         err = check_condition(&branch->conditions[i], error);
         if (err)
@@ -109,14 +112,20 @@ static enum hf_err check_branch(const struct hf_branch *branch,
 /* ---- no key is written twice ----------------------------------------------
  */
 
-/* A position among the actions of all branches; each branch has two sides. */
+/*
+ * An iterator over all actions of a transaction. `side` counts the action
+ * lists: `then` and `otherwise` of the first branch, then those of the second.
+ */
 struct place {
     const struct hf_store_request *request;
     size_t side;
     size_t action;
 };
 
-/* The write at this position or the next one after it, or NULL. */
+/*
+ * Advance `place` to the next put or delete, which may be at its current
+ * position. Returns that action, or NULL if there is none.
+ */
 static const struct hf_action *write_at(struct place *place)
 {
     while (place->side < 2 * place->request->branch_count) {
@@ -137,7 +146,7 @@ static const struct hf_action *write_at(struct place *place)
     return NULL;
 }
 
-/* Does `action` also write the key that `other` names? */
+/* Returns whether `action` also writes the key that `other` names. */
 static bool covers(const struct hf_action *action,
                    const struct hf_action *other)
 {
@@ -146,9 +155,12 @@ static bool covers(const struct hf_action *action,
                : hf_bytes_is_equal(other->key, action->key);
 }
 
-/* Compare all pairs: there are only a handful, and this needs no memory. */
-static enum hf_err check_once(const struct hf_store_request *request,
-                              struct hf_error *error)
+/*
+ * Check that no key is written twice. Comparing all pairs of writes is fast
+ * enough, because there are few of them, and it needs no memory.
+ */
+static enum hf_err check_no_double_write(const struct hf_store_request *request,
+                                         struct hf_error *error)
 {
     struct place left = {.request = request};
     const struct hf_action *a;
@@ -159,7 +171,8 @@ static enum hf_err check_once(const struct hf_store_request *request,
 
         for (right.action++; (b = write_at(&right)); right.action++) {
             if (covers(a, b) || covers(b, a))
-                return wrong(error, "the transaction writes a key twice");
+                return invalid_request(error,
+                                       "the transaction writes a key twice");
         }
     }
     return HF_ERR_OK;
@@ -169,29 +182,31 @@ static enum hf_err check_txn(const struct hf_store_request *request,
                              struct hf_error *error)
 {
     if (request->branch_count > HF_STORE_BRANCHES_MAX)
-        return wrong(error, "too many branches in one transaction");
+        return invalid_request(error, "too many branches in one transaction");
     if (request->branch_count && !request->branches)
-        return wrong(error, "the branches of a transaction are missing");
+        return invalid_request(error,
+                               "the branches of a transaction are missing");
     for (size_t i = 0; i < request->branch_count; i++) {
         enum hf_err err = check_branch(&request->branches[i], error);
 
         if (err)
             return err;
     }
-    return check_once(request, error);
+    return check_no_double_write(request, error);
 }
 
 static enum hf_err check_lease(const struct hf_store_request *request,
                                struct hf_error *error)
 {
-    return request->lease ? HF_ERR_OK : wrong(error, "the lease is missing");
+    return request->lease ? HF_ERR_OK
+                          : invalid_request(error, "the lease is missing");
 }
 
 static enum hf_err check_phase(const struct hf_store_request *request,
                                struct hf_error *error)
 {
     if ((unsigned int)request->phase > HF_PHASE_GONE)
-        return wrong(error, "unknown lease phase");
+        return invalid_request(error, "unknown lease phase");
     return check_lease(request, error);
 }
 
@@ -200,7 +215,8 @@ static enum hf_err check_watch(const struct hf_store_request *request,
 {
     if (is_missing(request->prefix) ||
         request->prefix.size > HF_STORE_KEY_BYTES_MAX)
-        return wrong(error, "the prefix of a watch is missing or too long");
+        return invalid_request(error,
+                               "the prefix of a watch is missing or too long");
     return HF_ERR_OK;
 }
 
@@ -212,7 +228,7 @@ enum hf_err hf_store_request_check(const struct hf_store_request *request,
         return check_txn(request, error);
     case HF_STORE_LEASE_GRANT:
         if (request->ttl_ms < TTL_MS_MIN || request->ttl_ms > TTL_MS_MAX)
-            return wrong(error, "the TTL of a lease is out of range");
+            return invalid_request(error, "the TTL of a lease is out of range");
         return HF_ERR_OK;
     case HF_STORE_LEASE_RENEW:
     case HF_STORE_LEASE_REVOKE:
@@ -223,7 +239,7 @@ enum hf_err hf_store_request_check(const struct hf_store_request *request,
     case HF_STORE_WATCH:
         return check_watch(request, error);
     }
-    return wrong(error, "unknown kind of request");
+    return invalid_request(error, "unknown kind of request");
 }
 
 static bool side_writes(const struct hf_action *actions, size_t count)

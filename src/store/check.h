@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The check that every store makes before it looks at its data: does a request
- * have the form that store.h describes? Only stores use it. No state, no I/O.
+ * Helpers that all stores share. Chiefly, the check that a request has the form
+ * that store.h describes, which a store makes before it looks at its data. Only
+ * stores use this module. It has no state and does no I/O.
  */
 #ifndef HF_STORE_CHECK_H
 #define HF_STORE_CHECK_H
@@ -9,21 +10,30 @@
 #include "store/store.h"
 
 /*
- * Returns 0, or USAGE with a sentence; the store then answers FAILED with it.
- * Checks the limits of store.h, missing keys and leases, numbers out of range,
- * and that no two actions of a transaction write the same key.
+ * Check a request: the limits of store.h, missing keys and leases, numbers out
+ * of range, and that no two actions of a transaction write the same key.
+ * Returns 0, or USAGE with a message in `error`. The store then answers FAILED
+ * with that error.
  */
 enum hf_err hf_store_request_check(const struct hf_store_request *request,
                                    struct hf_error *error);
 
-/* Free and reset what an earlier answer left in the request, except in its
- * branches. The input stays. */
+/*
+ * Free and reset what an earlier answer left in the request. The input and the
+ * answers inside the branches are not changed.
+ */
 void hf_store_answer_reset(struct hf_store_request *request);
 
-/* Does any side of any branch of the transaction have a put or a delete? */
+/*
+ * Returns whether any branch of the transaction has a put or a delete, in
+ * `then` or in `otherwise`.
+ */
 bool hf_store_txn_writes(const struct hf_store_request *request);
 
-/* The order of keys, as memcmp(3) reports it. */
+/*
+ * Compare two keys as unsigned bytes. The result is negative, zero or positive,
+ * as with memcmp(3).
+ */
 int hf_bytes_compare(struct hf_bytes a, struct hf_bytes b);
 
 #endif

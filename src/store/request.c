@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The memory of an answer: a simple arena that belongs to a store request and
+ * is freed all at once. The functions are declared in store.h.
+ */
 #include "store/store.h"
 
 #include <stdalign.h>
@@ -6,8 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A block of the chain at `memory`; the newest one, which has room,
- * is first. */
+/*
+ * One block of the arena. `memory` in the request points to the newest block,
+ * from which allocations are made.
+ */
 struct block {
     struct block *next;
     size_t used;
@@ -15,7 +21,10 @@ struct block {
     alignas(max_align_t) char bytes[];
 };
 
-/* Large enough for the answer of a usual transaction: one malloc for each. */
+/*
+ * The first block is large enough for the answer to a usual transaction, so
+ * most answers need only one malloc.
+ */
 enum { BLOCK_BYTES = 1024 - sizeof(struct block) };
 
 void hf_store_request_clear(struct hf_store_request *request)
@@ -47,6 +56,17 @@ static struct block *block_new(size_t size)
     return block;
 }
 
+/*
+ * The least size of the block that follows `newest`, which may be NULL. Sizes
+ * double up to 32 KB, so that a large answer needs few allocations.
+ */
+static size_t next_block_size(const struct block *newest)
+{
+    if (!newest)
+        return 0;
+    return newest->size < 16384 ? 2 * newest->size : 32768;
+}
+
 void *hf_store_alloc(struct hf_store_request *request, size_t size)
 {
     struct block *first = request->memory;
@@ -57,10 +77,7 @@ void *hf_store_alloc(struct hf_store_request *request, size_t size)
         return NULL;
     size = (size + align - 1) / align * align;
     if (!first || first->size - first->used < size) {
-        /* Large answers get ever larger blocks. */
-        size_t more = !first                ? 0
-                      : first->size < 16384 ? 2 * first->size
-                                            : 32768;
+        size_t more = next_block_size(first);
         struct block *block = block_new(size > more ? size : more);
 
         if (!block)

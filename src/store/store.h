@@ -53,13 +53,16 @@
 enum {
     HF_STORE_KEY_BYTES_MAX = 1024,
     HF_STORE_VALUE_BYTES_MAX = 16384,
-    HF_STORE_CONDITIONS_MAX = 16, /* per branch */
-    HF_STORE_ACTIONS_MAX = 16,    /* per branch and side */
+    HF_STORE_CONDITIONS_MAX = 16, /* in one branch */
+    HF_STORE_ACTIONS_MAX = 16, /* in `then` or in `otherwise` of one branch */
     HF_STORE_BRANCHES_MAX = 64,
     HF_STORE_LIST_MAX = 1024 /* the highest `limit` of a LIST */
 };
 
-/* Borrowed bytes. Keys and values may contain any byte, including NUL. */
+/*
+ * A string of bytes that this struct points to but does not own. Keys and
+ * values may contain any byte, including NUL.
+ */
 struct hf_bytes {
     const char *data;
     size_t size;
@@ -79,8 +82,12 @@ static inline bool hf_bytes_is_equal(struct hf_bytes a, struct hf_bytes b)
 
 /* Identifies a lease within one store; 0 means "no lease". */
 typedef uint64_t hf_lease_id;
-/* For LEASE_SHOW, if the store has the trait `shows_all_leases`: `remaining_ms`
- * is then how long any lease that has keys and is not fixed may still last. */
+/*
+ * A special lease id for LEASE_SHOW, if the store has the trait
+ * `shows_all_leases`. In the answer, `remaining_ms` is then the longest time
+ * that any lease may still last. Only leases that have keys and were not
+ * granted with `is_fixed` count.
+ */
 #define HF_LEASE_ALL UINT64_MAX
 
 enum hf_store_kind {
@@ -119,10 +126,12 @@ enum hf_outcome {
 
 /* Why a request was REFUSED. */
 enum hf_refusal {
-    HF_REFUSED_NOT,       /* it was not */
-    HF_REFUSED_LEASE,     /* the lease does not exist (any more) */
-    HF_REFUSED_COMPACTED, /* the changes up to `compacted` are not kept */
-    HF_REFUSED_IDENTITY   /* the store is not the one that `expect` names */
+    HF_REFUSED_NOT,   /* the request was not refused */
+    HF_REFUSED_LEASE, /* the lease does not exist, or no longer exists */
+    /* The watch needs changes that the store has discarded: those up to the
+     * revision `compacted`. */
+    HF_REFUSED_COMPACTED,
+    HF_REFUSED_IDENTITY /* the store is not the one that `expect` names */
 };
 
 /* ---- transaction ---------------------------------------------------- */
@@ -146,21 +155,23 @@ enum hf_condition_kind {
 struct hf_condition {
     enum hf_condition_kind kind;
     struct hf_bytes key;
-    uint64_t revision; /* UNCHANGED */
+    uint64_t revision; /* used only by HF_IF_UNCHANGED */
 };
 
 enum hf_action_kind {
-    HF_DO_PUT,           /* create or overwrite `key`, attach it to `lease` */
+    HF_DO_PUT, /* Create or overwrite `key`, and attach the key to `lease`. */
     HF_DO_DELETE,        /* delete `key`; not an error if it does not exist */
     HF_DO_DELETE_PREFIX, /* delete every key that begins with `key` */
     HF_DO_GET,           /* read `key` */
     /* Read at most `limit` of the keys that begin with `key`, in the order of
-       their creation; keys created by the same revision are in byte order.
-       `count` is the number of all such keys. The store may read them all to
-       find the oldest, so this is for queues. */
+     * their creation. Keys created by the same revision are in byte order. In
+     * the result, `count` is the number of all keys with the prefix. The store
+     * may have to read all of them to find the oldest, so use this action only
+     * for queues. */
     HF_DO_LIST,
-    /* The same in byte order, of those that are greater than `value`. `count`
-       is above the number of records if there are more. */
+    /* Read at most `limit` of the keys that begin with `key` and are greater
+     * than `value`, in byte order. If more such keys exist, `count` in the
+     * result is greater than `record_count`. */
     HF_DO_RANGE,
     HF_DO_COUNT /* only count the keys that begin with `key` */
 };
@@ -168,11 +179,14 @@ enum hf_action_kind {
 struct hf_action {
     enum hf_action_kind kind;
     struct hf_bytes key;
-    struct hf_bytes value; /* PUT, RANGE; may be empty */
-    hf_lease_id lease;     /* PUT: the lease that the key is attached to from
-                              now on, or 0. Any lease that the store knows,
-                              whichever handle granted it */
-    uint32_t limit;        /* LIST, RANGE: 1 to HF_STORE_LIST_MAX */
+    /* For PUT, the new value. For RANGE, the key after which to start. It may
+     * be empty. */
+    struct hf_bytes value;
+    /* For PUT: the lease that the key is attached to from now on, or 0 for no
+     * lease. This may be any lease that the store knows, whichever handle
+     * granted it. */
+    hf_lease_id lease;
+    uint32_t limit; /* for LIST and RANGE: 1 to HF_STORE_LIST_MAX */
 };
 
 static inline bool hf_action_reads(const struct hf_action *action)
@@ -180,22 +194,25 @@ static inline bool hf_action_reads(const struct hf_action *action)
     return action->kind >= HF_DO_GET;
 }
 
-/* Is its `key` a prefix? */
+/*
+ * Returns whether the action treats `key` as a prefix rather than as one key.
+ */
 static inline bool hf_action_has_prefix(const struct hf_action *action)
 {
     return action->kind == HF_DO_DELETE_PREFIX || action->kind > HF_DO_GET;
 }
 
-/* A key as stored. */
+/* A key and its value, as they are stored. */
 struct hf_record {
     struct hf_bytes key;
     struct hf_bytes value;
-    uint64_t created;  /* revision that created it; it has existed since */
-    uint64_t changed;  /* revision of its last put */
-    hf_lease_id lease; /* 0: attached to none */
+    /* The revision that created the key. The key has existed ever since. */
+    uint64_t created;
+    uint64_t changed;  /* the revision of the last put of the key */
+    hf_lease_id lease; /* the lease of the key, or 0 if it has none */
 };
 
-/* What a read found; empty for other actions. */
+/* What a reading action found. The result of a put or a delete is empty. */
 struct hf_action_result {
     const struct hf_record *records;
     size_t record_count;
@@ -215,38 +232,40 @@ struct hf_branch {
     const struct hf_action *otherwise;
     size_t otherwise_count;
 
-    /*
-     * Unless 0: the client of this lease must learn what `then` does, because
-     * it takes a key from the lease or puts a message on it. See
-     * `lease_version`.
-     */
+    /* The lease that `then` disturbs, or 0. A branch disturbs a lease if it
+     * takes a key away from the lease or puts a message on it, so that the
+     * client of the lease must learn of the change. See `lease_version` in
+     * struct hf_store_request. */
     hf_lease_id disturbs;
-    /* A hint: that lease is about to be revoked. */
+    /* A hint that the lease `disturbs` is about to be revoked. */
     bool is_last;
-    /* The store may treat its conditions as failed although they hold, as in a
-     * weak compare-and-swap. The caller then asks again without this. */
+    /* Allows the store to treat the conditions as failed even though they hold,
+     * as in a weak compare-and-swap. If that happens, the caller submits the
+     * branch again without this flag. */
     bool is_weak;
 
-    /* Answer. */
-    bool held; /* all conditions held: `then` was executed */
-    /* One for each action of the executed side, in the same order; NULL if that
-     * side has no actions. */
+    /* The store fills in the remaining members as its answer. */
+    bool held; /* all conditions held, so `then` was executed */
+    /* One result for each action that was executed (`then` or `otherwise`), in
+     * the same order. NULL if that list has no actions. */
     const struct hf_action_result *results;
 };
 
 /* ---- watch ------------------------------------------------------------ */
 
-/* One executed put, or one key that a delete removed. */
+/* A change that a watch reports: a put, or the deletion of one key. */
 struct hf_change {
     bool is_delete;
-    /* Deleted because its lease lapsed or was revoked. A store need not report
-     * that for a lease that was granted with `is_fixed`. */
+    /* The key was deleted because its lease lapsed or was revoked. A store need
+     * not set this for a lease that was granted with `is_fixed`. */
     bool by_lease;
     uint64_t revision;
-    /* The wall clock at the commit, as the client that wrote it read it; 0: the
-     * store does not know. It may jump, unlike revisions. */
+    /* The wall-clock time of the commit, as read by the client that wrote the
+     * change, or 0 if the store does not know it. Unlike revisions, this time
+     * may jump. */
     int64_t wall_ms;
-    /* After a put, or before a delete (`changed` too is that of before). */
+    /* For a put, the record as it is after the change. For a delete, the record
+     * as it was before the change, including its revision `changed`. */
     struct hf_record record;
 };
 
@@ -296,11 +315,13 @@ struct hf_change {
  */
 enum hf_lease_phase {
     HF_PHASE_NOTHING_STARTED, /* only the client itself is running */
-    HF_PHASE_STARTED, /* a job may be running; `cgroup` is the absolute path of
-                         the directory of its own cgroup, or NULL */
-    HF_PHASE_LEFT,    /* the command has exited, but processes that it started
-                         may still be running; `cgroup` is not changed */
-    HF_PHASE_GONE     /* the kernel reported that nothing of the job is left */
+    /* A job may be running. In the request, `cgroup` is the absolute path of
+     * the job's own cgroup directory, or NULL. */
+    HF_PHASE_STARTED,
+    /* The command has exited, but processes that it started may still be
+     * running. The cgroup that was reported with STARTED stays in force. */
+    HF_PHASE_LEFT,
+    HF_PHASE_GONE /* the kernel reported that nothing of the job is left */
 };
 
 /* In the phase LEFT: when the command ended, and its exit status (128+n for a
@@ -331,7 +352,10 @@ struct hf_store_identity {
     uint32_t epoch_min;
 };
 
-/* Size of the client's part of a lease's state file, see `state_path`. */
+/*
+ * The number of bytes at the start of a lease's state file that belong to the
+ * client. See `state_path` in struct hf_store_request.
+ */
 enum { HF_STORE_STATE_BYTES = 512 };
 
 struct hf_store_request {
@@ -346,17 +370,15 @@ struct hf_store_request {
      */
     struct hf_store_identity expect;
 
-    /* TXN */
+    /* The input of a transaction (HF_STORE_TXN). */
     struct hf_branch *branches;
     size_t branch_count;
-    /* A hint: no branch writes what another one reads. */
+    /* A hint that no branch writes a key that another branch reads. */
     bool are_independent;
-    /*
-     * The epoch that this transaction puts into use, or 0. If the transaction
-     * writes, the store first raises its epoch_min to at least this value,
-     * durably. Whatever it loses later, it then still knows which epochs have
-     * been used.
-     */
+    /* The epoch that this transaction puts into use, or 0. (The epoch is the
+     * upper part of a fencing token.) If the transaction writes, the store
+     * first raises its epoch_min to at least this value, durably. So the store
+     * still knows which epochs have been used if it loses data later. */
     uint32_t epoch;
     /*
      * A hint: the caller will submit another request as soon as it has this
@@ -365,23 +387,33 @@ struct hf_store_request {
      * acquiring it twice.
      */
     bool more;
-    /* An operator wants it, so it may use the last space of the store. */
+    /* An operator has asked for this transaction, so it may use the space that
+     * a nearly full store keeps in reserve. */
     bool by_operator;
 
-    /* Any kind: how long to wait, at most, for other processes that are using
-     * the store; a moment on the steady clock. 0: the store's own limit. A
-     * store that does not block in `submit` may ignore it. */
+    /* For every kind of request: the time on the steady clock until which the
+     * store may block while other processes are using it. With 0 the store
+     * applies its own limit. A store that does not block in `submit` may ignore
+     * this member. */
     struct hf_time stand_until;
 
-    /* LEASE_*: GRANT needs ttl_ms, the others need lease. */
+    /* The input of lease requests. LEASE_GRANT needs `ttl_ms`, and all other
+     * lease requests need `lease`. */
     hf_lease_id lease;
-    int64_t ttl_ms;            /* 1 s to 24 h, otherwise FAILED */
-    enum hf_lease_phase phase; /* LEASE_PHASE; also an answer of LEASE_SHOW */
-    struct hf_lease_left left; /* the same */
-    const char *cgroup;        /* LEASE_PHASE; may be NULL */
-    bool is_fixed; /* LEASE_GRANT, a hint: it will never be renewed */
-    bool may_lag;  /* LEASE_SHOW: the answer is only shown to people */
-    /* LEASE_RENEW: HF_IF_UNCHANGED, or no key. See `lease_version`. */
+    int64_t ttl_ms; /* 1 s to 24 h; any other value makes the request FAILED */
+    /* `phase` and `left` are the input of LEASE_PHASE, and also part of the
+     * answer to LEASE_SHOW. */
+    enum hf_lease_phase phase;
+    struct hf_lease_left left;
+    const char *cgroup; /* for LEASE_PHASE; may be NULL */
+    /* For LEASE_GRANT: a hint that the lease will never be renewed. */
+    bool is_fixed;
+    /* For LEASE_SHOW: the answer is only displayed to people, so the store may
+     * give a slightly outdated one. */
+    bool may_lag;
+    /* For LEASE_RENEW: an HF_IF_UNCHANGED condition that the store checks
+     * before it answers with a `lease_version`. An empty key means no
+     * condition. */
     struct hf_condition guard;
 
     /* WATCH: report changes of keys that begin with `prefix`, of revisions
@@ -389,15 +421,15 @@ struct hf_store_request {
      * yet. */
     struct hf_bytes prefix;
     uint64_t after;
-    /* WATCH: unless 0, the store may answer without a change, if there is none
-     * up to this revision. */
+    /* For WATCH: if this is not 0 and no matching change exists up to this
+     * revision, the store may answer without any change. */
     uint64_t until;
-    /*
-     * WATCH, a hint: `prefix` is one whole key, which existed at `after`, and
-     * the caller only wants to be woken. The store may then leave out the
-     * changes. With OR_FIRST it may also answer if that key is the oldest of
-     * those that are equal to it up to the first "//".
-     */
+    /* For WATCH: a hint that `prefix` is one whole key, which existed at the
+     * revision `after`, and that the caller only wants to be woken when the key
+     * changes. The store may then leave the changes out of its answer. With
+     * HF_WAKE_CHANGED_OR_FIRST the store may also answer when the key is the
+     * oldest in its queue. A queue consists of the keys that are equal up to
+     * their first "//". */
     enum hf_wake {
         HF_WAKE_NOT,
         HF_WAKE_CHANGED,
@@ -407,19 +439,21 @@ struct hf_store_request {
     /* ---- answer ---- */
     enum hf_outcome outcome;
     enum hf_refusal refusal;
-    struct hf_error error; /* FAILED and UNKNOWN */
+    struct hf_error error; /* set if the outcome is FAILED or UNKNOWN */
     /*
-     * COMMITTED and REFUSED: for a transaction that changed something, the
-     * revision of that change; for a WATCH with changes see below; otherwise
-     * the newest revision of the store, read at the same moment as `identity`.
-     * FAILED and UNKNOWN: both are zero.
+     * If the outcome is COMMITTED or REFUSED, `revision` is the newest revision
+     * of the store, read at the same moment as `identity`. There are two
+     * exceptions. For a transaction that changed something, it is the revision
+     * of that change. For a WATCH with changes, see `changes` below. If the
+     * outcome is FAILED or UNKNOWN, both members are zero.
      *
-     * A revision rises by 1 or more with each change, and never falls within
-     * one identity. What changes nothing does not raise it: a transaction that
-     * executed no action or deleted only keys that did not exist, or a lease
-     * without keys. Renewing a lease that has keys may raise it. The answer to
-     * a request for a lease without keys may have an older revision, but none
-     * older than what this handle has returned before.
+     * The revision rises by 1 or more with each change, and never falls within
+     * one identity. A request that changes nothing does not raise it. Examples
+     * are a transaction that executed no action or deleted only keys that did
+     * not exist, and any request for a lease without keys. Renewing a lease
+     * that has keys may raise the revision. The answer to a request for a lease
+     * without keys may have an outdated revision, but never one below what this
+     * handle has returned before.
      */
     uint64_t revision;
     struct hf_store_identity identity;
@@ -437,18 +471,26 @@ struct hf_store_request {
      * TXN          If it FAILED only because the store takes no new keys for a
      *              while: `remaining_ms`, for how long at most. Otherwise 0.
      */
-    int64_t remaining_ms; /* below 0: lapsed, but not removed yet */
-    bool is_upper_bound;  /* of remaining_ms: another handle keeps the time */
+    /* Negative if the lease has lapsed but has not been removed yet. */
+    int64_t remaining_ms;
+    /* `remaining_ms` is only an upper bound, because another handle has the
+     * timer of the lease. */
+    bool is_upper_bound;
     /*
-     * LEASE_RENEW. If an earlier renewal of the lease by this handle had the
-     * same number, then `guard` holds, and no branch that disturbs the lease
-     * was executed between the two. So what the caller has read after that one
-     * is still true. 1: `guard` holds, and no such branch was ever executed. 0
-     * promises nothing, and a store may always answer it.
+     * For LEASE_RENEW: tells the caller whether it has to read the keys of the
+     * lease again.
+     * - If an earlier renewal of the lease by this handle returned the same
+     *   number, then `guard` holds, and no branch that disturbs the lease was
+     *   executed between the two renewals. So whatever the caller read after
+     *   the earlier renewal is still true.
+     * - The value 1 means that `guard` holds, and that no branch has ever
+     *   disturbed the lease.
+     * - The value 0 promises nothing. A store may always answer 0.
      */
     uint64_t lease_version;
     enum hf_lease_proof {
-        HF_PROOF_NONE,  /* the kernel proves nothing: only the clock counts */
+        /* The kernel proves nothing, so only the TTL can end the lease. */
+        HF_PROOF_NONE,
         HF_PROOF_LIVES, /* a process of the lease is alive */
         HF_PROOF_DEAD   /* no process of the lease is alive */
     } proof;
@@ -481,26 +523,39 @@ struct hf_store_request {
 /* ---- the store itself ---------------------------------------------------- */
 
 /*
- * What a cluster's checks for lost data have found. No grant rests on this: a
- * failed check seals the store through `epoch_min`.
+ * What the checks for lost data have found on a cluster. A failed check seals
+ * the store: nothing is granted or renewed until an operator starts a higher
+ * epoch. This struct only reports that. The seal itself works by raising
+ * `epoch_min`.
  */
 struct hf_store_checks {
-    char failed[160];        /* "NAME: what was found"; "" if not sealed */
-    uint32_t witness_here;   /* last open epoch that this handle saw, or 0 */
-    uint32_t witness_sealer; /* the same for the handle that sealed the store */
-    bool has_state_file;     /* witness_here survives a restart */
-    /* While it is sealed: so many arbiters have not said which leases they
-     * remember. */
+    /* The check that sealed the store, as "NAME: what was found". Empty if the
+     * store is not sealed. */
+    char failed[160];
+    /* The last epoch that this handle saw while the store was not sealed, or
+     * 0. */
+    uint32_t witness_here;
+    /* The last such epoch of the handle that sealed the store. */
+    uint32_t witness_sealer;
+    /* This handle can write its state file, so `witness_here` survives a
+     * restart. */
+    bool has_state_file;
+    /* While the store is sealed: the number of arbiters that have not yet
+     * reported the longest TTL that they remember. */
     uint32_t unheard;
-    struct hf_time sealed_at; /* when this handle has noticed the seal */
-    uint32_t members;         /* of the cluster, without learners */
-    uint32_t members_agree;   /* that had the same data when last compared */
+    struct hf_time sealed_at; /* when this handle noticed the seal */
+    uint32_t members; /* the number of cluster members, without learners */
+    /* How many members had the same data when they were last compared. */
+    uint32_t members_agree;
 };
 
-/* How a store is at the moment, for health checks. */
+/* The current condition of a store, for health checks. */
 struct hf_store_status {
-    char no_grants[200]; /* why it takes no new key on a lease; "": it does */
-    /* Only of etcd, as its member has last reported them; else empty and 0. */
+    /* Why the store currently refuses new keys on leases, or "" if it accepts
+     * them. */
+    char no_grants[200];
+    /* What an etcd member last reported. Other stores leave these three members
+     * empty and 0. */
     char version[32];
     uint64_t bytes_used;
     uint64_t bytes_quota;
@@ -511,38 +566,40 @@ struct hf_store_traits {
     /* A transaction whose conditions fail costs no commit, so there is no need
      * to read first. */
     bool cheap_conflict;
-    /* All clients run on this kernel: a late holder may ask the store before it
-     * gives up. */
+    /* All clients run on this kernel. So a holder whose renewal is late may
+     * still ask the store before it gives its lock up. */
     bool local;
-    /* The store itself knows which epochs are safe (`epoch_min`), because one
-     * machine has all its data: a missing or outdated epoch record is written
-     * without an operator. */
+    /* The store itself knows which epochs are safe (`epoch_min`), because all
+     * its data is on one machine. So the core may write a missing or outdated
+     * epoch record without waiting for an operator. */
     bool keeps_epoch;
-    bool shows_all_leases; /* see HF_LEASE_ALL */
-    /*
-     * May be NULL. A guess that costs no request: 1 if this key is on a lease;
-     * if it ends with "//", the number of such keys that begin with it. Only
-     * the cost of a request may depend on it, not a decision.
-     */
+    bool shows_all_leases; /* LEASE_SHOW accepts HF_LEASE_ALL */
+    /* Estimates, without a request to the store, whether `key` exists on a
+     * lease (1) or not (0). If `key` ends with "//", it estimates the number of
+     * such keys that begin with `key`. The estimate may be wrong, so use it
+     * only to choose the cheaper request, never to decide anything. May be
+     * NULL. */
     uint64_t (*count_seen)(const void *context, struct hf_bytes key);
-    /* May be NULL. The same kind of guess: how many keys are on this lease,
-     * whichever handles have put them there? At least 1 while it exists. -1:
-     * not known at the moment. */
+    /* Estimates how many keys are on the lease, whichever handles have put them
+     * there. Returns at least 1 while the lease exists, and -1 if there is no
+     * estimate at the moment. Like `count_seen` it may be wrong, and it may be
+     * NULL. */
     int64_t (*count_keys)(const void *context, hf_lease_id lease);
-    /* NULL: always. False while a cluster cannot be reached, or has yet to pass
-     * its checks for lost data. */
+    /* Returns false while a cluster cannot be reached, or has not yet passed
+     * its checks for lost data. NULL means that the store is always
+     * connected. */
     bool (*is_connected)(const void *context);
-    /* May be NULL. For a handle that is about to be closed: tell the other
-     * handles how much time its leases have left. Call it, and `next`, until it
-     * returns true. */
+    /* Tells the other handles how much time the leases of this handle have
+     * left. Before closing the handle, call this function and `next` in turn
+     * until this function returns true. May be NULL. */
     bool (*hand_over)(void *context);
     void *context;
-    /* May be NULL. The store owns it and keeps it up to date. */
+    /* The store owns the status and keeps it up to date. May be NULL. */
     const struct hf_store_status *status;
-    /* Only a cluster has these two. The store owns what they point to and keeps
-     * it up to date. After a failed check, holders may rely on leases that the
-     * cluster has lost, until `lost_leases_end`; or for longer, if
-     * checks->unheard. */
+    /* Only a store on a cluster sets these two pointers. It owns what they
+     * point to and keeps that up to date. After a failed check, clients may
+     * still rely on leases that the cluster has lost. They can do so until
+     * `lost_leases_end`, or for longer if checks->unheard is not 0. */
     const struct hf_store_checks *checks;
     const struct hf_time *lost_leases_end;
 };
@@ -558,28 +615,29 @@ struct hf_store_ops {
      */
     void (*submit)(struct hf_store *store, struct hf_store_request *request,
                    struct hf_time now);
-    /*
-     * Forget a request: `next` will not return it. It may be executed all the
-     * same, once. The caller must cancel an outstanding request before it frees
-     * its memory, and must still clear its answer. Does nothing if the request
-     * is not outstanding.
-     */
+    /* Forget a request, so that `next` will not return it. The store may still
+     * execute the request, at most once. The caller must cancel an outstanding
+     * request before it frees its memory, and must still call
+     * hf_store_request_clear. Does nothing if the request is not
+     * outstanding. */
     void (*cancel)(struct hf_store *store, struct hf_store_request *request);
     /* Return an answered request, or NULL if none is ready. */
     struct hf_store_request *(*next)(struct hf_store *store,
                                      struct hf_time now);
-    /* A descriptor that is readable when `next` may have an answer; -1 if only
-     * `wake_at` tells. It stays the same until the store is closed. */
+    /* Return a descriptor that is readable when `next` may have an answer, or
+     * -1 if the caller only needs `wake_at`. The descriptor stays the same
+     * until the store is closed. */
     int (*fd)(struct hf_store *store);
-    /* When to call `next` even if `fd` is not readable, or HF_TIME_NEVER. */
+    /* Return the time at which to call `next` even if `fd` is not readable, or
+     * HF_TIME_NEVER if there is no such time. */
     struct hf_time (*wake_at)(struct hf_store *store);
     /* Free the handle. Leases with keys continue until they lapse. Outstanding
      * requests are forgotten; answers that `next` has returned stay valid until
      * they are cleared. */
     void (*close)(struct hf_store *store);
-    /* A faster `close` for a process that is about to exit: release only what
-     * other processes can see, and leave memory and descriptors to the kernel.
-     * NULL: the caller uses `close`. */
+    /* A faster `close` for a process that is about to exit. It releases only
+     * what other processes can see, and leaves memory and descriptors to the
+     * kernel. If this is NULL, the caller uses `close`. */
     void (*end)(struct hf_store *store);
 };
 
@@ -612,7 +670,10 @@ void hf_store_request_clear(struct hf_store_request *request);
 /* For stores: allocate `size` zeroed bytes that live as long as the answer.
  * Returns NULL if memory ran out. */
 void *hf_store_alloc(struct hf_store_request *request, size_t size);
-/* For stores: the same, with a copy of `size` bytes and a NUL after them. */
+/*
+ * For stores: copy `size` bytes into memory that lives as long as the answer,
+ * and append a NUL. Returns NULL if memory ran out.
+ */
 char *hf_store_copy(struct hf_store_request *request, const void *bytes,
                     size_t size);
 

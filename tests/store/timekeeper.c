@@ -176,7 +176,7 @@ static void send_only(struct hf_store *store)
     struct hf_etcd *etcd = (struct hf_etcd *)store;
 
     etcd->now = now;
-    (void)hf_etcd_timers_tend(etcd);
+    (void)hf_etcd_timers_tick(etcd);
 }
 
 /* A read could overtake the delete, so only a write can answer "yes". */
@@ -232,7 +232,7 @@ static void revocations_by_clients_hold_up_no_expiry(void **state)
                             hf_task_new(etcd, HF_TASK_END, ""));
     pass(2 * HALF_MS);
     send_only(a);
-    assert_true(etcd->has_timers_out);
+    assert_true(etcd->has_timers_in_flight);
     assert_false(has_key_after(a));
 }
 
@@ -244,7 +244,7 @@ static void many_unused_leases_are_revoked_one_by_one(void **state)
     (void)state;
     for (hf_lease_id other = 1; other <= 4200; other++)
         hf_etcd_lease_recycle(etcd, hf_etcd_lease_add(etcd, other << 16));
-    (void)hf_etcd_leases_tend(etcd);
+    (void)hf_etcd_leases_tick(etcd);
     assert_int_equal(etcd->revokes, 1);
     run(a, NULL);
     assert_int_equal(etcd->backing_count, 4096);
@@ -301,7 +301,7 @@ static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
     struct hf_etcd *etcd = (struct hf_etcd *)a;
 
     (void)state;
-    for (hf_lease_id id = 1; id <= 2 * HF_ETCD_TOGETHER_MAX; id++) {
+    for (hf_lease_id id = 1; id <= 2 * HF_ETCD_PAGE_OPS_MAX; id++) {
         struct hf_etcd_lease *other = hf_etcd_lease_add(etcd, id << 16);
 
         other->is_fixed = true;

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When transactions are sent. If nothing is in flight, at once. Otherwise they
- * collect, and reads and writes take turns: most reads are followed by a write,
- * and these writes then share a commit.
+ * Group commit: decides when transactions are sent, and which are sent
+ * together. If nothing is in flight, a transaction is sent at once. Otherwise
+ * transactions are queued, and the queued reads and the queued writes are sent
+ * in alternating turns. Most reads are followed by a write, so clients that
+ * read together then also share a commit. merge.c builds the combined
+ * transaction.
  */
 #include "store/batch/batch.h"
 
@@ -14,61 +17,78 @@
 #include "store/check.h"
 
 enum {
-    COMMITS_MAX = 2, /* in flight; more add latency, but no throughput */
-    HALF = HF_STORE_BRANCHES_MAX / 2, /* enough to be worth a commit */
-    READS_MAX = 100, /* in one group; etcd would commit a longer one */
-    SKIPPED_MAX = 64 /* bounds the search for members that fit */
+    /* The most commits in flight. More would add latency, but no throughput. */
+    COMMITS_MAX = 2,
+    /* Half of a full group, which is enough to be worth a commit. */
+    HALF = HF_STORE_BRANCHES_MAX / 2,
+    /* The most reads in one group. etcd would turn a longer transaction into a
+     * commit. */
+    READS_MAX = 100,
+    /* Filling a group stops after this many queued requests did not fit. */
+    SKIPPED_MAX = 64
 };
 
-/* The next turn waits no longer than this for the answers of the last one. */
+/* A turn waits at most this long for the answers of the previous turn. */
 #define TURN_MAX hf_span_ms(20)
-/* After this the answer may be lost, and nothing is held back for it. */
+/*
+ * If a group has had no answer for this long, the answer may be lost, so other
+ * requests no longer wait for it.
+ */
 #define STALL hf_span_ms(1000)
-/* The `tag` of a request whose `link` points to its member. */
-#define OURS UINT32_MAX
+/*
+ * The `tag` of a request that this store has queued. The `link` of such a
+ * request points to its struct member.
+ */
+#define TAG_QUEUED UINT32_MAX
 
 static const struct hf_time at_once = {0};
 
 TAILQ_HEAD(members, member);
 
-/* An outstanding request. It is always in exactly one list. */
+/*
+ * An outstanding request that can be part of a group. It is always in exactly
+ * one list.
+ */
 struct member {
     TAILQ_ENTRY(member) entry;
     struct members *list;
     struct hf_store_request *request;
-    struct group *group; /* that has its branches, */
-    size_t place;        /* from this one on */
-    bool may_rehearse;
+    struct group *group; /* the group in flight that contains it, or NULL */
+    size_t place;        /* the index of its first branch in that group */
+    bool may_dry_run;
 };
 
 /*
- * A write that conflicts with a commit has probably lost a race. So after that
- * commit it is rehearsed: sent without its `then` side, which makes it a read.
- * If its conditions fail, that is its answer, and it has cost no commit.
+ * What a group is sent for. A write that conflicts with a commit in flight has
+ * probably lost a race. So after that commit the write gets a dry run: it is
+ * sent without its `then` actions, which makes it a read. If its conditions
+ * fail, that is its answer, and it has cost no commit.
  */
-enum purpose { READ, WRITE, REHEARSE };
+enum purpose { READ, WRITE, DRY_RUN };
 
 struct group {
     TAILQ_ENTRY(group) entry;
     enum purpose purpose;
     struct members members;
-    struct members rivals; /* to be rehearsed after this commit */
-    size_t count;          /* of members, with those that were cancelled */
+    /* Writes that conflict with this group. They get a dry run after its
+     * commit. */
+    struct members rivals;
+    size_t count; /* the number of members, including cancelled ones */
     size_t reads;
     struct hf_time sent_at;
     struct hf_merged merged;
 };
 
 struct batch {
-    struct hf_store store; /* first */
+    struct hf_store store; /* must be the first member */
     struct hf_store *inner;
     struct members reads;
     struct members writes;
-    struct members rehearsals;
+    struct members dry_runs;
     struct members answered;
-    TAILQ_HEAD(groups, group) flights; /* the oldest first */
-    size_t commits;                    /* among them */
-    bool has_read;                     /* in the last turn */
+    TAILQ_HEAD(groups, group) in_flight; /* groups in flight, oldest first */
+    size_t commits;                      /* how many of those groups write */
+    bool has_read;                       /* the last turn sent reads */
 };
 
 static struct batch *batch_of(struct hf_store *store)
@@ -78,7 +98,7 @@ static struct batch *batch_of(struct hf_store *store)
 
 /* ---- members ------------------------------------------------------------- */
 
-static void move(struct member *member, struct members *to)
+static void move_member(struct member *member, struct members *to)
 {
     if (member->list)
         TAILQ_REMOVE(member->list, member, entry);
@@ -87,8 +107,8 @@ static void move(struct member *member, struct members *to)
     member->group = NULL;
 }
 
-/* Free the member, and return its request. */
-static struct hf_store_request *dismiss(struct member *member)
+/* Remove the member from its list and free it. Returns its request. */
+static struct hf_store_request *remove_member(struct member *member)
 {
     struct hf_store_request *request = member->request;
 
@@ -102,7 +122,7 @@ static struct hf_store_request *dismiss(struct member *member)
 static void send_alone(struct batch *batch, struct member *member,
                        struct hf_time now)
 {
-    hf_store_submit(batch->inner, dismiss(member), now);
+    hf_store_submit(batch->inner, remove_member(member), now);
 }
 
 static size_t count_of(const struct hf_action *actions, size_t count,
@@ -115,8 +135,11 @@ static size_t count_of(const struct hf_action *actions, size_t count,
     return found;
 }
 
-/* Does it only read if its conditions fail? */
-static bool can_lose(const struct hf_store_request *request)
+/*
+ * Returns whether a dry run can answer the request: it has one branch with
+ * conditions, and that branch only reads if the conditions fail.
+ */
+static bool allows_dry_run(const struct hf_store_request *request)
 {
     const struct hf_branch *branch = request->branches;
     size_t count = branch->otherwise_count;
@@ -127,7 +150,10 @@ static bool can_lose(const struct hf_store_request *request)
                         count_of(branch->otherwise, count, HF_DO_LIST);
 }
 
-/* Where the request waits for others; NULL if it goes alone. */
+/*
+ * Return the queue in which the request waits for a group, or NULL if the
+ * request must be passed to the inner store on its own.
+ */
 static struct members *queue_for(struct batch *batch,
                                  const struct hf_store_request *request)
 {
@@ -139,8 +165,9 @@ static struct members *queue_for(struct batch *batch,
         return NULL;
     if (hf_store_txn_writes(request))
         return &batch->writes;
-    /* etcd would commit a group of reads with conditions. And a request that
-     * is mostly lists, would keep the others waiting. */
+    /* A read is not grouped if it has conditions, because etcd would turn a
+     * group of such reads into a commit. Nor is a read that consists mostly of
+     * lists, because it would delay the other members. */
     if (request->branch_count != 1 || branch->condition_count ||
         2 * count_of(branch->then, branch->then_count, HF_DO_GET) <
             branch->then_count)
@@ -150,8 +177,8 @@ static struct members *queue_for(struct batch *batch,
 
 /* ---- groups -------------------------------------------------------------- */
 
-static bool fits(const struct group *group,
-                 const struct hf_store_request *request)
+static bool fits_in_group(const struct group *group,
+                          const struct hf_store_request *request)
 {
     const struct hf_store_request *all = &group->merged.request;
 
@@ -162,14 +189,17 @@ static bool fits(const struct group *group,
            !memcmp(all->expect.id, request->expect.id, sizeof(all->expect.id));
 }
 
-/* Does it conflict with the group? If so it may become one of its rivals. */
-static bool yields(struct member *member, struct group *group)
+/*
+ * Returns whether the member conflicts with a writing group. If it does, and it
+ * may have a dry run, it is moved to the group's `rivals`.
+ */
+static bool defer_if_conflicting(struct member *member, struct group *group)
 {
     if (group->purpose != WRITE ||
         !hf_merge_conflicts(&group->merged.request, member->request))
         return false;
-    if (member->may_rehearse)
-        move(member, &group->rivals);
+    if (member->may_dry_run)
+        move_member(member, &group->rivals);
     return true;
 }
 
@@ -181,13 +211,16 @@ static bool has_at_least(const struct members *queue, size_t count)
     return !count;
 }
 
-static void fill(struct group *group, struct members *queue)
+/*
+ * Move requests from the queue into the group, as far as they fit and do not
+ * conflict with each other. A dry run takes only one request.
+ */
+static void fill_group(struct group *group, struct members *queue)
 {
-    size_t most = group->purpose == WRITE &&
-                          has_at_least(queue, 3 * HALF / 2) &&
-                          !has_at_least(queue, 3 * HALF)
-                      ? HALF
-                      : SIZE_MAX;
+    bool splits_queue = group->purpose == WRITE &&
+                        has_at_least(queue, 3 * HALF / 2) &&
+                        !has_at_least(queue, 3 * HALF);
+    size_t most = splits_queue ? HALF : SIZE_MAX;
     struct member *next = TAILQ_FIRST(queue);
     size_t skipped = 0;
 
@@ -195,21 +228,21 @@ static void fill(struct group *group, struct members *queue)
         struct member *member = next;
 
         next = TAILQ_NEXT(member, entry);
-        if (group->count &&
-            (!fits(group, member->request) || yields(member, group))) {
+        if (group->count && (!fits_in_group(group, member->request) ||
+                             defer_if_conflicting(member, group))) {
             skipped += member->list == queue;
             continue;
         }
         member->place = group->merged.request.branch_count;
         if (!hf_merge_add(&group->merged, member->request))
             return;
-        move(member, &group->members);
+        move_member(member, &group->members);
         member->group = group;
         group->count++;
         group->reads += member->request->branches->then_count;
-        if (group->purpose == REHEARSE) {
+        if (group->purpose == DRY_RUN) {
             group->merged.branches[0].then_count = 0;
-            member->may_rehearse = false;
+            member->may_dry_run = false;
             return;
         }
     }
@@ -218,14 +251,17 @@ static void fill(struct group *group, struct members *queue)
 static void group_end(struct batch *batch, struct group *group)
 {
     while (!TAILQ_EMPTY(&group->rivals))
-        move(TAILQ_FIRST(&group->rivals), &batch->rehearsals);
-    TAILQ_REMOVE(&batch->flights, group, entry);
+        move_member(TAILQ_FIRST(&group->rivals), &batch->dry_runs);
+    TAILQ_REMOVE(&batch->in_flight, group, entry);
     batch->commits -= group->purpose == WRITE;
     hf_merge_clear(&group->merged);
     free(group);
 }
 
-/* Send the first of the queue, and what fits with it if there is memory. */
+/*
+ * Send the first request of the queue in a group with all others that fit. If
+ * there is no memory for a group, send that request alone.
+ */
 static void send_group(struct batch *batch, struct members *queue,
                        enum purpose purpose, struct hf_time now)
 {
@@ -236,9 +272,9 @@ static void send_group(struct batch *batch, struct members *queue,
         group->sent_at = now;
         TAILQ_INIT(&group->members);
         TAILQ_INIT(&group->rivals);
-        TAILQ_INSERT_TAIL(&batch->flights, group, entry);
+        TAILQ_INSERT_TAIL(&batch->in_flight, group, entry);
         batch->commits += purpose == WRITE;
-        fill(group, queue);
+        fill_group(group, queue);
         if (group->count) {
             hf_store_submit(batch->inner, &group->merged.request, now);
             return;
@@ -248,8 +284,11 @@ static void send_group(struct batch *batch, struct members *queue,
     send_alone(batch, TAILQ_FIRST(queue), now);
 }
 
-/* Nothing was executed, perhaps because of a single member: its lease is gone,
- * it needs space, or it made the whole too large. */
+/*
+ * Returns whether the members of the group must be sent again one by one. That
+ * is so if nothing was executed and a single member may be the cause: its lease
+ * is gone, it needs space, or it made the transaction too large.
+ */
 static bool must_split(const struct group *group)
 {
     const struct hf_store_request *all = &group->merged.request;
@@ -273,13 +312,13 @@ static void take_answer(struct batch *batch, struct group *group,
         next = TAILQ_NEXT(member, entry);
         if (must_split(group)) {
             send_alone(batch, member, now);
-        } else if (group->purpose == REHEARSE &&
+        } else if (group->purpose == DRY_RUN &&
                    group->merged.request.outcome == HF_OUTCOME_COMMITTED &&
                    group->merged.branches[0].held) {
-            move(member, &batch->writes);
+            move_member(member, &batch->writes);
         } else {
             hf_merge_answer(&group->merged, member->place, member->request);
-            move(member, &batch->answered);
+            move_member(member, &batch->answered);
         }
     }
     group_end(batch, group);
@@ -289,7 +328,7 @@ static struct group *group_of(const struct batch *batch,
                               const struct hf_store_request *request)
 {
     struct group *group =
-        request->kind == HF_STORE_TXN ? TAILQ_FIRST(&batch->flights) : NULL;
+        request->kind == HF_STORE_TXN ? TAILQ_FIRST(&batch->in_flight) : NULL;
 
     while (group && &group->merged.request != request)
         group = TAILQ_NEXT(group, entry);
@@ -300,13 +339,16 @@ static struct group *group_of(const struct batch *batch,
 
 static bool has_reads(const struct batch *batch)
 {
-    return !TAILQ_EMPTY(&batch->reads) || !TAILQ_EMPTY(&batch->rehearsals);
+    return !TAILQ_EMPTY(&batch->reads) || !TAILQ_EMPTY(&batch->dry_runs);
 }
 
-/* From when on another commit may be sent. */
+/*
+ * Return the earliest time at which another group of writes may be sent, or
+ * HF_TIME_NEVER if no write is queued.
+ */
 static struct hf_time commit_at(const struct batch *batch)
 {
-    const struct group *oldest = TAILQ_FIRST(&batch->flights);
+    const struct group *oldest = TAILQ_FIRST(&batch->in_flight);
 
     if (TAILQ_EMPTY(&batch->writes))
         return HF_TIME_NEVER;
@@ -315,18 +357,24 @@ static struct hf_time commit_at(const struct batch *batch)
     return at_once;
 }
 
+/* Return the time at which the next turn begins. */
 static struct hf_time turn_at(const struct batch *batch)
 {
-    const struct group *newest = TAILQ_LAST(&batch->flights, groups);
+    const struct group *newest = TAILQ_LAST(&batch->in_flight, groups);
     struct hf_time at = has_reads(batch) ? at_once : commit_at(batch);
     struct hf_time over = newest ? hf_time_add(newest->sent_at, TURN_MAX) : at;
 
-    /* While the store works on one half of many clients, we serve the other. */
+    /* With many writes queued, do not wait for the previous turn. The store
+     * then commits for one half of the clients while this process serves the
+     * other half. */
     if (!has_reads(batch) && has_at_least(&batch->writes, HALF * 3 / 4))
         return at;
     return over.ns > at.ns ? over : at;
 }
 
+/*
+ * Send either all queued reads or the queued writes, alternating if both wait.
+ */
 static void take_turn(struct batch *batch, struct hf_time now)
 {
     batch->has_read = !hf_time_reached(commit_at(batch), now) ||
@@ -336,8 +384,8 @@ static void take_turn(struct batch *batch, struct hf_time now)
             send_group(batch, &batch->writes, WRITE, now);
         return;
     }
-    while (!TAILQ_EMPTY(&batch->rehearsals))
-        send_group(batch, &batch->rehearsals, REHEARSE, now);
+    while (!TAILQ_EMPTY(&batch->dry_runs))
+        send_group(batch, &batch->dry_runs, DRY_RUN, now);
     while (!TAILQ_EMPTY(&batch->reads))
         send_group(batch, &batch->reads, READ, now);
 }
@@ -350,21 +398,22 @@ static void batch_submit(struct hf_store *store,
     struct batch *batch = batch_of(store);
     struct members *queue = queue_for(batch, request);
     struct member *member = queue ? calloc(1, sizeof(*member)) : NULL;
-    struct group *group = TAILQ_FIRST(&batch->flights);
+    struct group *group = TAILQ_FIRST(&batch->in_flight);
 
     if (!member) {
         hf_store_submit(batch->inner, request, now);
         return;
     }
     hf_store_request_clear(request);
-    request->tag = OURS;
+    request->tag = TAG_QUEUED;
     request->link = (struct hf_store_request *)member;
     member->request = request;
-    member->may_rehearse = !store->traits.cheap_conflict && can_lose(request);
-    move(member, queue);
-    while (member->may_rehearse && group &&
+    member->may_dry_run =
+        !store->traits.cheap_conflict && allows_dry_run(request);
+    move_member(member, queue);
+    while (member->may_dry_run && group &&
            !hf_time_reached(hf_time_add(group->sent_at, STALL), now) &&
-           !yields(member, group))
+           !defer_if_conflicting(member, group))
         group = TAILQ_NEXT(group, entry);
 }
 
@@ -375,19 +424,22 @@ static void batch_cancel(struct hf_store *store,
     struct member *member = (struct member *)request->link;
     struct group *group;
 
-    if (request->tag != OURS) {
+    if (request->tag != TAG_QUEUED) {
         batch->inner->ops->cancel(batch->inner, request);
         return;
     }
     group = member->group;
-    (void)dismiss(member);
+    (void)remove_member(member);
     if (group && TAILQ_EMPTY(&group->members)) {
         batch->inner->ops->cancel(batch->inner, &group->merged.request);
         group_end(batch, group);
     }
 }
 
-/* Sends only when all answers are out: what they lead to can then join in. */
+/*
+ * Groups are sent only after all ready answers have been returned. The requests
+ * that follow from those answers can then join the same group.
+ */
 static struct hf_store_request *batch_next(struct hf_store *store,
                                            struct hf_time now)
 {
@@ -404,7 +456,7 @@ static struct hf_store_request *batch_next(struct hf_store *store,
         else
             return request;
     }
-    return dismiss(TAILQ_FIRST(&batch->answered));
+    return remove_member(TAILQ_FIRST(&batch->answered));
 }
 
 static int batch_fd(struct hf_store *store)
@@ -422,7 +474,10 @@ static struct hf_time batch_wake_at(struct hf_store *store)
                        batch->inner->ops->wake_at(batch->inner));
 }
 
-/* Leaves the requests alone: their memory may be gone. */
+/*
+ * Free the members of a list without touching their requests, because the
+ * caller may already have freed those.
+ */
 static void free_members(const struct members *list)
 {
     struct member *next;
@@ -439,7 +494,7 @@ static void batch_close(struct hf_store *store)
     struct group *next;
 
     batch->inner->ops->close(batch->inner);
-    for (struct group *group = TAILQ_FIRST(&batch->flights); group;
+    for (struct group *group = TAILQ_FIRST(&batch->in_flight); group;
          group = next) {
         next = TAILQ_NEXT(group, entry);
         free_members(&group->members);
@@ -447,7 +502,7 @@ static void batch_close(struct hf_store *store)
     }
     free_members(&batch->reads);
     free_members(&batch->writes);
-    free_members(&batch->rehearsals);
+    free_members(&batch->dry_runs);
     free_members(&batch->answered);
     free(batch);
 }
@@ -470,9 +525,9 @@ struct hf_store *hf_batch_wrap(struct hf_store *inner)
     batch->inner = inner;
     TAILQ_INIT(&batch->reads);
     TAILQ_INIT(&batch->writes);
-    TAILQ_INIT(&batch->rehearsals);
+    TAILQ_INIT(&batch->dry_runs);
     TAILQ_INIT(&batch->answered);
-    TAILQ_INIT(&batch->flights);
+    TAILQ_INIT(&batch->in_flight);
     return &batch->store;
 }
 

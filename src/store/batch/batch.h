@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Group commit: a store that wraps another one, and sends the transactions that
- * arrive together as the branches of one. It keeps the contract of store.h, so
- * its user notices only that unrelated changes may share a revision. The
- * arbiter puts it in front of etcd. See docs/internals/group-commit.md.
+ * Group commit. This module is a store that wraps another store. It combines
+ * the transactions that arrive together into one transaction, so that they
+ * share a commit. It keeps the contract of store.h, so its user notices only
+ * that unrelated changes may have the same revision. The arbiter puts it in
+ * front of etcd. See docs/internals/group-commit.md.
  */
 #ifndef HF_STORE_BATCH_BATCH_H
 #define HF_STORE_BATCH_BATCH_H
@@ -11,13 +12,18 @@
 #include "store/store.h"
 
 /*
- * The new store owns `inner`, and closes it when it is closed itself. `inner`
- * must not use UINT32_MAX as a `tag`. `submit` only collects transactions;
- * `next` sends them. Returns NULL if memory ran out; `inner` is closed then.
+ * Wrap `inner` in a store that commits in groups. The new store owns `inner`
+ * and closes it when it is closed itself. `inner` must not use UINT32_MAX as
+ * the `tag` of a request. `submit` only collects transactions, and `next` sends
+ * them. If memory runs out, this function closes `inner` and returns NULL.
  */
 struct hf_store *hf_batch_wrap(struct hf_store *inner);
 
-/* The store that was wrapped, for functions that only its kind has. */
+/*
+ * Return the wrapped store, so that the caller can use functions that are
+ * specific to it, such as those of etcd.h. `store` must come from
+ * hf_batch_wrap.
+ */
 struct hf_store *hf_batch_inner(const struct hf_store *store);
 
 #endif

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Combining transactions for group commit. See merge.h. */
 #include "store/batch/merge.h"
 
 #include <string.h>
 
 /* ---- conflicts ----------------------------------------------------------- */
 
-/* The actions of both sides, numbered in one row. */
+/*
+ * Return an action of the branch by its index. The actions of `then` are
+ * numbered first, followed by those of `otherwise`.
+ */
 static const struct hf_action *action_at(const struct hf_branch *branch,
                                          size_t place)
 {
@@ -14,7 +18,10 @@ static const struct hf_action *action_at(const struct hf_branch *branch,
                : &branch->otherwise[place - branch->then_count];
 }
 
-/* Can `write` change this key, or a key with this prefix? */
+/*
+ * Returns whether `write` can change `key` or, with `is_prefix`, any key that
+ * begins with `key`.
+ */
 static bool touches(const struct hf_action *write, struct hf_bytes key,
                     bool is_prefix)
 {
@@ -23,13 +30,13 @@ static bool touches(const struct hf_action *write, struct hf_bytes key,
     if ((key.size > size && !hf_action_has_prefix(write)) ||
         (write->key.size > size && !is_prefix))
         return false;
-    /* Most keys begin alike. */
+    /* Most keys share a long prefix, so compare the last byte first. */
     return !size || (write->key.data[size - 1] == key.data[size - 1] &&
                      memcmp(write->key.data, key.data, size) == 0);
 }
 
-static bool is_named(const struct hf_action *write,
-                     const struct hf_store_request *by)
+static bool is_named_by(const struct hf_action *write,
+                        const struct hf_store_request *by)
 {
     for (size_t i = 0; i < by->branch_count; i++) {
         const struct hf_branch *of = &by->branches[i];
@@ -49,8 +56,8 @@ static bool is_named(const struct hf_action *write,
     return false;
 }
 
-static bool disturbs(const struct hf_store_request *writer,
-                     const struct hf_store_request *other)
+static bool writes_what_other_names(const struct hf_store_request *writer,
+                                    const struct hf_store_request *other)
 {
     for (size_t i = 0; i < writer->branch_count; i++) {
         const struct hf_branch *of = &writer->branches[i];
@@ -58,7 +65,7 @@ static bool disturbs(const struct hf_store_request *writer,
         for (size_t j = 0; j < of->then_count + of->otherwise_count; j++) {
             const struct hf_action *action = action_at(of, j);
 
-            if (!hf_action_reads(action) && is_named(action, other))
+            if (!hf_action_reads(action) && is_named_by(action, other))
                 return true;
         }
     }
@@ -67,13 +74,14 @@ static bool disturbs(const struct hf_store_request *writer,
 
 /*
  * All branches see the state before the transaction. So it is not enough that
- * they write different keys: an exclusive and a shared grant of one lock do,
- * and each would find the other one absent.
+ * two transactions write different keys. For example, an exclusive and a shared
+ * grant of one lock write different keys, but in one commit each would find the
+ * lock free, and both would succeed.
  */
 bool hf_merge_conflicts(const struct hf_store_request *a,
                         const struct hf_store_request *b)
 {
-    return disturbs(a, b) || disturbs(b, a);
+    return writes_what_other_names(a, b) || writes_what_other_names(b, a);
 }
 
 /* ---- copies -------------------------------------------------------------- */
@@ -83,7 +91,10 @@ struct copier {
     bool has_failed;
 };
 
-/* NULL if `size` is 0, or memory ran out. */
+/*
+ * Copy bytes into the arena of the copier. Returns NULL if `size` is 0 or
+ * memory ran out.
+ */
 static void *copy(struct copier *copier, const void *from, size_t size)
 {
     void *to = size ? hf_store_copy(copier->owner, from, size) : NULL;
@@ -92,7 +103,7 @@ static void *copy(struct copier *copier, const void *from, size_t size)
     return to;
 }
 
-static void own(struct copier *copier, struct hf_bytes *bytes)
+static void copy_bytes(struct copier *copier, struct hf_bytes *bytes)
 {
     bytes->data = bytes->size ? copy(copier, bytes->data, bytes->size) : "";
 }
@@ -103,21 +114,21 @@ copy_actions(struct copier *copier, const struct hf_action *from, size_t count)
     struct hf_action *to = copy(copier, from, count * sizeof(*to));
 
     for (size_t i = 0; to && i < count; i++) {
-        own(copier, &to[i].key);
+        copy_bytes(copier, &to[i].key);
         if (to[i].kind == HF_DO_PUT || to[i].kind == HF_DO_RANGE)
-            own(copier, &to[i].value);
+            copy_bytes(copier, &to[i].value);
     }
     return to;
 }
 
-static void own_branch(struct copier *copier, struct hf_branch *branch)
+static void copy_branch_input(struct copier *copier, struct hf_branch *branch)
 {
     struct hf_condition *conditions =
         copy(copier, branch->conditions,
              branch->condition_count * sizeof(*conditions));
 
     for (size_t i = 0; conditions && i < branch->condition_count; i++)
-        own(copier, &conditions[i].key);
+        copy_bytes(copier, &conditions[i].key);
     branch->conditions = conditions;
     branch->then = copy_actions(copier, branch->then, branch->then_count);
     branch->otherwise =
@@ -137,7 +148,7 @@ bool hf_merge_add(struct hf_merged *merged, const struct hf_store_request *from)
     all->branches = merged->branches;
     for (size_t i = 0; i < from->branch_count; i++) {
         all->branches[all->branch_count + i] = from->branches[i];
-        own_branch(&copier, &all->branches[all->branch_count + i]);
+        copy_branch_input(&copier, &all->branches[all->branch_count + i]);
     }
     if (copier.has_failed)
         return false;
@@ -157,8 +168,8 @@ static const struct hf_action_result *copy_results(struct copier *copier,
             copy(copier, to[i].records, to[i].record_count * sizeof(*records));
 
         for (size_t j = 0; records && j < to[i].record_count; j++) {
-            own(copier, &records[j].key);
-            own(copier, &records[j].value);
+            copy_bytes(copier, &records[j].key);
+            copy_bytes(copier, &records[j].value);
         }
         to[i].records = records;
     }

@@ -1,32 +1,46 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which transactions may become one, how they do, and how each gets its own
- * answer. batch.c decides when. */
+/*
+ * Combines several transactions into one, and gives each its own part of the
+ * answer. It also says which transactions may be combined. batch.c decides when
+ * to do so.
+ */
 #ifndef HF_STORE_BATCH_MERGE_H
 #define HF_STORE_BATCH_MERGE_H
 
 #include "store/store.h"
 
 /*
- * Several transactions as one. It has copies of their input, because each may
- * be cancelled and freed while the others go on. Starts zeroed.
+ * Several transactions combined into one. It contains copies of their input,
+ * because one of them may be cancelled and freed while the others are still in
+ * flight. Initialize it with zeros.
  */
 struct hf_merged {
     struct hf_store_request request;
-    struct hf_store_request copies; /* only its `memory` is used */
+    /* Only its `memory` is used, as an arena for the copies. */
+    struct hf_store_request copies;
     struct hf_branch branches[HF_STORE_BRANCHES_MAX];
 };
 
-/* Does one of the transactions write anything that the other one names? */
+/*
+ * Returns whether either transaction writes a key that the other one names in a
+ * condition, a read or a write. Such transactions must not be combined.
+ */
 bool hf_merge_conflicts(const struct hf_store_request *a,
                         const struct hf_store_request *b);
-/* Append the branches of `from`, for which there must be room. False: no
- * memory, and nothing was appended. */
+/*
+ * Append copies of the branches of `from`. The total must not exceed
+ * HF_STORE_BRANCHES_MAX. Returns false, and appends nothing, if memory ran out.
+ */
 bool hf_merge_add(struct hf_merged *merged,
                   const struct hf_store_request *from);
-/* Copy the answer to the request whose branches begin at `place`. Without the
- * memory for that, its outcome is UNKNOWN. */
+/*
+ * Copy its part of the combined answer to `to`, the request whose branches
+ * begin at the index `place`. If memory runs out, the outcome of `to` is
+ * UNKNOWN.
+ */
 void hf_merge_answer(const struct hf_merged *merged, size_t place,
                      struct hf_store_request *to);
+/* Free the copies and the combined answer, but not `merged` itself. */
 void hf_merge_clear(struct hf_merged *merged);
 
 #endif

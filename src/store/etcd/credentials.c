@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The password and the certificate that the store shows to etcd. */
+/*
+ * Reading and reloading the password and the certificate with which the store
+ * authenticates to etcd.
+ */
 #include "store/etcd/credentials.h"
 
 #include <errno.h>

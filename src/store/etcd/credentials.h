@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The password that the store shows to etcd. Only for src/store/etcd. */
+/*
+ * The password with which the store logs in to etcd. Only for src/store/etcd.
+ */
 #ifndef HF_STORE_ETCD_CREDENTIALS_H
 #define HF_STORE_ETCD_CREDENTIALS_H
 
@@ -7,7 +9,10 @@
 
 struct hf_etcd;
 
-/* Read the first line of the password file. Errors: CONFIG, DENIED; then the
- * old password stays. */
+/*
+ * Read the password from the first line of the password file, if one is
+ * configured. Errors: CONFIG, DENIED. After an error the old password stays in
+ * use.
+ */
 enum hf_err hf_etcd_read_password(struct hf_etcd *etcd, struct hf_error *error);
 #endif

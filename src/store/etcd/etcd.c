@@ -1,4 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The functions of store.h for etcd. This file holds requests until the
+ * connection can be used, passes each request and each answer to the module
+ * that handles it, and runs the background work of those modules. state.h
+ * explains the terms.
+ */
 #include "store/etcd/etcd.h"
 
 #include <stdio.h>
@@ -25,10 +31,13 @@
 #include "store/etcd/watch/sample.h"
 #include "store/etcd/watch/watch.h"
 
-/* The `tag` of a request for which there was no memory at all. */
+/*
+ * The `tag` of a request that has failed because there was no memory for its
+ * task.
+ */
 enum { STARVED = 1 };
 
-/* How long a request waits for a connection that can be used. */
+/* How long a request waits for a usable connection before it fails. */
 #define WAIT_LIMIT hf_span_ms(5000)
 
 static struct hf_etcd *etcd_of(struct hf_store *store)
@@ -36,10 +45,13 @@ static struct hf_etcd *etcd_of(struct hf_store *store)
     return (struct hf_etcd *)store;
 }
 
-/* ---- from the list of those that wait ------------------------------------ */
+/* ---- starting requests --------------------------------------------------- */
 
-/* Begin with a request, or answer it at once. False: it has to wait. */
-static bool begin(struct hf_etcd *etcd, struct hf_task *task)
+/*
+ * Start the request of a task, or answer it at once. Returns false if the
+ * request has to keep waiting.
+ */
+static bool start_request(struct hf_etcd *etcd, struct hf_task *task)
 {
     const struct hf_store_request *request = task->request;
 
@@ -47,7 +59,7 @@ static bool begin(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_probe(etcd, task, task->probe ? task->probe : HF_PROBE_AGAIN);
         return true;
     }
-    task->is_reading = false; /* a probe may have come before */
+    task->is_reading = false; /* an earlier probe may have set it */
     if (hf_etcd_space_refuses(etcd, task))
         return true;
     switch (request->kind) {
@@ -62,7 +74,8 @@ static bool begin(struct hf_etcd *etcd, struct hf_task *task)
     case HF_STORE_LEASE_SHOW:
         hf_etcd_lease_show(etcd, task);
         return true;
-    case HF_STORE_LEASE_PHASE: /* only the clock counts here */
+    case HF_STORE_LEASE_PHASE:
+        /* This store ignores phases: only the TTL ends a lease. */
         hf_etcd_probe(etcd, task, HF_PROBE_COMMIT);
         return true;
     case HF_STORE_WATCH:
@@ -72,15 +85,20 @@ static bool begin(struct hf_etcd *etcd, struct hf_task *task)
     return true;
 }
 
-/* A request has waited in vain for a connection that can be used. Only if etcd
- * is silent does that mean that nobody can decide. */
-static void give_up(struct hf_etcd *etcd, struct hf_task *task)
+/*
+ * Fail a request that has waited in vain for a usable connection. The error is
+ * UNAVAILABLE if etcd does not answer or cannot be used at all. If etcd answers
+ * but may not be used at the moment, a more specific error says why.
+ */
+static void fail_waiting(struct hf_etcd *etcd, struct hf_task *task)
 {
     const char *why = hf_grpc_why(etcd->grpc);
     const char *failed = etcd->last_seen.memory.failed;
     struct hf_error *error = &task->request->error;
 
-    /* Not SEALED, since other arbiters may have seen the end of this seal. */
+    /* The error is SUSPENDED rather than SEALED, because this handle's
+     * knowledge may be outdated: other arbiters may have seen the seal
+     * lifted. */
     if (failed[0])
         (void)hf_error_set(error, HF_ERR_SUSPENDED,
                            "sealed: failed check %s; repair etcd first",
@@ -100,12 +118,12 @@ static void give_up(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
 }
 
-static void begin_all(struct hf_etcd *etcd)
+static void start_waiting(struct hf_etcd *etcd)
 {
     struct hf_task_list old = etcd->waiting;
     struct hf_task *task;
 
-    etcd->has_news = false;
+    etcd->recheck_waiting = false;
     if (!old.first)
         return;
     etcd->waiting = (struct hf_task_list){.end = &etcd->waiting.first};
@@ -115,15 +133,17 @@ static void begin_all(struct hf_etcd *etcd)
         else if (hf_etcd_refusal(etcd) ||
                  hf_time_reached(hf_time_add(task->since, WAIT_LIMIT),
                                  etcd->now))
-            give_up(etcd, task);
-        else if (!etcd->is_ready || !begin(etcd, task))
+            fail_waiting(etcd, task);
+        else if (!etcd->is_ready || !start_request(etcd, task))
             hf_task_append(&etcd->waiting, task);
     }
 }
 
-/* ---- turns --------------------------------------------------------------- */
+/* ---- answers and background work ----------------------------------------- */
 
-/* Has this call made etcd commit something? */
+/*
+ * Returns whether a successful call of this task makes etcd commit something.
+ */
 static bool has_committed(const struct hf_task *task)
 {
     switch (task->kind) {
@@ -144,42 +164,48 @@ static bool has_committed(const struct hf_task *task)
     }
 }
 
-/* etcd has forgotten who we are, or its users have changed. It has not looked
- * at the call, so log in and ask again. */
-static void log_in_again(struct hf_etcd *etcd, struct hf_rpc *call)
+/*
+ * Handle a call that etcd has rejected because our login token has expired or
+ * etcd's users have changed. etcd has not executed the call, so mark it as
+ * unsent, and log in again before it is repeated.
+ */
+static void handle_expired_login(struct hf_etcd *etcd, struct hf_rpc *call)
 {
     if (!etcd->user || !etcd->is_ready || call->end != HF_RPC_ANSWERED ||
         (call->status != HF_RPC_UNAUTHENTICATED &&
          !strstr(call->why, "revision of auth store is old")))
         return;
     call->end = HF_RPC_UNSENT;
-    hf_etcd_doubt(etcd);
+    hf_etcd_require_round(etcd);
 }
 
-/* "Leader changed", for example. Check the member, and let a read be repeated.
+/*
+ * Handle a read that has failed with the status UNAVAILABLE, for example
+ * because the leader changed. Mark the read as lost, so that it is repeated,
+ * and check the member again.
  */
-static void read_again(struct hf_etcd *etcd, struct hf_task *task)
+static void handle_unavailable_read(struct hf_etcd *etcd, struct hf_task *task)
 {
     if (!task->is_reading || task->call.end != HF_RPC_ANSWERED ||
         task->call.status != HF_RPC_UNAVAILABLE)
         return;
     task->call.end = HF_RPC_LOST;
     if (etcd->is_ready)
-        hf_etcd_doubt(etcd);
+        hf_etcd_require_round(etcd);
 }
 
-static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
+static void dispatch_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    log_in_again(etcd, &task->call);
-    read_again(etcd, task);
+    handle_expired_login(etcd, &task->call);
+    handle_unavailable_read(etcd, task);
     if (task->kind == HF_TASK_WATCH) {
         hf_etcd_watch_answer(etcd, task);
         return;
     }
     if (task->call.end == HF_RPC_OPEN)
-        return; /* the status follows */
+        return; /* A message has arrived, but the status of the call has not. */
     etcd->calls--;
-    hf_etcd_space_hear(etcd, &task->call);
+    hf_etcd_space_note_call(etcd, &task->call);
     if (task->call.end == HF_RPC_ANSWERED &&
         task->call.status == HF_RPC_DATA_LOSS)
         hf_etcd_found_corrupt(etcd);
@@ -232,23 +258,32 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_guard_answer(etcd, task);
         break;
     case HF_TASK_COMPACT:
-        hf_task_free(task); /* if it has failed, the next one does its work */
+        /* A failed compaction needs no retry, because the next one covers
+         * it. */
+        hf_task_free(task);
         break;
     case HF_TASK_WATCH:
     case HF_TASK_CHECK:
     case HF_TASK_BIND:
-        hf_etcd_greet_answer(etcd, task);
+        hf_etcd_round_answer(etcd, task);
         break;
     }
 }
 
-/* What goes on by itself while the cluster can be used. */
-static struct hf_time (*const chores[])(struct hf_etcd *etcd) = {
-    hf_etcd_space_tend, hf_etcd_leases_tend, hf_etcd_watch_tend,
-    hf_etcd_beat_tend,  hf_etcd_timers_tend, hf_etcd_sweep_tend,
+/*
+ * The background work of the modules, which runs only while the cluster can be
+ * used. Each function returns when it must be called again.
+ */
+static struct hf_time (*const background_work[])(struct hf_etcd *etcd) = {
+    hf_etcd_space_tick, hf_etcd_leases_tick, hf_etcd_watch_tick,
+    hf_etcd_beat_tick,  hf_etcd_timers_tick, hf_etcd_sweep_tick,
 };
 
-static void work(struct hf_etcd *etcd)
+/*
+ * Do everything that is due: check a new connection, start the waiting
+ * requests, and run the background work.
+ */
+static void run_due_work(struct hf_etcd *etcd)
 {
     uint64_t connection = hf_grpc_connection(etcd->grpc);
     struct hf_time check_at;
@@ -256,19 +291,20 @@ static void work(struct hf_etcd *etcd)
     if (connection != etcd->connection) {
         etcd->is_ready = false;
         if (connection)
-            hf_etcd_greet(etcd);
+            hf_etcd_round_start(etcd);
         etcd->connection = connection;
     }
-    check_at = hf_etcd_round_tend(etcd);
-    check_at = hf_time_min(check_at, hf_etcd_last_seen_tend(etcd));
-    if (etcd->has_news || hf_time_reached(etcd->give_up_at, etcd->now)) {
+    check_at = hf_etcd_round_tick(etcd);
+    check_at = hf_time_min(check_at, hf_etcd_last_seen_tick(etcd));
+    if (etcd->recheck_waiting || hf_time_reached(etcd->give_up_at, etcd->now)) {
         etcd->give_up_at = hf_time_add(etcd->now, hf_span_ms(200));
-        begin_all(etcd);
+        start_waiting(etcd);
     }
-    etcd->wake_at = hf_time_min(check_at, hf_etcd_renew_tend(etcd));
-    for (size_t i = 0; etcd->is_ready && i < sizeof(chores) / sizeof(*chores);
+    etcd->wake_at = hf_time_min(check_at, hf_etcd_renew_tick(etcd));
+    for (size_t i = 0; etcd->is_ready &&
+                       i < sizeof(background_work) / sizeof(*background_work);
          i++)
-        etcd->wake_at = hf_time_min(etcd->wake_at, chores[i](etcd));
+        etcd->wake_at = hf_time_min(etcd->wake_at, background_work[i](etcd));
     if (etcd->waiting.first)
         etcd->wake_at = hf_time_min(etcd->wake_at, etcd->give_up_at);
 }
@@ -289,7 +325,9 @@ static void cancel(struct hf_store *store, struct hf_store_request *request)
     }
     if (!task)
         return;
-    task->request = NULL; /* whoever finds it frees it */
+    /* The task stays where it is. Whichever module handles it next sees that it
+     * has no request, and frees it. */
+    task->request = NULL;
     request->link = NULL;
 }
 
@@ -315,13 +353,14 @@ static struct hf_store_request *next(struct hf_store *store, struct hf_time now)
                 return request;
             }
         }
-        work(etcd);
+        run_due_work(etcd);
         if (etcd->answered.first)
             continue;
-        /* A call is the first member of its task. */
+        /* The cast is valid because the call is the first member of its
+         * task. */
         task = (struct hf_task *)hf_grpc_next(etcd->grpc, now);
         if (task)
-            take_answer(etcd, task);
+            dispatch_answer(etcd, task);
         else if (hf_grpc_connection(etcd->grpc) == etcd->connection)
             return NULL;
     }
@@ -332,7 +371,7 @@ static struct hf_time wake_at(struct hf_store *store)
     const struct hf_etcd *etcd = etcd_of(store);
 
     if (etcd->answered.first || etcd->starved ||
-        (etcd->has_news && etcd->is_ready))
+        (etcd->recheck_waiting && etcd->is_ready))
         return (struct hf_time){0};
     return hf_time_min(etcd->wake_at, hf_grpc_wake_at(etcd->grpc));
 }
@@ -363,7 +402,7 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
         return;
     }
     hf_task_append(&etcd->waiting, task);
-    etcd->has_news = true;
+    etcd->recheck_waiting = true;
 }
 
 static int fd(struct hf_store *store)
@@ -386,8 +425,8 @@ static void close_handle(struct hf_store *store)
     struct hf_etcd *etcd = etcd_of(store);
 
     hf_etcd_last_seen_close(etcd);
-    hf_etcd_agree_stop(etcd);
-    free(etcd->agree);
+    hf_etcd_comparison_stop(etcd);
+    free(etcd->comparison);
     hf_etcd_watch_free(etcd);
     if (etcd->grpc) {
         struct hf_rpc *call;
@@ -396,15 +435,13 @@ static void close_handle(struct hf_store *store)
             struct hf_task *task = (struct hf_task *)call;
 
             hf_grpc_cancel(etcd->grpc, call);
-            while (task) {
+            while (task->members) {
                 struct hf_task *member = task->members;
 
-                if (member)
-                    task->members = member->next;
-                else
-                    member = task, task = NULL;
+                task->members = member->next;
                 hf_task_free(member);
             }
+            hf_task_free(task);
         }
         hf_grpc_close(etcd->grpc);
     }
@@ -535,9 +572,9 @@ const char *hf_etcd_notice(struct hf_store *store)
 {
     struct hf_etcd *etcd = etcd_of(store);
 
-    memcpy(etcd->told, etcd->notice, sizeof(etcd->told));
+    memcpy(etcd->last_notice, etcd->notice, sizeof(etcd->last_notice));
     etcd->notice[0] = '\0';
-    return etcd->told[0] ? etcd->told : NULL;
+    return etcd->last_notice[0] ? etcd->last_notice : NULL;
 }
 
 uint64_t hf_etcd_commits(const struct hf_store *store)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The lock store on an etcd cluster, for the arbiter. Several arbiters may use
- * one cluster at the same time. docs/internals/etcd-store.md describes how it
- * works. Used by the arbiter and by tests.
+ * The implementation of store.h on an etcd cluster. It is used by the arbiter
+ * and by tests. Several arbiters may use one cluster at the same time.
+ * docs/internals/etcd-store.md describes how it works.
  *
- * Nothing blocks, except reads of the credentials and the
- * write of the state file, about once a second. A request waits some seconds
- * for a connection and is then FAILED.
+ * No function blocks, except to read the credentials and to write the state
+ * file, a local file in which the handle remembers what it has seen of the
+ * cluster. A request waits a few seconds for a connection and is then FAILED.
  */
 #ifndef HF_STORE_ETCD_ETCD_H
 #define HF_STORE_ETCD_ETCD_H
@@ -17,42 +17,51 @@
 
 struct hf_dialer;
 
-/* NULL stands for "none" or for the default. Everything is copied. */
+/*
+ * The settings of a store. A NULL pointer means "none" or the default. All
+ * strings are copied.
+ */
 struct hf_etcd_options {
-    /* All keys begin with it; "/holdfast/" by default. */
+    /* The prefix of all keys in etcd. The default is "/holdfast/". */
     const char *prefix;
-    /* For a cluster with authentication. */
+    /* The login for a cluster that has authentication enabled. */
     const char *user;
-    const char *password_file; /* its first line, read for each login */
-    /* The quota of a cluster that does not report it; 0: etcd's default. */
+    /* The password is the first line of this file, which is read again for each
+     * login. */
+    const char *password_file;
+    /* The storage quota to assume if the cluster does not report its own. 0
+     * means etcd's default. */
     int64_t quota_bytes;
-    /* 0: five minutes. Less is for tests: it weakens the checks for lost data.
-     */
+    /* How often to compact etcd's history. 0 means five minutes. Shorter
+     * periods are only for tests, because they weaken the checks for lost
+     * data. */
     struct hf_span compact_every;
-    /* Use versions of etcd that are known to break locks. */
+    /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;
-    /* The name of this machine, or NULL. A new state file with the same host
-     * and path as an earlier one counts as its replacement. */
+    /* The name of this machine, or NULL. If a new state file has the same host
+     * and path as an earlier one, its arbiter counts as the replacement of the
+     * earlier arbiter (seal/roster.h). */
     const char *host;
 
-    /* The rest is only for hf_etcd_open. */
+    /* The remaining members are used only by hf_etcd_open. */
     /* Members of one cluster, which are tried in turn, separated by commas:
      * "http://192.0.2.1:2379,http://192.0.2.2:2379". All http or all https. */
     const char *endpoints;
-    /* PEM files, for https. Without `ca`, the system's roots count. */
+    /* Paths of PEM files, for https. Without `ca`, the system's root
+     * certificates are trusted. */
     const char *ca;
     const char *certificate;
     const char *key;
-    /* The file that remembers the cluster between runs. It is created, and
+    /* The path of the state file. The file is created if necessary, and is
      * locked while the handle is open. */
     const char *state;
 };
 
 /*
- * Make a handle on this network. `state` is the file that remembers the cluster
- * between runs, or NULL. The handle takes over both, also if this fails. The
- * caller owns *store and closes it with ops->close. Whether etcd answers is not
- * known yet. net/open.h does the same with real sockets and files.
+ * Create a handle that reaches etcd through `dialer`. `state` is the open state
+ * file, or NULL. The handle owns both, and closes them if this function fails.
+ * The caller owns *store and closes it with ops->close. This function does not
+ * contact etcd yet. net/open.h opens a store with real sockets and files.
  *
  * Errors: USAGE (invalid prefix), UNAVAILABLE (no random bytes), CONFIG and
  * DENIED (password file, state file), DAMAGED (state file), NOMEM.
@@ -62,35 +71,49 @@ enum hf_err hf_etcd_new(struct hf_sys *sys,
                         struct hf_dialer *dialer, struct hf_durable_file *state,
                         struct hf_store **store, struct hf_error *error);
 
-/* Read the credentials and look up the names again. No call is disturbed.
- * Errors: CONFIG, DENIED, NOMEM; what could not be read stays as it was. */
+/*
+ * Read the credentials and look up the host names again. Calls in flight are
+ * not affected. Errors: CONFIG, DENIED, NOMEM. A credential that could not be
+ * read keeps its old value.
+ */
 enum hf_err hf_etcd_reload(struct hf_store *store, struct hf_error *error);
-/* In seconds since 1970; 0: the store has no certificate. */
+/*
+ * Return when the client certificate expires, in seconds since 1970, or 0 if
+ * the store has no client certificate.
+ */
 int64_t hf_etcd_certificate_expires(const struct hf_store *store);
 
 /*
- * Return a sentence for the log about what was found on the cluster (an old
- * version of etcd, a restored snapshot), or NULL. Each is returned once, and is
- * valid until the next call of any function of this store.
+ * Return a message for the log about something that was found on the cluster,
+ * such as an old version of etcd or a restored snapshot, or NULL. Each message
+ * is returned once, and is valid until the next call of any function of this
+ * store.
  */
 const char *hf_etcd_notice(struct hf_store *store);
 
 /*
- * Random bytes that all handles of one store share. They change in place when
- * the cluster turns out to have other data, before any request is answered from
- * it. They may be outdated unless traits.is_connected says yes.
+ * Return the store's secret: random bytes that all handles of one store share.
+ * If the cluster turns out to have other data, the bytes are replaced in place
+ * before any request is answered from that data. They may be outdated while
+ * traits.is_connected returns false.
  */
 enum { HF_ETCD_SECRET_SIZE = 16 };
 const uint8_t *hf_etcd_secret(const struct hf_store *store);
 
-/* Has a member had an unsafe version or another store, or refused the user or
- * the password? */
+/*
+ * Returns whether the handle has met a problem that needs an operator: a member
+ * had an unsafe version or a different store, or rejected the user or the
+ * password.
+ */
 bool hf_etcd_is_unusable(const struct hf_store *store);
 
-/* How many commits have written something since the store was opened. */
+/* Return how many commits this handle has caused since it was opened. */
 uint64_t hf_etcd_commits(const struct hf_store *store);
 
-/* False if this version of etcd, such as "3.4.23", can grant a lock twice. */
+/*
+ * Returns false if this version of etcd, such as "3.4.23", has a bug that lets
+ * a lock be granted twice.
+ */
 bool hf_etcd_is_safe_version(const char *version);
 
 #endif

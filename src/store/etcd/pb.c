@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From messages to bytes and back, and the parts of a transaction. */
+/* Building protobuf messages for etcd, and unpacking its answers. See pb.h. */
 #include "store/etcd/pb.h"
 
 #include <stdlib.h>
@@ -12,7 +12,10 @@
 
 /* ---- memory -------------------------------------------------------------- */
 
-/* As the answer of a request has it, so that it can be handed over. */
+/*
+ * The arena has the same form as the `memory` of a store request, so a task can
+ * hand its arena over to the request together with the answer.
+ */
 void *hf_etcd_alloc(void **memory, size_t size)
 {
     struct hf_store_request owner;
@@ -35,7 +38,9 @@ void hf_etcd_free(void **memory)
 
 /* ---- bytes --------------------------------------------------------------- */
 
-/* Empty messages are short as bytes and long as structs, so there is a limit.
+/*
+ * The allocator for unpacking a message. It has a limit, because a short
+ * message with many empty submessages would unpack to a very large struct.
  */
 struct arena {
     void **memory;
@@ -133,7 +138,9 @@ ProtobufCBinaryData hf_build_end(struct hf_build *build,
     size_t size = key.len;
 
     memcpy(end, key.data, key.len);
-    while (end[size - 1] == 0xff) /* the prefix of all keys has another byte */
+    /* This loop ends, because the store's prefix contains a byte other than
+     * 0xff. */
+    while (end[size - 1] == 0xff)
         size--;
     end[size - 1]++;
     return (ProtobufCBinaryData){size, end};
@@ -279,11 +286,11 @@ const Hf__TxnResponse *hf_task_guarded_answer(struct hf_etcd *etcd,
                                 &task->memory);
     if (!answer || !answer->header)
         return NULL;
-    hf_etcd_see(etcd, task, answer->header);
+    hf_etcd_note_header(etcd, task, answer->header);
     if (answer->succeeded)
         return answer;
     if (!task->is_compared)
-        (void)hf_etcd_identify(etcd, NULL);
+        (void)hf_etcd_check_identity(etcd, NULL);
     task->call.end = HF_RPC_UNSENT;
     return NULL;
 }

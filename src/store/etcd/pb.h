@@ -1,65 +1,116 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Building the messages for etcd, and reading its answers. Only for
- * src/store/etcd. */
+/*
+ * Helpers for building protobuf messages for etcd and for unpacking its
+ * answers. Only for src/store/etcd.
+ *
+ * Every key in etcd consists of the store's prefix, an area such as "kv/" or
+ * "lease/", and a name. The hf_build_* functions allocate from a buffer that
+ * was reserved beforehand, so they cannot fail; they assert that it is large
+ * enough.
+ */
 #ifndef HF_STORE_ETCD_PB_H
 #define HF_STORE_ETCD_PB_H
 
 #include "store/etcd/task.h"
 
+/*
+ * Allocate `size` zeroed bytes in the arena `*memory`, which starts as NULL.
+ * Returns NULL if memory ran out.
+ */
 void *hf_etcd_alloc(void **memory, size_t size);
+/* Free the whole arena, and set `*memory` to NULL. */
 void hf_etcd_free(void **memory);
-/* Take the next message of the call, into `memory`. NULL: there is none, or it
- * is broken. */
+/*
+ * Take the next received message of the call and unpack it as `type` into the
+ * arena `*memory`. Returns NULL if there is no message or it cannot be
+ * unpacked.
+ */
 void *hf_etcd_unpack(struct hf_rpc *call,
                      const ProtobufCMessageDescriptor *type, void **memory);
 
-/* Build requests in memory that was allocated before. */
+/* The unused rest of the buffer in which a message is being built. */
 struct hf_build {
     const struct hf_etcd *etcd;
     char *at;
     size_t left;
 };
-/* Begin a message of at most `size` bytes, which lasts until the next call.
- * False: no memory. */
+/*
+ * Begin a message that needs at most `size` bytes. It is built in the handle's
+ * scratch buffer, so it is valid only until the next message is begun. Returns
+ * false if memory ran out.
+ */
 bool hf_build_begin(struct hf_etcd *etcd, struct hf_build *build, size_t size);
-/* The same for a transaction of `count` small operations, which is executed
- * only if the record of the store is unchanged. NULL: no memory. */
+/*
+ * Begin a guarded transaction with room for `count` small operations. etcd
+ * executes a guarded transaction only if the store record (the key
+ * PREFIX/store) is unchanged since this handle last checked it. Returns NULL if
+ * memory ran out.
+ */
 Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
                                  size_t count);
-/* Send it as the call of the task. With NULL, the call fails. */
+/*
+ * Send `txn` as the call of `task`. If `txn` is NULL, because it could not be
+ * built, the call ends as unsent.
+ */
 void hf_task_send_txn(struct hf_etcd *etcd, struct hf_task *task,
                       const Hf__TxnRequest *txn);
-/* The answer of a guarded transaction. NULL: the call has failed; if that is
- * because the store has changed, it counts as UNSENT. */
+/*
+ * Return the answer to the guarded transaction of `task`, or NULL if the call
+ * has failed. If the transaction's conditions have failed, nothing was
+ * executed; the result is then NULL and the call is marked as HF_RPC_UNSENT.
+ */
 const Hf__TxnResponse *hf_task_guarded_answer(struct hf_etcd *etcd,
                                               struct hf_task *task);
-/* Is the key "PREFIX" "area" and 16 hex digits? */
+/*
+ * Returns whether the key of `kv` is in `area` and has a name of 16 hex digits.
+ * If so, *id is set to that number.
+ */
 bool hf_etcd_id_of(const struct hf_etcd *etcd, const Hf__KeyValue *kv,
                    const char *area, uint64_t *id);
-/* A read of all keys of an area. */
+/* Build a read of all keys in `area`. */
 Hf__Op *hf_build_area(struct hf_build *build, const char *area);
+/* Take `size` zeroed bytes from the buffer. */
 void *hf_build_take(struct hf_build *build, size_t size);
-/* "PREFIX" "area" "name" */
+/* Build the key that consists of the store's prefix, `area` and `name`. */
 ProtobufCBinaryData hf_build_key(struct hf_build *build, const char *area,
                                  struct hf_bytes name);
-/* What follows all keys that begin with `key`. */
+/*
+ * Build the range_end for the prefix `key`: the first key that sorts after all
+ * keys with that prefix.
+ */
 ProtobufCBinaryData hf_build_end(struct hf_build *build,
                                  ProtobufCBinaryData key);
+/* Build a key in `area` whose name is the lease id in 16 hex digits. */
 ProtobufCBinaryData hf_build_lease_key(struct hf_build *build, const char *area,
                                        hf_lease_id lease);
+/* Build a read of one key. The caller may set range_end to read more. */
 Hf__Op *hf_build_range(struct hf_build *build, ProtobufCBinaryData key);
+/*
+ * Build a put. Unless `lease` is 0, the key is attached to the etcd lease that
+ * backs `lease` (see lease/lease.h).
+ */
 Hf__Op *hf_build_put(struct hf_build *build, ProtobufCBinaryData key,
                      ProtobufCBinaryData value, hf_lease_id lease);
+/* Build a delete of one key. */
 Hf__Op *hf_build_delete(struct hf_build *build, ProtobufCBinaryData key);
-/* With room for so many compares and operations. */
+/*
+ * Build an empty transaction with room for the given numbers of compares,
+ * success operations and failure operations.
+ */
 Hf__TxnRequest *hf_build_txn(struct hf_build *build, size_t compares,
                              size_t successes, size_t failures);
+/*
+ * Wrap `txn` in an operation, so that it can be nested in another transaction.
+ */
 Hf__Op *hf_build_txn_op(struct hf_build *build, Hf__TxnRequest *txn);
-/* Add to a transaction, which must have the room. */
+/*
+ * Add a compare of the key's create revision or modification revision to `txn`,
+ * which must have room for it.
+ */
 void hf_build_if(struct hf_build *build, Hf__TxnRequest *txn,
                  ProtobufCBinaryData key, Hf__CompareTarget target,
                  Hf__CompareResult result, uint64_t revision);
-/* The bytes that one operation, or one compare, needs at most. */
+/* The most bytes that one operation or one compare needs in the buffer. */
 enum { HF_BUILD_OP = 512 };
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps room in etcd, by compaction and by refusals. A full etcd takes no put,
- * so no session could move to another arbiter. From 80 % of the quota on, only
- * operators can add anything.
+ * Keeps etcd from filling up; see space.h. A full etcd accepts no put, so no
+ * session could move to another arbiter. Therefore, once 80 % of the quota is
+ * used, only operators can add keys.
  */
 #include "store/etcd/space.h"
 
@@ -19,14 +19,17 @@ enum { PERCENT_MAX = 80, MIB = 1024 * 1024 };
 #define ASK_EVERY hf_span_ms(2000)
 #define COMPACT_EVERY hf_span_ms(5 * 60 * 1000)
 #define COMPACT_HALF_FULL hf_span_ms(60 * 1000)
-#define QUOTA_DEFAULT (INT64_C(2048) * MIB) /* that of etcd */
+#define QUOTA_DEFAULT (INT64_C(2048) * MIB) /* etcd's default */
 
 static const char alarm_text[] =
     "etcd is out of space (alarm NOSPACE), so no lock is granted; "
     "compact and defragment it, then run \"etcdctl alarm disarm\"";
 
-/* `why` is empty if there is room. */
-static void note(struct hf_etcd *etcd, const char *why)
+/*
+ * Record why no locks can be granted, and log it if the reason has changed.
+ * `why` is empty if there is enough space.
+ */
+static void set_no_grants(struct hf_etcd *etcd, const char *why)
 {
     etcd->has_alarm = why == alarm_text;
     if (strcmp(etcd->status.no_grants, why) == 0)
@@ -36,12 +39,23 @@ static void note(struct hf_etcd *etcd, const char *why)
              why[0] ? why : "etcd has space again");
 }
 
-/* Free pages of the file do not count: etcd fills them before it grows. */
-static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
+static int64_t quota_of(const struct hf_etcd *etcd,
+                        const Hf__StatusResponse *status)
 {
-    int64_t quota = status->db_size_quota > 0 ? status->db_size_quota
-                    : etcd->quota_bytes       ? etcd->quota_bytes
-                                              : QUOTA_DEFAULT;
+    if (status->db_size_quota > 0)
+        return status->db_size_quota;
+    return etcd->quota_bytes ? etcd->quota_bytes : QUOTA_DEFAULT;
+}
+
+/*
+ * Update the store's status from the answer to a Status call. Free pages in
+ * etcd's file do not count as used, because etcd fills them before it grows the
+ * file.
+ */
+static void update_status(struct hf_etcd *etcd,
+                          const Hf__StatusResponse *status)
+{
+    int64_t quota = quota_of(etcd, status);
     char why[sizeof(etcd->status.no_grants)] = "";
 
     snprintf(etcd->status.version, sizeof(etcd->status.version), "%s",
@@ -51,7 +65,7 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
     etcd->is_half_full = status->db_size_in_use >= quota / 2;
     for (size_t i = 0; i < status->n_errors; i++) {
         if (strstr(status->errors[i], "NOSPACE")) {
-            note(etcd, alarm_text);
+            set_no_grants(etcd, alarm_text);
             return;
         }
     }
@@ -63,7 +77,7 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
                  PERCENT_MAX, quota / MIB,
                  status->db_size_quota > 0 ? ""
                                            : " and the arbiter's --etcd-quota");
-    note(etcd, why);
+    set_no_grants(etcd, why);
 }
 
 void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -74,8 +88,15 @@ void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task)
         status = hf_etcd_unpack(&task->call, &hf__status_response__descriptor,
                                 &task->memory);
     if (status)
-        judge(etcd, status);
+        update_status(etcd, status);
     hf_task_free(task);
+}
+
+static struct hf_span compaction_period(const struct hf_etcd *etcd)
+{
+    if (etcd->compact_every.ns)
+        return etcd->compact_every;
+    return etcd->is_half_full ? COMPACT_HALF_FULL : COMPACT_EVERY;
 }
 
 void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -91,16 +112,19 @@ void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
         return;
     hf__compact_request__init(&message);
     message.revision = (int64_t)to;
-    (void)hf_task_once(etcd, task, &message.base);
+    (void)hf_task_send_message(etcd, task, &message.base);
 }
 
-/* Nobody else compacts. Keep at least the changes of the last minutes, and what
- * our own watches have not told yet. */
-static struct hf_time compact(struct hf_etcd *etcd)
+/*
+ * Start a compaction if one is due, and return when the next one is due. Only
+ * the arbiters compact etcd. Each compaction goes up to the revision that was
+ * current at the previous one, so the changes of the last minutes are kept. It
+ * is skipped while this handle's watches are interrupted, because they still
+ * need the history.
+ */
+static struct hf_time compact_if_due(struct hf_etcd *etcd)
 {
-    struct hf_span every = etcd->compact_every.ns ? etcd->compact_every
-                           : etcd->is_half_full   ? COMPACT_HALF_FULL
-                                                  : COMPACT_EVERY;
+    struct hf_span every = compaction_period(etcd);
     struct hf_task *task = NULL;
     struct hf_build build;
     Hf__TxnRequest *txn;
@@ -120,27 +144,27 @@ static struct hf_time compact(struct hf_etcd *etcd)
     return hf_time_add(etcd->now, every);
 }
 
-struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_space_tick(struct hf_etcd *etcd)
 {
     Hf__StatusRequest message;
     struct hf_task *task;
 
     if (!hf_time_reached(etcd->space_at, etcd->now))
-        return hf_time_min(etcd->space_at, compact(etcd));
+        return hf_time_min(etcd->space_at, compact_if_due(etcd));
     etcd->space_at = hf_time_add(etcd->now, ASK_EVERY);
     hf__status_request__init(&message);
     task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status");
     if (task)
-        (void)hf_task_once(etcd, task, &message.base);
-    return hf_time_min(etcd->space_at, compact(etcd));
+        (void)hf_task_send_message(etcd, task, &message.base);
+    return hf_time_min(etcd->space_at, compact_if_due(etcd));
 }
 
-void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call)
+void hf_etcd_space_note_call(struct hf_etcd *etcd, const struct hf_rpc *call)
 {
     if (call->end == HF_RPC_ANSWERED &&
         call->status == HF_RPC_RESOURCE_EXHAUSTED &&
         strstr(call->why, "database space exceeded"))
-        note(etcd, alarm_text);
+        set_no_grants(etcd, alarm_text);
 }
 
 static bool has_put(const struct hf_action *actions, size_t count)

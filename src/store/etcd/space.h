@@ -1,19 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps room in etcd, by compaction and by refusing new records. Only for
- * src/store/etcd. */
+/*
+ * Keeps etcd from filling up: compacts its history, and refuses new keys when
+ * the quota is nearly used. Only for src/store/etcd.
+ */
 #ifndef HF_STORE_ETCD_SPACE_H
 #define HF_STORE_ETCD_SPACE_H
 
 #include "store/etcd/task.h"
 
-/* Ask for the size if that is due, and return when to call this again. */
-struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd);
+/*
+ * Ask etcd for its size and start a compaction, whenever these are due. Returns
+ * when to call this function again.
+ */
+struct hf_time hf_etcd_space_tick(struct hf_etcd *etcd);
+/* Handle the answer to an HF_TASK_SPACE, and free the task. */
 void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* Any call has ended, perhaps for lack of space. */
-void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call);
-/* True: there is no room for the request, and it was answered as FAILED. */
+/*
+ * Examine any call that has ended. If it failed for lack of space, note that
+ * etcd has raised its NOSPACE alarm.
+ */
+void hf_etcd_space_note_call(struct hf_etcd *etcd, const struct hf_rpc *call);
+/*
+ * If the request of `task` needs space that etcd does not have, answer it as
+ * FAILED and return true.
+ */
 bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
+/*
+ * Handle the answer to an HF_TASK_GUARD, and free the task. If the store record
+ * is unchanged, this starts the compaction.
+ */
 void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 #endif

@@ -1,7 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The handle of an etcd store, with the state of each of its modules. Only for
- * src/store/etcd. docs/internals/etcd-store.md explains the whole.
+ * src/store/etcd. docs/internals/etcd-store.md explains the design.
+ *
+ * Terms that all these modules use:
+ * - handle: one open store. Each arbiter has one for each cluster.
+ * - store record: the key PREFIX/store, which holds the identity of the store.
+ *   Every write compares its revision.
+ * - lease record: the key PREFIX/lease/ID. A lease that has keys is valid for
+ *   as long as this key exists.
+ * - backing lease: the etcd lease to which the keys of one of our leases are
+ *   attached. It only serves to delete those keys together.
+ * - timekeeper: the handle that wrote a lease record last. It runs the timer of
+ *   that lease.
+ * - fixed lease: a lease that is never renewed.
+ * - round: a series of checks that the cluster has not lost data.
+ * - seal: the state after a failed check. Nothing is granted or renewed until
+ *   an operator starts a higher epoch.
+ * - page: one call that carries a limited part of a larger job.
  */
 #ifndef HF_STORE_ETCD_STATE_H
 #define HF_STORE_ETCD_STATE_H
@@ -15,12 +31,15 @@
 #include "store/store.h"
 
 enum {
-    /* etcd takes transactions of 128 operations by default. */
-    HF_ETCD_TOGETHER_MAX = 100,
+    /* The most operations that are put into one page. By default etcd accepts
+     * 128 operations in a transaction. */
+    HF_ETCD_PAGE_OPS_MAX = 100,
     HF_ETCD_MEMBERS_MAX = 16,
-    /* With more revocations on the way, no further page of leases is ended. */
+    /* While more background revocations than this are in flight, no further
+     * leases are expired. */
     HF_ETCD_REVOKES_MAX = 32,
-    HF_ETCD_BACKINGS_FIRST = 8 /* leases that can be granted at once */
+    /* How many backing leases are granted in advance at first. */
+    HF_ETCD_BACKINGS_FIRST = 8
 };
 
 struct hf_etcd_member {
@@ -37,111 +56,152 @@ struct hf_etcd {
     char password[1024];
     bool allow_unsafe;
     struct hf_time now;
-    unsigned int calls; /* on the way, without the stream of watches */
+    unsigned int calls; /* calls in flight, not counting the watch stream */
     uint64_t commits;
 
     char notice[HF_ERROR_TEXT_MAX];
-    char told[HF_ERROR_TEXT_MAX];
+    char last_notice[HF_ERROR_TEXT_MAX];
 
-    /* cluster.c */
-    uint64_t connection; /* the one that has been greeted, or is being */
-    bool is_ready;       /* requests may be sent on it */
+    /* The state of the checks for lost data (src/store/etcd/seal). */
+    /* The number of the connection on which a round has been started. Setting
+     * it to 0 forces a new round. */
+    uint64_t connection;
+    /* The connection has passed its round, so requests may be sent. */
+    bool is_ready;
     struct hf_store_identity identity;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     bool is_unusable;
-    uint64_t identity_revision; /* of its record */
-    int64_t log_ahead;          /* see seal.c */
-    uint64_t cluster;           /* its id, and its members */
+    uint64_t identity_revision; /* the last revision of the store record */
+    /* etcd's applied Raft index minus its revision; see struct record in
+     * seal.c. */
+    int64_t log_ahead;
+    uint64_t cluster; /* etcd's cluster id */
     struct hf_etcd_member members[HF_ETCD_MEMBERS_MAX];
     size_t member_count;
-    uint64_t revision; /* the newest that was seen */
+    uint64_t revision; /* the newest revision seen in any answer */
     struct hf_etcd_round round;
     struct hf_etcd_last_seen last_seen;
-    struct hf_etcd_agree *agree;
+    struct hf_etcd_comparison *comparison;
     struct hf_store_checks checks; /* see struct hf_store_traits */
     struct hf_time lost_leases_end;
 
-    struct hf_task_list waiting;
-    struct hf_task_list answered;
-    struct hf_store_request *starved; /* no memory for a task */
-    bool has_news;                    /* look at `waiting` again */
-    struct hf_time give_up_at; /* the same, for those that wait too long */
+    struct hf_task_list waiting;  /* requests that cannot be started yet */
+    struct hf_task_list answered; /* requests that `next` can return */
+    /* Requests that have failed because there was no memory for a task. */
+    struct hf_store_request *starved;
+    /* Something has changed, so try again to start the requests in
+     * `waiting`. */
+    bool recheck_waiting;
+    /* When to go through `waiting` anyway, to fail the requests that have
+     * waited too long. */
+    struct hf_time give_up_at;
     struct hf_time wake_at;
-    char *scratch; /* for hf_build_begin */
+    char *scratch; /* the buffer of hf_build_begin */
     size_t scratch_size;
 
-    /* renew.c; the first queue reads, the second one writes. */
+    /* The queues of renew.c. Requests in queue 0 read their lease record, and
+     * those in queue 1 write it. */
     struct hf_etcd_renewals {
         struct hf_task_list list;
         size_t count;
-        unsigned int flights;
+        unsigned int in_flight;
         bool is_busy;
         struct hf_time sent_at;
     } renewals[2];
-    struct hf_time compare_at; /* a condition has failed: use none before */
-    struct hf_time slow_until; /* a renewal was slow: spare etcd until then */
+    /* A compare in a page of renewals has failed. Until this time, renewals are
+     * confirmed by reads instead. */
+    struct hf_time compare_at;
+    /* A renewal was slow. Until this time, background work is throttled to
+     * relieve etcd. */
+    struct hf_time slow_until;
 
-    /* timekeeper.c */
-    uint64_t name;              /* random, for each handle */
-    struct hf_timers timers[2]; /* of leases, by `is_fixed` */
-    uint64_t versions;          /* the last lease_version; 1 is reserved */
-    bool is_turn_of_fixed;      /* which of the two is looked at next */
-    bool has_timers_out;
+    /* The state of timekeeper.c. */
+    /* A random number that identifies this handle in lease records. */
+    uint64_t name;
+    /* The timers of all leases, indexed by their `is_fixed`. */
+    struct hf_timers timers[2];
+    /* The last lease_version (store.h) that was given out. The value 1 is
+     * reserved for leases that were never disturbed. */
+    uint64_t versions;
+    bool is_turn_of_fixed; /* which of `timers` is served next */
+    bool has_timers_in_flight;
     struct hf_time timers_sent_at;
-    struct hf_time timers_fail_until; /* the last page has failed just before */
-    bool is_leaving;         /* it hands its leases over, and adopts none */
-    unsigned int hand_overs; /* pages on their way */
-    unsigned int revokes;    /* on the way, and not for a request */
-    /* The other revocations. Those of small leases, [0], pass the large. */
+    /* The last page of expiries and adoptions has failed. That failure counts
+     * until this time. */
+    struct hf_time timers_fail_until;
+    /* The handle is about to close: it hands its leases over, and neither
+     * expires nor adopts any. */
+    bool is_leaving;
+    unsigned int hand_overs; /* pages of the hand-over that are in flight */
+    /* Background revocations in flight that have bypassed `revoke_queues`. */
+    unsigned int revokes;
+    /* All other revocations of backing leases are throttled by these queues.
+     * Queue 0 is for leases with few keys, so that they do not wait behind the
+     * large leases in queue 1. */
     struct hf_etcd_revoke_queue {
         struct hf_task_list waiting;
-        size_t sent; /* the cost of those on the way */
+        size_t sent; /* the total cost of the revocations in flight */
     } revoke_queues[2];
 
-    /* heartbeat.c */
+    /* The state of heartbeat.c. */
     struct hf_etcd_peer *peers;
     struct hf_time beat_at;
-    unsigned int beats; /* on their way */
+    unsigned int beats; /* heartbeats in flight */
     bool is_granting_heartbeat;
 
-    /* sample.c */
+    /* The sorted sample of keys (sample.c). */
     ProtobufCBinaryData *samples;
     size_t sample_count;
 
-    /* cache.c */
-    struct hf_table seen; /* the lease of a key, by its hash */
-    /* The same from the live feed alone, whose order is that of the commits. */
+    /* The state of cache.c. */
+    /* The lease of each key, by the hash of the key. Both the watch and the
+     * answers to transactions update it. */
+    struct hf_table seen;
+    /* The lease of each key again, but not updated from answers to
+     * transactions. Only the watch reports changes in the order of their
+     * commits, which the counts below rely on. */
     struct hf_table attached;
-    struct hf_table key_counts; /* of those, by lease */
-    struct hf_table row_counts; /* and of those with "//", by entry */
+    struct hf_table key_counts; /* the number of `attached` keys by lease */
+    /* The number of `attached` keys in each queue, by the hash of the queue's
+     * prefix, which ends with "//". */
+    struct hf_table row_counts;
 
-    /* lease.c */
+    /* The state of lease.c. */
     struct hf_table leases; /* struct hf_etcd_lease by id */
     uint8_t hash_key[16];
-    hf_lease_id *backings; /* the next ids of unused backing leases */
+    /* The unused backing leases. Each entry is the id that the next lease on
+     * that backing lease will get. */
+    hf_lease_id *backings;
     size_t backing_count;
     size_t backing_room;
     size_t backings_asked;
-    size_t backing_goal;        /* how many to have ready */
-    struct hf_time backings_at; /* not before: etcd gave none */
-    struct hf_time keep_at;     /* keep the backing leases alive */
-    struct hf_table ended;   /* leases that have expired, but still have keys */
-    struct hf_time ended_at; /* revoke them */
+    size_t backing_goal; /* how many unused backing leases to keep ready */
+    /* etcd has failed to grant a backing lease. Do not ask again before this
+     * time. */
+    struct hf_time backings_at;
+    /* when to send keep-alives for the backing leases */
+    struct hf_time keep_at;
+    /* The ids of leases that have expired, but whose backing lease has not been
+     * revoked yet. */
+    struct hf_table ended;
+    struct hf_time ended_at; /* when to revoke the leases in `ended` */
 
     struct hf_etcd_sweep sweep;
 
-    /* space.c */
+    /* The state of space.c. */
     struct hf_time compacted_at;
-    struct hf_span compact_every; /* 0: the default */
-    uint64_t compact_to;          /* next time */
-    uint64_t compact_now;         /* if it is still our store */
+    struct hf_span compact_every; /* 0 means the default period */
+    uint64_t compact_to;          /* the revision for the next compaction */
+    /* The revision for the current compaction, which waits until etcd confirms
+     * that the store record is unchanged. */
+    uint64_t compact_now;
     int64_t quota_bytes;
-    struct hf_time space_at; /* ask again */
+    struct hf_time space_at; /* when to ask etcd for its size again */
     bool is_half_full;
-    bool has_alarm; /* NOSPACE: etcd takes no put at all */
+    bool has_alarm; /* etcd has raised its NOSPACE alarm and accepts no put. */
     struct hf_store_status status;
 
-    struct hf_feeds *feeds; /* watch.c */
+    struct hf_feeds *feeds; /* the state of watch.c */
 };
 
 #endif

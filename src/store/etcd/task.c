@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Creating tasks, sending their calls, and answering their requests. See
+ * task.h.
+ */
 #include "store/etcd/task.h"
 
 #include <stdlib.h>
@@ -68,8 +72,8 @@ void hf_task_send(struct hf_etcd *etcd, struct hf_task *task)
     hf_grpc_start(etcd->grpc, &task->call, etcd->now);
 }
 
-bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
-                  const ProtobufCMessage *message)
+bool hf_task_send_message(struct hf_etcd *etcd, struct hf_task *task,
+                          const ProtobufCMessage *message)
 {
     bool is_packed = hf_rpc_pack(&task->call, message);
 
@@ -95,8 +99,9 @@ void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
     hf_task_append(&etcd->answered, task);
 }
 
-void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
-                    enum hf_refusal refusal)
+static void answer_with_revision(struct hf_etcd *etcd, struct hf_task *task,
+                                 enum hf_outcome outcome,
+                                 enum hf_refusal refusal)
 {
     if (task->request) {
         task->request->refusal = refusal;
@@ -104,13 +109,27 @@ void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
             task->revision ? task->revision : etcd->revision;
         task->request->identity = etcd->identity;
     }
-    hf_task_answer(etcd, task,
-                   refusal ? HF_OUTCOME_REFUSED : HF_OUTCOME_COMMITTED);
+    hf_task_answer(etcd, task, outcome);
 }
 
-/* Which outcome, and which error, does the end of a call mean? */
-static enum hf_outcome judge(const struct hf_task *task,
-                             const struct hf_rpc *call, enum hf_err *err)
+void hf_task_complete(struct hf_etcd *etcd, struct hf_task *task)
+{
+    answer_with_revision(etcd, task, HF_OUTCOME_COMMITTED, HF_REFUSED_NOT);
+}
+
+void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
+                    enum hf_refusal refusal)
+{
+    answer_with_revision(etcd, task, HF_OUTCOME_REFUSED, refusal);
+}
+
+/*
+ * Return the outcome of a request whose call has failed, and set *err to its
+ * error code.
+ */
+static enum hf_outcome outcome_of_failure(const struct hf_task *task,
+                                          const struct hf_rpc *call,
+                                          enum hf_err *err)
 {
     *err = HF_ERR_UNAVAILABLE;
     if (call->out.failed) {
@@ -131,7 +150,8 @@ static enum hf_outcome judge(const struct hf_task *task,
         case HF_RPC_UNAUTHENTICATED:
             return HF_OUTCOME_FAILED;
         case HF_RPC_RESOURCE_EXHAUSTED:
-            /* etcd can say this although it has executed the request. */
+            /* etcd may return this status even though it has executed the
+             * request, so the outcome of a write is unknown. */
             *err = strstr(call->why, "too many requests") ? HF_ERR_SUSPENDED
                                                           : HF_ERR_NOSPACE;
             break;
@@ -149,7 +169,7 @@ void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
                   const struct hf_rpc *call)
 {
     enum hf_err err;
-    enum hf_outcome outcome = judge(task, call, &err);
+    enum hf_outcome outcome = outcome_of_failure(task, call, &err);
 
     if (task->use_count)
         hf_etcd_uses_end(etcd, task, NULL, outcome == HF_OUTCOME_UNKNOWN);
@@ -160,14 +180,15 @@ void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
     hf_task_answer(etcd, task, outcome);
 }
 
-void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
-                 const Hf__Header *header)
+void hf_etcd_note_header(struct hf_etcd *etcd, struct hf_task *task,
+                         const Hf__Header *header)
 {
     task->revision = (uint64_t)header->revision;
     if (task->revision > etcd->revision)
         etcd->revision = task->revision;
     if (etcd->is_ready && header->raft_term > etcd->round.term)
-        hf_etcd_doubt(etcd); /* a new leader may bring other data */
+        /* A new leader may have different data, so check the cluster again. */
+        hf_etcd_require_round(etcd);
 }
 
 bool hf_task_is_expected(const struct hf_etcd *etcd, const struct hf_task *task)
@@ -180,12 +201,12 @@ bool hf_task_is_expected(const struct hf_etcd *etcd, const struct hf_task *task)
             !memcmp(expect->id, etcd->identity.id, sizeof(expect->id)));
 }
 
-void hf_task_again(struct hf_etcd *etcd, struct hf_task *task)
+void hf_task_retry(struct hf_etcd *etcd, struct hf_task *task)
 {
     if (!task->request) {
         hf_task_free(task);
         return;
     }
     hf_task_append(&etcd->waiting, task);
-    etcd->has_news = true;
+    etcd->recheck_waiting = true;
 }

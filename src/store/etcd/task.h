@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The unit of work of the etcd store: a call to etcd, or a request of the user.
- * Only for src/store/etcd. */
+/*
+ * Tasks, the unit of work of the etcd store. A task is either a request of the
+ * store's user, which may need several calls to etcd, or a call that the store
+ * makes for itself. Only for src/store/etcd; state.h explains the terms.
+ */
 #ifndef HF_STORE_ETCD_TASK_H
 #define HF_STORE_ETCD_TASK_H
 
@@ -12,99 +15,157 @@
 struct hf_etcd;
 
 enum hf_task_kind {
-    HF_TASK_TXN,        /* for a request: a transaction */
-    HF_TASK_RENEW,      /* read or write the records of many leases */
-    HF_TASK_END,        /* for a request: delete the record of a lease */
-    HF_TASK_TIMERS,     /* end or adopt the leases whose timers have run out */
-    HF_TASK_REVOKE,     /* revoke a backing lease */
-    HF_TASK_BACKING,    /* grant a backing lease */
-    HF_TASK_KEEP,       /* keep backing leases alive */
-    HF_TASK_HAND_OVER,  /* write how much time leases have left */
-    HF_TASK_BEAT,       /* our heartbeat */
-    HF_TASK_BEAT_GRANT, /* grant the etcd lease for it */
+    HF_TASK_TXN,     /* a user's request, usually a transaction */
+    HF_TASK_RENEW,   /* read or write the records of many leases */
+    HF_TASK_END,     /* delete a lease record, for LEASE_REVOKE */
+    HF_TASK_TIMERS,  /* Expire or adopt the leases whose timers have run out. */
+    HF_TASK_REVOKE,  /* revoke a backing lease */
+    HF_TASK_BACKING, /* grant a backing lease */
+    HF_TASK_KEEP,    /* keep backing leases alive */
+    HF_TASK_HAND_OVER,  /* write how much time our leases have left */
+    HF_TASK_BEAT,       /* send our heartbeat */
+    HF_TASK_BEAT_GRANT, /* grant the etcd lease of our heartbeat */
     HF_TASK_PEER,       /* ask for the heartbeat of another handle */
-    HF_TASK_SWEEP,      /* one page of the sweep */
-    HF_TASK_LOOKUP,     /* read the records that deletes have removed */
-    HF_TASK_SPACE,      /* how full is the database? */
-    HF_TASK_WATCH,      /* the stream of all watches */
-    HF_TASK_GUARD,      /* before a compaction: is it still our store? */
-    HF_TASK_COMPACT,    /* forget old changes */
-    HF_TASK_CHECK,      /* a question of cluster.c */
-    HF_TASK_BIND        /* one that writes */
+    HF_TASK_SWEEP,      /* read one page of the sweep */
+    HF_TASK_LOOKUP, /* Read the former values of deleted keys, for a watch. */
+    HF_TASK_SPACE,  /* ask how full etcd's database is */
+    HF_TASK_WATCH,  /* the stream that carries all watches */
+    /* Before a compaction, check that the store record is unchanged. */
+    HF_TASK_GUARD,
+    HF_TASK_COMPACT, /* compact etcd's history */
+    HF_TASK_CHECK,   /* a reading call of a round (cluster.c) */
+    HF_TASK_BIND     /* a writing call of a round */
 };
 
 /*
- * One call to etcd, or one request of the user, which may wait for a call. For
- * an outstanding request, `link` points to its task.
+ * A task. While a request of the user is outstanding, the `link` of the request
+ * points to its task.
  */
 struct hf_task {
-    struct hf_rpc call; /* first */
+    struct hf_rpc call; /* must be the first member */
     enum hf_task_kind kind;
-    struct hf_store_request *request; /* NULL: none, or cancelled */
-    struct hf_task *next;             /* in a list */
+    /* The user's request. NULL if the task has none, or if the request was
+     * cancelled. */
+    struct hf_store_request *request;
+    struct hf_task *next; /* the next task in the same list */
     struct hf_time since;
-    void *memory;      /* what was read; goes to the request with the answer */
-    uint64_t revision; /* of the answer; 0: it does not come from etcd */
+    /* The arena for what was read from etcd. It passes to the request together
+     * with the answer. */
+    void *memory;
+    /* The revision in etcd's answer, or 0 if the task was answered without a
+     * call. */
+    uint64_t revision;
     hf_lease_id lease;
-    uint64_t peer;     /* PEER: its name */
-    uint64_t kept;     /* a renewal: `kept` of its lease when it arrived */
-    size_t index;      /* and its operation in the common transaction */
-    bool is_reading;   /* it changes nothing, so it may be asked again */
-    bool is_flat;      /* see txn.c */
-    bool is_split;     /* the reads of all branches come first, see txn.c */
-    bool is_wrapped;   /* its branches are children of one child */
-    bool has_failed;   /* a condition of the whole has, see txn.c */
-    bool is_compared;  /* a renewal: by a condition, not by a read */
-    uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */
-    bool is_wide;      /* ask for longer lists, see txn.c */
-    bool is_chore;     /* a revocation that counts in `revokes` */
-    size_t cost;       /* of one that counts in `revoking` instead */
+    uint64_t peer; /* for HF_TASK_PEER: the name of the other handle */
+    /* For a renewal: the `own_revision` that its lease had when the renewal was
+     * queued. */
+    uint64_t own_revision;
+    /* For a renewal: the index of its operation in the shared transaction. For
+     * a lookup: the position of its first change in the feed. */
+    size_t index;
+    bool is_reading; /* The call changes nothing, so it is safe to repeat. */
+    bool is_flat;    /* the transaction has no nested ones; see txn.c */
+    /* The reads of all branches are sent before all writes; see txn.c. */
+    bool is_split;
+    /* The branches are nested one level deeper, inside a common transaction. */
+    bool is_wrapped;
+    /* A condition of the outermost transaction has failed before. So the next
+     * try does not move a common condition there; see txn.c. */
+    bool has_outer_failed;
+    /* The renewal, or at least one renewal in this page, is confirmed by a
+     * compare rather than by a read. */
+    bool is_compared;
+    /* One bit for each read whose range hf_etcd_narrow has shortened. */
+    uint32_t narrowed;
+    /* The first answer was not sufficient. So the next try reads longer lists
+     * and does not shorten any range. */
+    bool is_wide;
+    /* This revocation bypasses the queues, and is counted in etcd->revokes. */
+    bool is_unqueued;
+    /* For a queued revocation: the estimated work for etcd, in keys. */
+    size_t cost;
+    /* A probe is a call that only reads the store record and the current
+     * revision. This member says what happens to the request after the
+     * probe. */
     enum hf_task_probe {
         HF_PROBE_NOT,
-        HF_PROBE_AGAIN,  /* read who the store is, then start again */
-        HF_PROBE_COMMIT, /* or answer the request as COMMITTED */
-        HF_PROBE_REFUSE  /* or as REFUSED (LEASE) */
+        HF_PROBE_AGAIN,  /* start the request again */
+        HF_PROBE_COMMIT, /* answer the request as COMMITTED */
+        HF_PROBE_REFUSE  /* answer the request with HF_REFUSED_LEASE */
     } probe;
     size_t branch_count;
-    struct hf_etcd_use *uses; /* of leases */
+    struct hf_etcd_use *uses; /* what the transaction does to leases */
     size_t use_count;
-    struct hf_task *members; /* RENEW: the requests */
+    /* For HF_TASK_RENEW: the tasks of the requests that share this call. */
+    struct hf_task *members;
 };
 
+/* A queue of tasks. In an empty queue, `end` points to `first`. */
 struct hf_task_list {
     struct hf_task *first;
     struct hf_task **end;
 };
 
+/*
+ * Allocate a task whose call goes to the gRPC method `path`. Returns NULL if
+ * memory ran out.
+ */
 struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
                             const char *path);
-/* Make it ready for another call. */
+/*
+ * Discard the previous call of the task and its answer, and prepare another
+ * call.
+ */
 void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
                    const char *path);
+/* Free a task, which may be NULL. It must not be in a list or in flight. */
 void hf_task_free(struct hf_task *task);
+/* Add a task to the end of a list. */
 void hf_task_append(struct hf_task_list *list, struct hf_task *task);
+/* Remove and return the first task of a list, or NULL if the list is empty. */
 struct hf_task *hf_task_take(struct hf_task_list *list);
-/* Start the call. */
+/* Start the call of the task, whose messages have been packed. */
 void hf_task_send(struct hf_etcd *etcd, struct hf_task *task);
-/* Start the request from the beginning; nothing was executed. */
-void hf_task_again(struct hf_etcd *etcd, struct hf_task *task);
-/* Is the store still the one that the request expects? */
+/*
+ * Put the task back into the waiting list, so that its request starts again
+ * from the beginning. If the request was cancelled, free the task instead.
+ */
+void hf_task_retry(struct hf_etcd *etcd, struct hf_task *task);
+/*
+ * Returns whether the store has the identity that the request expects. That is
+ * also true if there is no request, or if it expects nothing.
+ */
 bool hf_task_is_expected(const struct hf_etcd *etcd,
                          const struct hf_task *task);
-/* Send a message and let it be the only one. False: no memory. */
-bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
-                  const ProtobufCMessage *message);
-/* Hand the request to the user. Frees nothing; the task is in a list then. */
+/*
+ * Start the call of the task with `message` as its only message. Returns false
+ * if the message could not be packed; the call then ends as unsent.
+ */
+bool hf_task_send_message(struct hf_etcd *etcd, struct hf_task *task,
+                          const ProtobufCMessage *message);
+/*
+ * Finish the request with `outcome`, and queue the task so that `next` returns
+ * the request. If the task has no request, it is freed. The caller must not use
+ * the task afterwards. The next three functions end in the same way.
+ */
 void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
                     enum hf_outcome outcome);
-/* REFUSED, or COMMITTED if `refusal` is NOT. */
+/* Finish the request as COMMITTED, with the current revision and identity. */
+void hf_task_complete(struct hf_etcd *etcd, struct hf_task *task);
+/* Finish the request as REFUSED, with the current revision and identity. */
 void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
                     enum hf_refusal refusal);
-/* The call has failed: FAILED or UNKNOWN, as its end says. */
+/*
+ * Finish the request after `call` has failed. The outcome is FAILED if the call
+ * cannot have changed anything, and UNKNOWN otherwise.
+ */
 void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
                   const struct hf_rpc *call);
-/* This is the revision of the answer to `task`. */
-void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
-                 const Hf__Header *header);
+/*
+ * Record the revision in the header of etcd's answer to `task`. If the header
+ * shows a new Raft term, the cluster is checked again before the next request.
+ */
+void hf_etcd_note_header(struct hf_etcd *etcd, struct hf_task *task,
+                         const Hf__Header *header);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finding and describing the addresses of etcd members. See endpoint.h. */
 #include "store/etcd/grpc/endpoint.h"
 
 #include <stdio.h>

@@ -10,11 +10,17 @@
 /* One address of one member. */
 struct hf_endpoint {
     struct sockaddr_storage address;
-    socklen_t address_size;    /* 0: the name has no address so far */
-    const char *look_up_error; /* why not; static. NULL: no answer yet */
-    char numeric[64];    /* the address as text; "" if it cannot be shown */
-    char authority[272]; /* as given: "etcd1.example:2379" */
-    char host[256];      /* without the port; the name that TLS checks */
+    socklen_t address_size; /* 0 if the host name has not been resolved */
+    /* Why the host name has no address, as a static string. NULL if the lookup
+     * has not finished. */
+    const char *look_up_error;
+    /* The address as text, or "" if it could not be converted. */
+    char numeric[64];
+    /* As the user configured it, such as "etcd1.example:2379". */
+    char authority[272];
+    /* The host without the port. TLS checks the server's certificate against
+     * it. */
+    char host[256];
 };
 
 enum { HF_ENDPOINTS_MAX = 32 };
@@ -25,10 +31,16 @@ struct hf_endpoint_list {
     bool is_https;
 };
 
-/* The index of the entry with this address, or `count`. */
+/*
+ * Return the index of the entry that has the address of `wanted`, or
+ * endpoints->count if there is none.
+ */
 size_t hf_endpoints_find(const struct hf_endpoint_list *endpoints,
                          const struct hf_endpoint *wanted);
-/* Write "etcd at NAME:PORT (ADDRESS): WHAT". */
+/*
+ * Write the message "etcd at NAME:PORT (ADDRESS): WHAT" to `to`, which has
+ * `size` bytes.
+ */
 void hf_endpoint_describe(const struct hf_endpoint *endpoint, const char *what,
                           char *to, size_t size);
 

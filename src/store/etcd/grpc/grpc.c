@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The connection to one etcd member: connecting, reconnecting, pings, and the
+ * time limits of calls. grpc_failover.c decides when to switch to another
+ * member. See grpc.h.
+ */
 #include "store/etcd/grpc/grpc.h"
 
 #include <stdio.h>
@@ -10,17 +15,23 @@
 
 enum { RETRY_MS = 100 };
 
-/* Last resorts. etcd itself gives up a call after 7 s, unless it is tuned. */
+/*
+ * These limits are only a last resort. With its default settings, etcd itself
+ * gives up a call after 7 s.
+ */
 #define CALL_LIMIT hf_span_ms(30000)
 #define CONNECT_LIMIT hf_span_ms(10000)
-/* For hf_grpc_beside. No request fails if these run out. */
+/*
+ * Shorter limits for the extra connections of hf_grpc_beside. They carry no
+ * client request, so no request fails when these limits expire.
+ */
 #define SIDE_CALL_LIMIT hf_span_ms(4000)
 #define SIDE_CONNECT_LIMIT hf_span_ms(2000)
-/* etcd cuts clients that ping more often than every 5 s. */
+/* etcd disconnects clients that ping more often than every 5 s. */
 #define PING_AFTER hf_span_ms(10000)
 #define PONG_LIMIT hf_span_ms(5000)
 
-/* The allowed moves. */
+/* For each state of the connection, the states that may follow it. */
 #define TO(state) (1U << (state))
 static const unsigned int moves[] = {
     [WAITING] = TO(CONNECTING) | TO(WAITING),
@@ -91,7 +102,10 @@ static void disconnect(struct hf_grpc *grpc)
     }
 }
 
-/* Go on with the next member; after a whole round without success, later. */
+/*
+ * The next attempt goes to the next member. After all members have failed in a
+ * row, that attempt is delayed by a backoff.
+ */
 void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
 {
     size_t count = hf_grpc_endpoint_count(grpc);
@@ -173,14 +187,18 @@ struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc)
 
 static struct hf_time ping_at(const struct hf_grpc *grpc)
 {
-    /* While calls are open, grpc_failover.c tells slow from dead. */
+    /* While calls are open, the answer to a ping may take longer, because
+     * grpc_failover.c then finds out whether the member is slow or dead. */
     struct hf_span limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
 
     return grpc->has_pinged ? hf_time_add(grpc->pinged, limit)
                             : hf_time_add(grpc->heard, PING_AFTER);
 }
 
-/* A write that went to the old leader would be answered only after 7 s. */
+/*
+ * This matters because etcd would take 7 s to answer a write that it had
+ * forwarded to the old leader.
+ */
 bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,
                             const struct hf_rpc *call)
 {
@@ -196,7 +214,7 @@ static struct hf_time limit_of(const struct hf_grpc *grpc,
                        grpc->is_side ? SIDE_CALL_LIMIT : CALL_LIMIT);
 }
 
-/* End one call as lost. The others, and the connection, go on. */
+/* End one call as lost. The connection and its other calls continue. */
 static void give_up(struct hf_grpc *grpc, struct hf_rpc *call)
 {
     hf_endpoint_describe(&grpc->member,
@@ -345,7 +363,8 @@ void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now)
     if (!hf_grpc_is_open(grpc))
         return;
     hf_grpc_fail(grpc, why, now);
-    /* All members may give the same bad answer at once, again and again. */
+    /* Pause before the next attempt. All members may give the same bad answer
+     * immediately, and that must not become a busy loop. */
     if (hf_time_reached(grpc->until, now))
         grpc->until = hf_time_add(now, hf_span_ms(RETRY_MS));
 }
@@ -374,7 +393,8 @@ void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
         if (grpc->channel->ops->start(grpc->channel, call,
                                       grpc->token ? grpc->token : ""))
             return;
-        move(grpc, ENDING); /* the stream ids are used up after 2^30 calls */
+        /* A connection runs out of HTTP/2 stream ids after 2^30 calls. */
+        move(grpc, ENDING);
     }
     snprintf(call->why, sizeof(call->why), "%.255s",
              call->out.failed ? "the request is too long" : grpc->why);

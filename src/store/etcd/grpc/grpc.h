@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * gRPC calls to a cluster: one connection at a time, to one member after the
- * other until one answers. Nothing is ever sent twice: when a connection ends,
- * its calls end, and the caller decides. Pull style, as struct hf_store: call
- * hf_grpc_next until it returns NULL, when `fd` is readable or at `wake_at`.
+ * gRPC calls to an etcd cluster. A handle uses one connection at a time, and
+ * tries the members in turn until one answers. It never sends a call twice:
+ * when a connection ends, its calls end too, and the caller decides whether to
+ * repeat them.
  *
- * A member that is slow is left only if another one proves to be faster. See
- * "Calls" in docs/internals/etcd-store.md.
+ * The handle never calls back. Whenever hf_grpc_fd is readable or the time
+ * hf_grpc_wake_at is reached, call hf_grpc_next until it returns NULL.
+ *
+ * The handle leaves a slow member only if another member proves to be faster.
+ * See "Calls" in docs/internals/etcd-store.md.
  */
 #ifndef HF_STORE_ETCD_GRPC_H
 #define HF_STORE_ETCD_GRPC_H
@@ -15,54 +18,85 @@
 
 struct hf_grpc;
 
-/* Takes over the dialer, also if it fails. NULL: no memory. */
+/*
+ * Create a handle. It owns the dialer, which is closed if this function fails.
+ * Returns NULL if memory ran out.
+ */
 struct hf_grpc *hf_grpc_new(struct hf_dialer *dialer);
-/* The key that is read to see whether a member works. It need not exist, but
- * must be permitted. It is not copied. */
+/*
+ * Set the key that is read to test whether a member works. The key need not
+ * exist, but the etcd user must be allowed to read it. The string is not
+ * copied.
+ */
 void hf_grpc_set_probe_key(struct hf_grpc *grpc, const char *key);
-/* Look the names up soon, and read the TLS files now. The connection stays.
- * Errors: CONFIG, DENIED, NOMEM. */
+/*
+ * Read the TLS files again now, and look up the host names again soon. The
+ * current connection stays open. Errors: CONFIG, DENIED, NOMEM.
+ */
 enum hf_err hf_grpc_reload(struct hf_grpc *grpc, struct hf_error *error);
-/* In seconds since 1970; 0: there is no certificate. */
+/*
+ * Return when the client certificate expires, in seconds since 1970, or 0 if
+ * there is no client certificate.
+ */
 int64_t hf_grpc_certificate_expires(const struct hf_grpc *grpc);
-/* How many addresses there are. */
+/* Return the number of member addresses that the handle can use. */
 size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
 /*
- * A second handle, for address number `endpoint` alone, with the same TLS
- * settings and token. The descriptor of `grpc` is readable for it, too. Close
- * it before `grpc`. Its time limits are a few seconds. NULL: as above.
+ * Create a side handle: a second handle that connects only to the address with
+ * the index `endpoint`, with the same TLS settings and login token. The
+ * descriptor of `grpc` also signals its events. Its time limits are a few
+ * seconds. Close it before `grpc`. Returns NULL if memory ran out.
  */
 struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint);
-/* Calls that are not over are forgotten. */
+/* Close the connection and free the handle. Open calls are forgotten. */
 void hf_grpc_close(struct hf_grpc *grpc);
 
 /*
- * The number of the connection that takes calls; 0: there is none at the
- * moment. Each connection has a number of its own.
+ * Return a number that identifies the current connection, or 0 if no connection
+ * takes calls at the moment. No two connections have the same number.
  */
 uint64_t hf_grpc_connection(const struct hf_grpc *grpc);
-/* The member that it leads to, or the one that is tried. */
+/* Return "HOST:PORT" of the member that is connected or being tried. */
 const char *hf_grpc_member(const struct hf_grpc *grpc);
-/* Why there is no connection, as a sentence; "" if nothing has failed yet. */
+/*
+ * Return a message about the last failure of a connection, or "" if nothing has
+ * failed yet.
+ */
 const char *hf_grpc_why(const struct hf_grpc *grpc);
-/* Use another member from now on. The calls end as if this one had died. */
+/*
+ * Close the connection and continue with another member. Open calls end as if
+ * the member had died. `why` goes into their error messages.
+ */
 void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now);
-/* What calls from now on show to prove who we are; see Authenticate. */
+/*
+ * Set the token from etcd's Authenticate call, which all later calls present.
+ * The token is copied. Returns false if memory ran out.
+ */
 bool hf_grpc_set_token(struct hf_grpc *grpc, const char *token);
 
-/* Start a call, which is initialised and has messages in `out`. If that fails,
- * hf_grpc_next returns it as UNSENT. */
+/*
+ * Start a call that is initialized and has its messages in `out`. If the call
+ * cannot be started, hf_grpc_next returns it as HF_RPC_UNSENT.
+ */
 void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
                    struct hf_time now);
-/* More messages were added to `out`. */
+/* Continue sending on a stream, after more messages were added to `out`. */
 void hf_grpc_send(struct hf_grpc *grpc, struct hf_rpc *call);
-/* Forget a call, whatever its state. It may be executed all the same. */
+/* Forget a call, whatever its state. etcd may still execute it. */
 void hf_grpc_cancel(struct hf_grpc *grpc, struct hf_rpc *call);
-/* Any call that is not over, or NULL; to free them all. */
+/*
+ * Return any call that the handle still has, or NULL. This lets the caller
+ * cancel and free all calls before it closes the handle.
+ */
 struct hf_rpc *hf_grpc_any(const struct hf_grpc *grpc);
-/* A call that has a new message or is over, or NULL. */
+/*
+ * Do the pending I/O. Returns a call that has a new message or has ended, or
+ * NULL if there is none.
+ */
 struct hf_rpc *hf_grpc_next(struct hf_grpc *grpc, struct hf_time now);
+/* Return the descriptor that is readable when hf_grpc_next has work, or -1. */
 int hf_grpc_fd(const struct hf_grpc *grpc);
+/* Return when to call hf_grpc_next even if the descriptor is not readable. */
 struct hf_time hf_grpc_wake_at(const struct hf_grpc *grpc);
 
 #endif

@@ -1,79 +1,102 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What grpc.c (one connection) and grpc_failover.c (which member) share. */
+/*
+ * The state of a gRPC handle, and the internal functions that grpc.c offers to
+ * grpc_failover.c. grpc.c runs one connection, and grpc_failover.c chooses the
+ * member.
+ */
 #ifndef HF_STORE_ETCD_GRPC_STATE_H
 #define HF_STORE_ETCD_GRPC_STATE_H
 
 #include "store/etcd/grpc/grpc.h"
 
-/* From this age of a call on, the member is probed. */
+/* When a call has waited this long, the member is probed with a read. */
 #define OVERDUE hf_span_ms(500)
 
 enum grpc_state {
-    WAITING,    /* for the next attempt */
-    CONNECTING, /* TCP, then TLS */
+    WAITING,    /* for the next attempt to connect */
+    CONNECTING, /* the TCP and TLS handshakes are in progress */
     UP,
-    ENDING /* after GOAWAY or the last stream id: open calls only finish */
+    /* The server has sent GOAWAY, or the stream ids are used up. Open calls may
+     * finish, but no new call can start. */
+    ENDING
 };
 
-/* While the member makes no progress, each address is probed beside it. */
+/*
+ * The search for a working member. While the current member makes no progress,
+ * each address is probed on a side handle (hf_grpc_beside).
+ */
 struct search {
     struct hf_grpc *sides[HF_ENDPOINTS_MAX];
     size_t count;
-    const struct hf_grpc *winner; /* the first that has answered */
+    const struct hf_grpc *winner; /* the first side handle that got an answer */
     struct hf_time won_at;
 };
 
 struct hf_grpc {
     struct hf_dialer *dialer;
-    bool is_side; /* see hf_grpc_beside: the dialer is borrowed */
+    /* This handle comes from hf_grpc_beside, and does not own the dialer. */
+    bool is_side;
     size_t next_endpoint;
-    struct hf_endpoint member; /* that is used or tried; fixed for a side */
+    /* The member that is connected or being tried. A side handle never changes
+     * it. */
+    struct hf_endpoint member;
 
     enum grpc_state state;
     struct hf_channel *channel; /* NULL while WAITING */
-    uint64_t generation;        /* the number of the newest one */
-    unsigned int failures;      /* in a row */
-    struct hf_time until;       /* WAITING: try again; CONNECTING: give up */
-    struct hf_time heard;       /* when something arrived */
-    struct hf_time pinged;      /* if since then */
+    uint64_t generation;        /* the number of the newest connection */
+    unsigned int failures;      /* failed connections in a row */
+    /* In the state WAITING, when to try again. In CONNECTING, when to give
+     * up. */
+    struct hf_time until;
+    struct hf_time heard;  /* when bytes last arrived */
+    struct hf_time pinged; /* when a ping was sent, if `has_pinged` */
     bool has_pinged;
     char why[400];
     char *token;
 
-    struct hf_time progress; /* the last sign that the member has a quorum */
-    uint64_t term;           /* the newest that this connection has shown */
+    /* When the member last showed that it has a quorum. */
+    struct hf_time progress;
+    uint64_t term; /* the newest Raft term seen on this connection */
     struct hf_span slowest;
     struct hf_time slowest_until;
-    struct hf_rpc probe; /* a linearizable read */
+    struct hf_rpc probe; /* the linearizable read that tests the member */
     struct hf_time probe_at;
     const char *probe_key;
     struct hf_time check_at;
     struct search search;
 
-    struct hf_rpc *calls; /* in the order of their start */
+    struct hf_rpc *calls; /* all calls, in the order in which they started */
     struct hf_rpc **calls_end;
     struct hf_rpc_list ready;
 };
 
-/* Has the current channel finished connecting? */
+/* Returns whether the current channel has finished connecting. */
 static inline bool hf_grpc_is_open(const struct hf_grpc *grpc)
 {
     return grpc->state == UP || grpc->state == ENDING;
 }
 
-/* Connect, move bytes and apply the time limits; and when that is due. */
+/*
+ * hf_grpc_step connects, sends, receives, and enforces the time limits.
+ * hf_grpc_step_at returns when it must be called next.
+ */
 void hf_grpc_step(struct hf_grpc *grpc, struct hf_time now);
 struct hf_time hf_grpc_step_at(const struct hf_grpc *grpc);
-/* End the connection and its calls. */
+/*
+ * Close the connection, and end its open calls as lost, for the reason `why`.
+ */
 void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now);
-/* A call that has a new message or is over, or NULL. It may be the probe. */
+/*
+ * Take the next call that has a new message or has ended, or return NULL. The
+ * call may be the handle's own probe.
+ */
 struct hf_rpc *hf_grpc_take_ready(struct hf_grpc *grpc);
-/* The oldest open call that has a time limit, or NULL. */
+/* Return the oldest open call that is not a stream, or NULL. */
 struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc);
-/* Has there been an election since the call began? */
+/* Returns whether a Raft election has been noticed since the call started. */
 bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,
                             const struct hf_rpc *call);
-/* Close the connections of a search. */
+/* Close the side handles of a search. */
 void hf_grpc_stop_search(struct search *search);
 
 #endif

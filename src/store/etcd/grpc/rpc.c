@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The framing of gRPC messages, and the status of a call. See rpc.h. */
 #include "store/etcd/grpc/rpc.h"
 
 #include <stdio.h>
@@ -16,7 +17,7 @@ void hf_rpc_init(struct hf_rpc *call, const char *path, bool is_stream)
                             .stream = -1,
                             .status = STATUS_NONE};
     hf_buf_init(&call->out, HF_RPC_MESSAGE_MAX);
-    /* One message may have arrived whole, and the next one in part. */
+    /* The buffer may hold one complete message and a part of the next. */
     hf_buf_init(&call->in, 2 * HF_RPC_MESSAGE_MAX);
 }
 
@@ -35,7 +36,8 @@ bool hf_rpc_pack(struct hf_rpc *call, const ProtobufCMessage *message)
                            (char)(size >> 8), (char)size};
     uint8_t *bytes;
 
-    /* To pack it into a buffer would measure it again at each level. */
+    /* Pack into a flat array. protobuf-c's function for packing into a growing
+     * buffer would compute the size again at each level of nesting. */
     bytes = size > HF_RPC_REQUEST_MAX ? NULL : malloc(size + 1);
     if (!bytes) {
         call->out.failed =
@@ -71,14 +73,17 @@ bool hf_rpc_take(struct hf_rpc *call, const uint8_t **data, size_t *size)
     return true;
 }
 
-static bool refuse(struct hf_rpc *call, const char *why)
+static bool mark_broken(struct hf_rpc *call, const char *why)
 {
     call->is_broken = true;
     snprintf(call->why, sizeof(call->why), "%s", why);
     return false;
 }
 
-/* Forget what was taken, if that is worth a copy. */
+/*
+ * Drop the consumed bytes from the receive buffer, but only if that frees at
+ * least as many bytes as have to be moved.
+ */
 static void make_room(struct hf_rpc *call)
 {
     size_t left = call->in.size - call->taken;
@@ -90,8 +95,10 @@ static void make_room(struct hf_rpc *call)
     call->taken = 0;
 }
 
-/* Check the prefix of the message that arrives as soon as it is there, not when
- * memory for all of it was spent. */
+/*
+ * Check the prefix of each message as soon as it has arrived. A message that is
+ * too long is then rejected before memory is spent on it.
+ */
 static bool is_acceptable(struct hf_rpc *call)
 {
     size_t at = call->taken;
@@ -100,9 +107,9 @@ static bool is_acceptable(struct hf_rpc *call)
         size_t size = size_of_message(call->in.data + at);
 
         if (call->in.data[at])
-            return refuse(call, "etcd sent a compressed message");
+            return mark_broken(call, "etcd sent a compressed message");
         if (size > HF_RPC_MESSAGE_MAX)
-            return refuse(call, "etcd sent a message that is too long");
+            return mark_broken(call, "etcd sent a message that is too long");
         if (call->in.size - at - PREFIX_SIZE < size)
             break;
         at += PREFIX_SIZE + size;
@@ -116,15 +123,18 @@ bool hf_rpc_add_data(struct hf_rpc *call, const uint8_t *data, size_t size)
         return false;
     make_room(call);
     if (hf_buf_add(&call->in, data, size))
-        return refuse(call, "no memory for a message from etcd");
+        return mark_broken(call, "no memory for a message from etcd");
     return is_acceptable(call);
 }
 
 /* ---- status -------------------------------------------------------------- */
 
-/* "%20" is a space. What is too long is cut off; hf_error_set replaces what
- * must not be printed. */
-static void decode(const char *from, size_t size, char *to, size_t room)
+/*
+ * Decode the percent-encoding of a grpc-message header, and truncate the text
+ * if it does not fit. Unprintable characters are left for hf_error_set to
+ * replace.
+ */
+static void percent_decode(const char *from, size_t size, char *to, size_t room)
 {
     size_t used = 0;
 
@@ -148,8 +158,8 @@ static bool is_name(const char *name, size_t size, const char *wanted)
     return size == strlen(wanted) && memcmp(name, wanted, size) == 0;
 }
 
-/* A number of one to three digits; otherwise -1. */
-static int number(const char *text, size_t size)
+/* Parse a number of one to three digits. Returns -1 for any other text. */
+static int parse_status(const char *text, size_t size)
 {
     int value = 0;
 
@@ -169,7 +179,7 @@ void hf_rpc_add_header(struct hf_rpc *call, const char *name, size_t name_size,
     if (call->is_broken)
         return;
     if (is_name(name, name_size, ":status")) {
-        int status = number(value, size);
+        int status = parse_status(value, size);
 
         if (status != 200 && status / 100 != 1) {
             char why[80];
@@ -177,15 +187,15 @@ void hf_rpc_add_header(struct hf_rpc *call, const char *name, size_t name_size,
             snprintf(why, sizeof(why),
                      "this is no etcd server: it answered with HTTP status %d",
                      status);
-            (void)refuse(call, why);
+            (void)mark_broken(call, why);
         }
     } else if (is_name(name, name_size, "grpc-status")) {
-        call->status = number(value, size);
+        call->status = parse_status(value, size);
     } else if (is_name(name, name_size, "grpc-message")) {
-        decode(value, size, call->why, sizeof(call->why));
+        percent_decode(value, size, call->why, sizeof(call->why));
     } else if (is_name(name, name_size, "grpc-encoding") &&
                !is_name(value, size, "identity")) {
-        (void)refuse(call, "etcd sent a compressed message");
+        (void)mark_broken(call, "etcd sent a compressed message");
     }
 }
 

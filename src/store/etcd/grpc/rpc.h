@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One gRPC call: the messages that it sends and receives, and how it ended. A
- * message has five bytes before it: a flag and its size. The status of a call
- * comes in the last block of headers, which may be the only one. No I/O here;
- * a channel (dialer.h) moves the bytes.
+ * One gRPC call: the messages that it sends and receives, and how it ended. On
+ * the wire each message has a prefix of five bytes: a compression flag and the
+ * size. The status of a call comes in the last block of HTTP/2 headers, which
+ * may be the only block. This module does no I/O; a channel (dialer.h) moves
+ * the bytes.
  */
 #ifndef HF_STORE_ETCD_RPC_H
 #define HF_STORE_ETCD_RPC_H
@@ -16,7 +17,10 @@
 #include "base/buf.h"
 #include "base/time.h"
 
-/* The largest message that is accepted: a full list of the longest values. */
+/*
+ * The largest message that is accepted from etcd. It is enough for a list of
+ * the maximum length in which all values have the maximum size.
+ */
 enum { HF_RPC_MESSAGE_MAX = 64 * 1024 * 1024 };
 
 /* The largest request that etcd takes by default. */
@@ -25,8 +29,10 @@ enum { HF_RPC_REQUEST_MAX = 1536 * 1024 };
 enum hf_rpc_end {
     HF_RPC_OPEN,
     HF_RPC_ANSWERED, /* the server has sent `status` */
-    HF_RPC_LOST,     /* no status: it may have been executed, or will be */
-    HF_RPC_UNSENT    /* certainly not executed */
+    /* No status has arrived. The server may have executed the call, or may
+     * still do so. */
+    HF_RPC_LOST,
+    HF_RPC_UNSENT /* the server has certainly not executed the call */
 };
 
 /* The status codes of gRPC that mean something to the store. */
@@ -45,43 +51,53 @@ enum hf_rpc_status {
 };
 
 struct hf_rpc {
-    /* For grpc.c. */
+    /* These members are for the bookkeeping of grpc.c. */
     struct hf_rpc *next;
-    struct hf_rpc **link; /* NULL: not started, or over */
+    /* The pointer to this call in the handle's list. NULL if the call has not
+     * started or is finished. */
+    struct hf_rpc **link;
     struct hf_rpc *next_ready;
     struct hf_time started;
-    uint64_t term; /* of Raft, as known at the start; 0: unknown */
+    /* The Raft term that was known when the call started, or 0. */
+    uint64_t term;
     bool is_ready;
 
-    const char *path; /* "/etcdserverpb.KV/Txn" */
-    bool is_stream;   /* stays open, and has no time limit */
-    int32_t stream;   /* its number on the connection */
+    const char *path; /* the method, such as "/etcdserverpb.KV/Txn" */
+    bool is_stream;   /* the call stays open and has no time limit */
+    int32_t stream;   /* its HTTP/2 stream id, or -1 */
 
-    struct hf_buf out; /* messages to send; the first `sent` bytes are gone */
+    /* The messages to send. The first `sent` bytes have been sent already. */
+    struct hf_buf out;
     size_t sent;
-    bool is_out_over; /* nothing follows */
-    struct hf_buf in; /* the first `taken` bytes are gone */
+    bool is_out_over; /* no more messages will be added to `out` */
+    /* The received messages. The first `taken` bytes have been consumed. */
+    struct hf_buf in;
     size_t taken;
 
     enum hf_rpc_end end;
-    int status;     /* ANSWERED */
-    bool is_broken; /* the server has broken the rules */
-    char why[256];  /* a sentence, if it was not OK */
+    int status;     /* the gRPC status, if `end` is HF_RPC_ANSWERED */
+    bool is_broken; /* the server's answer was not acceptable */
+    char why[256];  /* the error message, if the call did not succeed */
 };
 
+/* Initialize a call of the method `path`. The string is not copied. */
 void hf_rpc_init(struct hf_rpc *call, const char *path, bool is_stream);
+/* Free the buffers of a call that no handle has any more. */
 void hf_rpc_clear(struct hf_rpc *call);
 
-/* Add a message to the call. False: no memory, or it is too long. */
+/*
+ * Append a message to call->out. Returns false if memory ran out or the message
+ * is too long; call->out.failed then says which.
+ */
 bool hf_rpc_pack(struct hf_rpc *call, const ProtobufCMessage *message);
 
 /*
- * Take the next complete message. It is valid until the next call of
- * hf_grpc_next. False: there is none yet.
+ * Take the next complete message that was received. `*data` is valid until the
+ * next call of hf_grpc_next. Returns false if there is no complete message yet.
  */
 bool hf_rpc_take(struct hf_rpc *call, const uint8_t **data, size_t *size);
 
-/* Calls that have a new message or are over, oldest first. */
+/* A list of the calls that have a new message or have ended, oldest first. */
 struct hf_rpc_list {
     struct hf_rpc *first;
     struct hf_rpc **end; /* points to `first` in an empty list */
@@ -89,14 +105,21 @@ struct hf_rpc_list {
 
 /* ---- for channels -------------------------------------------------------- */
 
-/* Add the call to the list, unless it is in it. */
+/* Append the call to the ready list, unless it is already in the list. */
 void hf_rpc_set_ready(struct hf_rpc_list *ready, struct hf_rpc *call);
 
+/* Pass a received HTTP/2 header or trailer to the call. */
 void hf_rpc_add_header(struct hf_rpc *call, const char *name, size_t name_size,
                        const char *value, size_t size);
-/* False: the server breaks the rules, and the call must be given up. */
+/*
+ * Pass received body bytes to the call. Returns false if they are not
+ * acceptable or memory ran out. The channel must then reset the stream.
+ */
 bool hf_rpc_add_data(struct hf_rpc *call, const uint8_t *data, size_t size);
-/* `is_refused`: the server says that it has not looked at the call. */
+/*
+ * Mark an open call as ended. `is_refused` means that the server has certainly
+ * not processed the call, which makes it UNSENT rather than LOST.
+ */
 void hf_rpc_close(struct hf_rpc *call, bool is_refused);
 
 #endif

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds timekeepers that have died, so that their leases are adopted. Safety
- * does not rest on this: adoption is always safe, and only restarts a timer.
+ * Detects timekeepers that have died, so that their leases are adopted; see
+ * heartbeat.h. Safety does not depend on this detection. Adopting a lease is
+ * safe at any time, because it only restarts the timer of the lease.
  *
- * Each handle has an etcd lease without keys. Its heartbeat is a keep-alive of
- * that lease, and the others ask etcd how long ago the last one was. etcd's
- * leader answers both from its memory, so neither is a commit.
+ * Each handle has an etcd lease without keys, and its heartbeat is a keep-alive
+ * of that lease. The other handles ask etcd for the remaining TTL, which shows
+ * when the last keep-alive arrived. etcd's leader answers both calls from
+ * memory, so neither costs a commit.
  */
 #include "store/etcd/lease/heartbeat.h"
 
@@ -19,17 +21,22 @@
 
 #define BEAT_EVERY hf_span_ms(500)
 enum {
-    /* Only so that etcd removes the lease of a dead handle some time. */
+    /* This TTL only makes etcd remove the heartbeat lease of a dead handle
+     * eventually. */
     HEARTBEAT_TTL_S = 60 * 60,
-    /* A heartbeat does not wait for the answer to the one before, so that a
-     * slow link is not taken for a death. So many may be on their way. */
+    /* The most heartbeats in flight. A heartbeat does not wait for the answer
+     * to the previous one, so that a handle on a slow link does not look
+     * dead. */
     BEATS_MAX = 16,
-    /* A peer is dead if so many answers in a row show no heartbeat in the last
-     * second. */
+    /* A peer counts as dead if this many answers in a row show that it has sent
+     * no heartbeat in the last second. */
     MISSED_MAX = 4
 };
 
-/* The ids of backing leases are odd. */
+/*
+ * The result is even, so it cannot collide with the id of a backing lease,
+ * which is odd.
+ */
 int64_t hf_etcd_heartbeat_id(uint64_t name)
 {
     return (int64_t)((name >> 18 | 1) << 1);
@@ -37,7 +44,7 @@ int64_t hf_etcd_heartbeat_id(uint64_t name)
 
 /* ---- our own heartbeat --------------------------------------------------- */
 
-static void grant(struct hf_etcd *etcd)
+static void grant_heartbeat_lease(struct hf_etcd *etcd)
 {
     struct hf_task *task =
         hf_task_new(etcd, HF_TASK_BEAT_GRANT, "/etcdserverpb.Lease/LeaseGrant");
@@ -48,17 +55,20 @@ static void grant(struct hf_etcd *etcd)
     message.id = hf_etcd_heartbeat_id(etcd->name);
     message.ttl = HEARTBEAT_TTL_S;
     etcd->is_granting_heartbeat = true;
-    (void)hf_task_once(etcd, task, &message.base);
+    (void)hf_task_send_message(etcd, task, &message.base);
 }
 
-/* If the grant has failed, the next heartbeat finds no lease and asks again. */
+/*
+ * A failed grant needs no handling here. The next heartbeat finds that the
+ * lease is missing, and asks for it again.
+ */
 void hf_etcd_beat_grant_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     etcd->is_granting_heartbeat = false;
     hf_task_free(task);
 }
 
-static void beat(struct hf_etcd *etcd)
+static void send_heartbeat(struct hf_etcd *etcd)
 {
     struct hf_task *task =
         hf_task_new(etcd, HF_TASK_BEAT, "/etcdserverpb.Lease/LeaseKeepAlive");
@@ -68,7 +78,7 @@ static void beat(struct hf_etcd *etcd)
         return;
     message.id = hf_etcd_heartbeat_id(etcd->name);
     etcd->beats++;
-    (void)hf_task_once(etcd, task, &message.base);
+    (void)hf_task_send_message(etcd, task, &message.base);
 }
 
 void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -79,7 +89,7 @@ void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task)
     etcd->beats--;
     if (answer && answer->ttl <= 0 && etcd->is_ready && !etcd->has_alarm &&
         !etcd->is_granting_heartbeat)
-        grant(etcd);
+        grant_heartbeat_lease(etcd);
     hf_task_free(task);
 }
 
@@ -119,10 +129,13 @@ static void check_peer(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
     task->peer = peer->name;
     message.id = hf_etcd_heartbeat_id(peer->name);
     peer->is_checked = true;
-    (void)hf_task_once(etcd, task, &message.base);
+    (void)hf_task_send_message(etcd, task, &message.base);
 }
 
-/* Ask about each peer that keeps leases, and forget the others. */
+/*
+ * Query the heartbeat of each peer that is the timekeeper of some lease, and
+ * forget all other peers.
+ */
 static void check_peers(struct hf_etcd *etcd)
 {
     struct hf_etcd_peer **at = &etcd->peers;
@@ -141,7 +154,10 @@ static void check_peers(struct hf_etcd *etcd)
     }
 }
 
-/* timekeeper.c adopts its leases when their timers ring. */
+/*
+ * Mark the peer as dead, and make the timers of its leases fire now.
+ * timekeeper.c then adopts those leases.
+ */
 static void declare_dead(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
 {
     struct hf_etcd_lease *lease;
@@ -155,8 +171,11 @@ static void declare_dead(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
     hf_etcd_sweep_soon(etcd);
 }
 
-/* etcd rounds what is left down to whole seconds. It says -1 if there is no
- * such lease. */
+/*
+ * Returns whether the peer has sent a heartbeat within the last second. etcd
+ * rounds the remaining TTL down to whole seconds, and reports -1 if the lease
+ * does not exist.
+ */
 static bool shows_heartbeat(const Hf__LeaseTimeToLiveResponse *answer)
 {
     return answer->ttl >= HEARTBEAT_TTL_S - 1;
@@ -181,9 +200,11 @@ void hf_etcd_peer_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
-/* The first heartbeat is sent at the start, to get the lease. After that a
- * store without leases has none. */
-struct hf_time hf_etcd_beat_tend(struct hf_etcd *etcd)
+/*
+ * The first heartbeat is sent at the start, so that the heartbeat lease gets
+ * created. After that, heartbeats are sent only while the store has leases.
+ */
+struct hf_time hf_etcd_beat_tick(struct hf_etcd *etcd)
 {
     bool is_first = !etcd->beat_at.ns;
 
@@ -192,10 +213,11 @@ struct hf_time hf_etcd_beat_tend(struct hf_etcd *etcd)
     if (!hf_time_reached(etcd->beat_at, etcd->now))
         return etcd->beat_at;
     etcd->beat_at = hf_time_add(etcd->now, BEAT_EVERY);
-    /* A keep-alive may succeed where writes do not. The others must then take
-     * over. */
+    /* Send no heartbeat while this handle cannot expire its leases. A
+     * keep-alive may succeed even though writes fail, and the other handles
+     * must then adopt the leases. */
     if (etcd->beats < BEATS_MAX && !hf_etcd_timers_are_stuck(etcd))
-        beat(etcd);
+        send_heartbeat(etcd);
     check_peers(etcd);
     return etcd->beat_at;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The leases of this handle, and the etcd leases that serve as their backing
- * leases. A backing lease lives for a day and is kept alive, so that no time of
- * etcd's counts; when a lease is over, timekeeper.c decides. Backing leases are
- * granted ahead, and used again when they are certainly empty.
+ * Granting and revoking leases, and the pool of backing leases; see lease.h. A
+ * backing lease has a TTL of a day and is kept alive, so etcd's clock never
+ * ends one of our leases. timekeeper.c decides when a lease is over. Backing
+ * leases are granted in advance, and are reused when they are certainly empty.
  */
 #include "store/etcd/lease/lease.h"
 
@@ -22,14 +22,21 @@
 
 enum {
     BACKING_TTL_S = 24 * 60 * 60,
-    BACKINGS_MOST = 256,  /* that are granted ahead */
-    BACKINGS_KEPT = 4096, /* more than these are revoked, one by one */
-    /* etcd does nothing else while it revokes, and then each handle reads the
-     * deleted records. The unit is what one key costs. */
-    REVOKE_COST = 32,   /* besides its keys */
-    REVOKING_MAX = 500, /* on the way, for small and for large leases */
-    KEYS_UNKNOWN = 100, /* assumed while the cache is being filled */
-    KEYS_FEW = 16 /* an expired lease with no more than these need not wait */
+    BACKINGS_MOST = 256, /* the most backing leases granted in advance */
+    /* Unused backing leases beyond this number are revoked, one at a time. */
+    BACKINGS_KEPT = 4096,
+    /* Revocations are throttled, because etcd does nothing else while it
+     * revokes a lease, and each handle then reads the deleted keys. Their cost
+     * is measured in keys. */
+    REVOKE_COST = 32, /* the cost of a revocation besides its keys */
+    /* The cost that each of the two queues may have in flight. */
+    REVOKING_MAX = 500,
+    /* The number of keys to assume for a lease while the cache is being
+     * filled. */
+    KEYS_UNKNOWN = 100,
+    /* A lease with at most this many keys counts as small. When it expires, its
+     * revocation normally bypasses the queues. */
+    KEYS_FEW = 16
 };
 
 #define KEEP_EVERY hf_span_ms(60 * 60 * 1000)
@@ -57,7 +64,7 @@ static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
         return;
     }
     etcd->backings[etcd->backing_count++] = id;
-    etcd->has_news = true;
+    etcd->recheck_waiting = true;
 }
 
 static void ask_for_backing(struct hf_etcd *etcd)
@@ -76,13 +83,14 @@ static void ask_for_backing(struct hf_etcd *etcd)
     grant.ttl = BACKING_TTL_S;
     grant.id = (int64_t)(task->lease >> 16);
     etcd->backings_asked++;
-    (void)hf_task_once(etcd, task, &grant.base);
+    (void)hf_task_send_message(etcd, task, &grant.base);
 }
 
 void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     etcd->backings_asked--;
-    /* If the answer was lost, there may be a backing lease that nobody uses. */
+    /* If the answer was lost, etcd may have granted a backing lease that nobody
+     * will use. It expires by itself. */
     if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
         add_backing(etcd, task->lease);
     else
@@ -90,7 +98,7 @@ void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
-static void need_backings(struct hf_etcd *etcd)
+static void refill_backings(struct hf_etcd *etcd)
 {
     if (!hf_time_reached(etcd->backings_at, etcd->now))
         return;
@@ -105,9 +113,12 @@ static void need_backings(struct hf_etcd *etcd)
     }
 }
 
-/* ---- keeping them alive -------------------------------------------------- */
+/* ---- keeping backing leases alive ---------------------------------------- */
 
-/* Nobody's answer is awaited here but to learn that a backing lease is gone. */
+/*
+ * No request waits for the answers to keep-alives. They are read only to remove
+ * from the pool any backing lease that etcd no longer has.
+ */
 void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     Hf__LeaseKeepAliveResponse *answer;
@@ -131,7 +142,7 @@ static struct hf_task *keep_begin(struct hf_etcd *etcd)
                        "/etcdserverpb.Lease/LeaseKeepAlive");
 }
 
-static void keep(struct hf_task *task, uint64_t backing)
+static void add_keep_alive(struct hf_task *task, uint64_t backing)
 {
     Hf__LeaseKeepAlive message = HF__LEASE_KEEP_ALIVE__INIT;
 
@@ -155,13 +166,17 @@ void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records)
     struct hf_task *task = keep_begin(etcd);
 
     for (size_t i = 0; i < records->n_kvs; i++)
-        keep(task, (uint64_t)records->kvs[i]->lease);
+        add_keep_alive(task, (uint64_t)records->kvs[i]->lease);
     keep_send(etcd, task);
 }
 
-/* The sweep sees to those that have a record. One that both miss, because its
- * record goes just now, has 23 more chances. */
-static void keep_all(struct hf_etcd *etcd)
+/*
+ * Send keep-alives for the backing leases that have no lease record, and start
+ * a sweep, which sends them for all the others. Both can miss a backing lease
+ * whose record is deleted just now. That does no harm: this runs every hour,
+ * and the TTL is 24 hours.
+ */
+static void keep_all_alive(struct hf_etcd *etcd)
 {
     struct hf_task *task = keep_begin(etcd);
     const struct hf_etcd_lease *lease;
@@ -169,10 +184,10 @@ static void keep_all(struct hf_etcd *etcd)
 
     while ((lease = hf_table_next(&etcd->leases, &at))) {
         if (hf_etcd_is_private(lease))
-            keep(task, lease->id >> 16);
+            add_keep_alive(task, lease->id >> 16);
     }
     for (size_t i = 0; i < etcd->backing_count; i++)
-        keep(task, etcd->backings[i] >> 16);
+        add_keep_alive(task, etcd->backings[i] >> 16);
     keep_send(etcd, task);
     hf_etcd_sweep_abort(etcd);
     etcd->sweep.keeps_alive = true;
@@ -204,7 +219,7 @@ bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task)
         if (!etcd->backings_asked && etcd->leases.count &&
             etcd->backing_goal < BACKINGS_MOST)
             etcd->backing_goal *= 2;
-        need_backings(etcd);
+        refill_backings(etcd);
         return false;
     }
     if (!request->is_fixed &&
@@ -223,7 +238,7 @@ bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_last_seen_ttl(etcd, lease->ttl_ms);
     etcd->backing_count--;
     request->lease = lease->id;
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    hf_task_complete(etcd, task);
     return true;
 }
 
@@ -242,7 +257,7 @@ void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id)
 void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
     hf_lease_id id = lease->id;
-    bool is_clean = !lease->is_spoilt;
+    bool is_clean = !lease->forbids_reuse;
 
     hf_etcd_lease_drop(etcd, id);
     if (is_clean && (id & UINT16_MAX) != UINT16_MAX)
@@ -251,9 +266,13 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_revoke_send(etcd, id, NULL);
 }
 
-/* ended/ID proves that the delete of the record was committed (rule 4), and the
- * backing lease of an expired lease is never used again. So anybody may revoke
- * it. Normally its timekeeper does, which removes this key too. */
+/*
+ * The key ended/ID proves that the lease record was deleted by an expiry (rule
+ * 4 in etcd-store.md), and the backing lease of an expired lease is never
+ * reused. So any handle may revoke that backing lease. Normally the timekeeper
+ * does so at once, which also deletes ended/ID. This handle does so if the key
+ * is still there after a second.
+ */
 void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
 {
     if (!etcd->ended.count)
@@ -264,15 +283,15 @@ void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
         (void)hf_table_add(&etcd->ended, id, (void *)(uintptr_t)id);
 }
 
-struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_leases_tick(struct hf_etcd *etcd)
 {
-    need_backings(etcd);
+    refill_backings(etcd);
     if (etcd->backing_count > BACKINGS_KEPT && !etcd->revokes &&
         !etcd->revoke_queues[0].sent && !etcd->revoke_queues[1].sent)
         hf_etcd_revoke_send(etcd, etcd->backings[--etcd->backing_count], NULL);
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
-        keep_all(etcd);
+        keep_all_alive(etcd);
     }
     if (etcd->ended.count && hf_time_reached(etcd->ended_at, etcd->now)) {
         const void *id;
@@ -313,15 +332,15 @@ bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_build build;
     Hf__TxnRequest *txn;
 
-    if (lease && lease->flights)
+    if (lease && lease->in_flight)
         return false;
     if (hf_etcd_is_private(lease)) {
         hf_etcd_lease_recycle(etcd, lease);
-        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+        hf_task_complete(etcd, task);
         return true;
     }
     if (lease)
-        lease->is_spoilt = true;
+        lease->forbids_reuse = true;
     task->kind = HF_TASK_END;
     task->lease = task->request->lease;
     txn = hf_build_guarded(etcd, &build, 1);
@@ -343,7 +362,7 @@ void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
         else
             hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
     } else if (task->call.end == HF_RPC_UNSENT) {
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
     } else {
         hf_etcd_sweep_soon(etcd);
         hf_task_fail(etcd, task, &task->call);
@@ -376,22 +395,25 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     Hf__LeaseRevokeRequest revoke;
     int64_t counted = hf_etcd_count_keys(etcd, lease);
     int64_t keys = counted < 0 ? KEYS_UNKNOWN : counted;
-    bool is_chore = !task && keys <= KEYS_FEW &&
-                    etcd->revokes < HF_ETCD_REVOKES_MAX + HF_ETCD_TOGETHER_MAX;
+    bool is_unqueued =
+        !task && keys <= KEYS_FEW &&
+        etcd->revokes < HF_ETCD_REVOKES_MAX + HF_ETCD_PAGE_OPS_MAX;
 
     if (task)
         hf_task_reset(task, HF_TASK_REVOKE, path);
     else
         task = hf_task_new(etcd, HF_TASK_REVOKE, path);
     if (!task)
-        return; /* the next sweep will find the keys */
+        /* A later sweep finds the leftover keys and revokes their backing
+         * lease. */
+        return;
     task->lease = lease;
-    task->is_chore = is_chore;
-    etcd->revokes += is_chore;
+    task->is_unqueued = is_unqueued;
+    etcd->revokes += is_unqueued;
     hf__lease_revoke_request__init(&revoke);
     revoke.id = (int64_t)(lease >> 16);
-    if (is_chore) {
-        (void)hf_task_once(etcd, task, &revoke.base);
+    if (is_unqueued) {
+        (void)hf_task_send_message(etcd, task, &revoke.base);
         return;
     }
     (void)hf_rpc_pack(&task->call, &revoke.base);
@@ -406,14 +428,14 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
     const struct hf_rpc *call = &task->call;
     const Hf__LeaseRevokeResponse *answer;
 
-    etcd->revokes -= task->is_chore;
+    etcd->revokes -= task->is_unqueued;
     queue_of(etcd, task)->sent -= task->cost;
     send_revokes(etcd, queue_of(etcd, task));
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
             &task->call, &hf__lease_revoke_response__descriptor, &task->memory);
         if (answer)
-            hf_etcd_see(etcd, task, answer->header);
+            hf_etcd_note_header(etcd, task, answer->header);
     } else if (call->end != HF_RPC_ANSWERED ||
                call->status != HF_RPC_NOT_FOUND) {
         hf_etcd_sweep_soon(etcd);
@@ -421,5 +443,5 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
         return;
     }
     hf_etcd_lease_drop(etcd, task->lease);
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    hf_task_complete(etcd, task);
 }

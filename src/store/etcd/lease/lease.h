@@ -1,81 +1,140 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leases that a handle knows; granting and revoking them. Only for
- * src/store/etcd. */
+/*
+ * The table of the leases that a handle knows, and the granting and revoking of
+ * leases. Only for src/store/etcd; state.h explains the terms.
+ *
+ * The keys of each lease are attached to a long-lived etcd lease, its backing
+ * lease, so that one revocation deletes them all. A backing lease that is known
+ * to be empty is reused for another lease.
+ */
 #ifndef HF_STORE_ETCD_LEASE_LEASE_H
 #define HF_STORE_ETCD_LEASE_LEASE_H
 
 #include "base/timers.h"
 #include "store/etcd/task.h"
 
-/* A job needs its hold or its row in the queue, and a session record. */
+/*
+ * How many keys are remembered for each lease. A job needs two: its session
+ * record, and either its hold or its entry in the queue.
+ */
 enum { HF_ETCD_KEYS_KNOWN = 2 };
 
 /*
- * A lease that this handle has granted, or whose record it has seen. Its id is
- * that of an etcd lease, the backing lease, times 65536, and the number of
- * times that the backing lease was used before.
+ * A lease that this handle has granted, or whose lease record it has seen. The
+ * id of the lease is the id of its backing lease times 65536, plus the number
+ * of times that the backing lease was used before.
  */
 struct hf_etcd_lease {
-    struct hf_timer timer; /* first; see take_timer in timekeeper.c */
+    /* Must be the first member. See handle_timer in timekeeper.c for what
+     * happens when it fires. */
+    struct hf_timer timer;
     hf_lease_id id;
     int64_t ttl_ms;
     bool is_fixed;
-    uint64_t changed; /* the newest revision of its record; 0: it has none */
-    struct hf_etcd_peer *keeper; /* whom the record names; NULL: this handle */
-    unsigned int sweep;          /* the last one that has seen it */
+    /* The newest known revision of the lease record, or 0 if none is known. */
+    uint64_t changed;
+    /* The other handle that the lease record names as timekeeper. NULL if that
+     * is this handle, or if the lease has no timekeeper. */
+    struct hf_etcd_peer *keeper;
+    unsigned int sweep; /* the number of the last sweep that saw the record */
 
-    /* The revision of our own write while we are its timekeeper; else 0. */
-    uint64_t kept;
-    /* Its record says how much time was left, so every handle counts that down.
-     */
+    /* While this handle is the timekeeper, the revision at which it wrote the
+     * lease record. Otherwise 0. */
+    uint64_t own_revision;
+    /* The lease record says how much time was left when its timekeeper shut
+     * down. Every handle counts that time down. */
     bool has_remainder;
-    struct hf_time renewed_at; /* by its client, through this handle; or 0 */
-    bool has_lapsed;        /* the time of the revision `changed` has run out */
-    uint64_t version;       /* see lease_version in store.h */
-    unsigned int disturbed; /* by so many transactions without an answer */
+    /* When the client last renewed the lease through this handle, or 0. */
+    struct hf_time renewed_at;
+    /* The time of the lease has run out, and its record had the revision
+     * `changed` then. */
+    bool has_lapsed;
+    uint64_t version; /* see lease_version in store.h */
+    /* The number of unanswered transactions that disturb the lease (see
+     * `disturbs` in store.h). */
+    unsigned int disturbed;
 
-    /* The rest is for a lease that was granted here. */
+    /* The remaining members are used only if this handle has granted the
+     * lease. */
     bool is_own;
     bool has_record;
-    bool is_moving;       /* a transaction creates or deletes the record */
-    bool is_unsure;       /* what became of one is unknown */
-    bool is_spoilt;       /* its backing lease must not be used again */
-    unsigned int flights; /* transactions on the way that use it */
-    uint64_t keys[HF_ETCD_KEYS_KNOWN]; /* hashes of those on it; 0: none */
+    /* A transaction in flight creates or deletes the lease record. */
+    bool is_record_changing;
+    /* Such a transaction had an unknown outcome, so the lease record may or may
+     * not exist. */
+    bool is_record_unknown;
+    /* The backing lease may have keys that this handle does not know of. */
+    bool forbids_reuse;
+    unsigned int in_flight; /* how many transactions in flight use the lease */
+    /* The hashes of the keys on the lease. Unused entries are 0. */
+    uint64_t keys[HF_ETCD_KEYS_KNOWN];
 };
 
-/* Does only this handle know of it? */
+/*
+ * Returns whether only this handle knows the lease: it granted the lease, and
+ * the lease certainly has no record in etcd. `lease` may be NULL.
+ */
 static inline bool hf_etcd_is_private(const struct hf_etcd_lease *lease)
 {
-    return lease && lease->is_own && !lease->has_record && !lease->is_unsure;
+    return lease && lease->is_own && !lease->has_record &&
+           !lease->is_record_unknown;
 }
 
+/* Return the lease with this id, or NULL if the handle does not know it. */
 struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id);
-/* The same, but only if this handle has granted it. */
+/* Return the lease with this id if this handle has granted it, or else NULL. */
 struct hf_etcd_lease *hf_etcd_lease_own(struct hf_etcd *etcd, hf_lease_id id);
-/* NULL: no memory. */
+/*
+ * Add a zeroed lease with this id to the table, which owns it. Returns NULL if
+ * memory ran out.
+ */
 struct hf_etcd_lease *hf_etcd_lease_add(struct hf_etcd *etcd, hf_lease_id id);
+/*
+ * Remove a lease from the table and free it, if it is there. Nothing changes in
+ * etcd.
+ */
 void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id);
-/* It has no record: use its backing lease again, or revoke that. */
+/*
+ * Drop a lease of this handle that has no lease record. Its backing lease is
+ * kept for reuse if it is known to be empty, and is revoked otherwise.
+ */
 void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
-/* Answer the request, or send it. False: it has to wait. */
+/*
+ * These two start a LEASE_GRANT and a LEASE_REVOKE request. They answer it or
+ * send its call, and return false if the request has to wait instead.
+ */
 bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
-/* Revoke the backing lease of a lease that is fixed, or has no record any more.
- * `task` has the request that wants it, or is NULL. */
+/*
+ * Revoke the backing lease of `lease`, which deletes its keys. The lease must
+ * be fixed, or its record must be gone. `task` is the task of the request to
+ * answer afterwards, or NULL for a revocation in the background.
+ */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);
-/* The watch has seen the put or the delete of ended/ID. */
+/*
+ * Note that the watch has reported a put or, with `is_gone`, a delete of the
+ * key ended/ID. That key marks an expired lease whose backing lease is not
+ * revoked yet.
+ */
 void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone);
-/* Keep the backing leases of these records alive. */
+/* Send keep-alives for the backing leases of these lease records. */
 void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records);
+/*
+ * These four handle the answers to HF_TASK_BACKING, HF_TASK_KEEP, HF_TASK_END
+ * and HF_TASK_REVOKE. Each takes ownership of the task.
+ */
 void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* Each function *_tend does what is due, and returns when to call it again. */
-struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd);
-/* Forget all leases, with their timers and timekeepers. */
+/*
+ * Do the background work that is due: grant backing leases in advance, keep
+ * them alive, and revoke those of expired leases. Returns when to call this
+ * function again.
+ */
+struct hf_time hf_etcd_leases_tick(struct hf_etcd *etcd);
+/* Forget all leases, their timers, the unused backing leases and all peers. */
 void hf_etcd_leases_clear(struct hf_etcd *etcd);
 
 #endif

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Renewing and showing leases. At its timekeeper a renewal restarts the timer,
- * and then only reads whether the record is unchanged. Anywhere else it writes
- * the record. Requests that come together share one transaction.
+ * Renewing and showing leases; see renew.h. If this handle is the timekeeper of
+ * the lease, a renewal restarts the timer and then only checks that the lease
+ * record is unchanged. Otherwise the renewal writes the lease record, which
+ * makes this handle the timekeeper. Requests that arrive together share one
+ * transaction, called a page. The numbered rules are in
+ * docs/internals/etcd-store.md.
  */
 #include "store/etcd/lease/renew.h"
 
@@ -17,12 +20,17 @@
 
 enum { READS, WRITES };
 
-/* A call costs etcd as much as 50 renewals in it. So one that is not full
- * follows the last one after this time, or after the longer one if that has no
- * answer yet. */
+/*
+ * One call costs etcd as much as 50 renewals inside a call, so it pays to
+ * collect renewals. A page that is not full is sent GATHER after the previous
+ * page, or GATHER_BEHIND after it if the previous page has no answer yet.
+ */
 #define GATHER hf_span_ms(8)
 #define GATHER_BEHIND hf_span_ms(50)
-/* If a read takes longer, etcd is left alone for SPARE times as long. */
+/*
+ * If a page of reads takes longer than SLOW, background work is throttled for
+ * SPARE times as long as the page took.
+ */
 #define SLOW hf_span_ms(250)
 enum { SPARE = 4 };
 
@@ -40,22 +48,23 @@ bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_etcd_lease *lease =
         hf_etcd_lease_find(etcd, task->request->lease);
 
-    task->kept = 0;
+    task->own_revision = 0;
     if (!lease) {
-        enqueue(etcd, READS, task); /* to learn its TTL */
+        enqueue(etcd, READS, task); /* read the lease record to learn the TTL */
         return true;
     }
-    if (lease->is_moving)
+    if (lease->is_record_changing)
         return false;
     task->request->ttl_ms = lease->ttl_ms;
     lease->renewed_at = etcd->now;
     if (hf_etcd_is_private(lease)) {
         hf_etcd_restart_timer(etcd, lease);
-        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
-    } else if (lease->kept && !etcd->allow_unsafe) {
-        /* Rule 2: first the timer, then the read. An unsafe etcd might answer
-         * that from the past. */
-        task->kept = lease->kept;
+        hf_task_complete(etcd, task);
+    } else if (lease->own_revision && !etcd->allow_unsafe) {
+        /* Rule 2: restart the timer first, and then read the lease record. With
+         * an unsafe version of etcd the record is written instead, because the
+         * read might be stale. */
+        task->own_revision = lease->own_revision;
         hf_etcd_restart_timer(etcd, lease);
         enqueue(etcd, READS, task);
     } else if (etcd->has_alarm) {
@@ -70,15 +79,15 @@ bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
     return true;
 }
 
-static void show(struct hf_etcd *etcd, struct hf_task *task,
-                 const struct hf_etcd_lease *lease)
+static void answer_show(struct hf_etcd *etcd, struct hf_task *task,
+                        const struct hf_etcd_lease *lease)
 {
     struct hf_store_request *request = task->request;
 
     request->ttl_ms = request->remaining_ms = lease->ttl_ms;
     if (lease->has_lapsed)
         request->remaining_ms = -1;
-    else if (lease->kept || lease->is_fixed || lease->has_remainder ||
+    else if (lease->own_revision || lease->is_fixed || lease->has_remainder ||
              hf_etcd_is_private(lease))
         request->remaining_ms =
             (hf_time_since(lease->timer.at, etcd->sys->steady(etcd->sys)).ns -
@@ -86,18 +95,26 @@ static void show(struct hf_etcd *etcd, struct hf_task *task,
             1000000;
     else
         request->is_upper_bound = true;
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    hf_task_complete(etcd, task);
 }
 
-/* A full TTL, since any lease may just have been renewed elsewhere. */
+/*
+ * The answer is the longest TTL in full, plus 1 % for clock drift, because
+ * another handle may just have renewed any lease.
+ */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 {
     if (task->request)
         task->request->remaining_ms = hf_etcd_longest_ttl_ms(etcd) * 101 / 100;
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    hf_task_complete(etcd, task);
 }
 
-/* One that may lag never restarts a sweep, or that might never reach the keys.
+/*
+ * Make a request for HF_LEASE_ALL wait until a sweep has read all lease
+ * records. A request that may lag is answered from what is known, or by the
+ * running sweep. It never aborts a sweep to get a new one, because frequent
+ * requests could then keep every sweep from reaching its second step, which
+ * reads the keys.
  */
 static void await_sweep(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -122,14 +139,16 @@ void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task)
     if (request->lease == HF_LEASE_ALL)
         await_sweep(etcd, task);
     else if (lease && request->may_lag)
-        show(etcd, task, lease);
+        answer_show(etcd, task, lease);
     else
         enqueue(etcd, READS, task);
 }
 
 /* ---- sending ------------------------------------------------------------- */
 
-/* Rule 3: write the record if it still exists. */
+/*
+ * Rule 3: build the operation that writes the lease record if it still exists.
+ */
 static Hf__Op *write_record(struct hf_build *build,
                             const struct hf_etcd_lease *lease)
 {
@@ -142,9 +161,13 @@ static Hf__Op *write_record(struct hf_build *build,
     return hf_build_txn_op(build, txn);
 }
 
-/* A condition costs etcd half as much as a read, but does not say which one has
- * failed. Requests for one lease share an operation: etcd takes a put only
- * once. */
+/*
+ * Add the request `member` to the page `task`. A renewal at the timekeeper is
+ * confirmed by a compare if possible. A compare costs etcd half as much as a
+ * read, but if the page fails, etcd does not say which compare was the cause.
+ * Requests for the same lease share one operation, because etcd allows only one
+ * put of a key in a transaction.
+ */
 static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
                        struct hf_task *task, struct hf_task *member,
                        const struct hf_etcd_lease *lease)
@@ -158,14 +181,14 @@ static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
     }
     *end = member;
     member->is_compared =
-        member->kept &&
+        member->own_revision &&
         hf_time_reached(build->etcd->compare_at, build->etcd->now);
     task->is_compared |= member->is_compared;
     if (member->is_compared)
         hf_build_if(build, txn,
                     hf_build_lease_key(build, "lease/", member->lease),
                     HF__COMPARE_TARGET__COMPARE_MOD,
-                    HF__COMPARE_RESULT__COMPARE_EQUAL, member->kept);
+                    HF__COMPARE_RESULT__COMPARE_EQUAL, member->own_revision);
     else if (member->index == txn->n_success)
         txn->success[txn->n_success++] =
             task->is_reading
@@ -174,53 +197,66 @@ static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
                 : write_record(build, lease);
 }
 
-/* False: no memory. */
+/* Send one page from the queue `which`. Returns false if memory ran out. */
 static bool send_page(struct hf_etcd *etcd, int which)
 {
     struct hf_etcd_renewals *queue = &etcd->renewals[which];
     struct hf_bytes guard = {NULL, 0};
     struct hf_build build;
     Hf__TxnRequest *txn =
-        hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX + 1);
+        hf_build_guarded(etcd, &build, HF_ETCD_PAGE_OPS_MAX + 1);
     struct hf_task *task = txn ? hf_task_new(etcd, HF_TASK_RENEW, "") : NULL;
 
     if (!task)
         return false;
     task->is_reading = which == READS;
-    for (int i = 0; queue->count && i < HF_ETCD_TOGETHER_MAX; i++) {
+    for (int i = 0; queue->count && i < HF_ETCD_PAGE_OPS_MAX; i++) {
         struct hf_task *member = hf_task_take(&queue->list);
         const struct hf_etcd_lease *lease =
             hf_etcd_lease_find(etcd, member->lease);
 
         queue->count--;
-        /* The store may have been sealed while it waited. */
+        /* Check again, because the store may have been sealed while the request
+         * was queued. */
         if (!member->request || !etcd->is_ready ||
             !hf_task_is_expected(etcd, member) || (which == WRITES && !lease)) {
-            hf_task_again(etcd, member);
+            hf_task_retry(etcd, member);
             continue;
         }
         add_member(&build, txn, task, member, lease);
-        if (member->kept)
+        if (member->own_revision)
             guard = member->request->guard.key;
     }
     if (!task->members) {
         hf_task_free(task);
         return true;
     }
-    /* Even without a guard: etcd answers a transaction that has nothing but
-     * conditions from its own copy, without asking a quorum. */
+    /* Read the key of the guard condition, and add a read even if there is no
+     * guard. etcd answers a transaction that has only compares from the
+     * member's local copy, without asking a quorum. */
     if (which == READS)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
-    /* A lone client does not wait: nobody would join it. */
-    queue->is_busy = task->members->next || queue->flights;
-    queue->flights++;
+    /* The next page waits for more requests only if several clients are active.
+     * A single client would wait for nothing. */
+    queue->is_busy = task->members->next || queue->in_flight;
+    queue->in_flight++;
     queue->sent_at = etcd->now;
     hf_task_send_txn(etcd, task, txn);
     return true;
 }
 
-struct hf_time hf_etcd_renew_tend(struct hf_etcd *etcd)
+/* Return when the queue may send a page that is not full. */
+static struct hf_time next_page_at(const struct hf_etcd_renewals *queue)
+{
+    if (queue->in_flight)
+        return hf_time_add(queue->sent_at, GATHER_BEHIND);
+    if (queue->is_busy)
+        return hf_time_add(queue->sent_at, GATHER);
+    return queue->sent_at;
+}
+
+struct hf_time hf_etcd_renew_tick(struct hf_etcd *etcd)
 {
     struct hf_time next = HF_TIME_NEVER;
 
@@ -228,12 +264,9 @@ struct hf_time hf_etcd_renew_tend(struct hf_etcd *etcd)
         const struct hf_etcd_renewals *queue = &etcd->renewals[which];
 
         while (queue->count) {
-            struct hf_time at =
-                hf_time_add(queue->sent_at, queue->flights   ? GATHER_BEHIND
-                                            : queue->is_busy ? GATHER
-                                                             : hf_span_ms(0));
+            struct hf_time at = next_page_at(queue);
 
-            if ((queue->count < HF_ETCD_TOGETHER_MAX &&
+            if ((queue->count < HF_ETCD_PAGE_OPS_MAX &&
                  !hf_time_reached(at, etcd->now)) ||
                 !send_page(etcd, which)) {
                 next = hf_time_min(next, at);
@@ -246,7 +279,7 @@ struct hf_time hf_etcd_renew_tend(struct hf_etcd *etcd)
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void has_no_record(struct hf_etcd *etcd, struct hf_task *member)
+static void handle_missing_record(struct hf_etcd *etcd, struct hf_task *member)
 {
     const struct hf_etcd_lease *lease;
 
@@ -255,16 +288,18 @@ static void has_no_record(struct hf_etcd *etcd, struct hf_task *member)
     if (!lease || !member->request)
         hf_task_refuse(etcd, member, HF_REFUSED_LEASE);
     else if (member->request->kind == HF_STORE_LEASE_SHOW)
-        show(etcd, member, lease);
+        answer_show(etcd, member, lease);
+    /* The lease has just lost its last key and its record, but this handle
+     * still has it. */
     else
-        hf_task_again(etcd, member); /* its last key was just deleted */
+        hf_task_retry(etcd, member);
 }
 
 static bool guard_holds(const struct hf_etcd *etcd,
                         const struct hf_condition *guard,
                         const Hf__TxnResponse *answer)
 {
-    const Hf__KeyValue *last = hf_etcd_identity_in(answer);
+    const Hf__KeyValue *last = hf_etcd_last_read(answer);
     struct hf_record record;
 
     return !guard->key.size || (last && hf_etcd_record(etcd, last, &record) &&
@@ -272,19 +307,21 @@ static bool guard_holds(const struct hf_etcd *etcd,
                                 hf_bytes_compare(record.key, guard->key) == 0);
 }
 
-static void confirmed(struct hf_etcd *etcd, struct hf_task *member,
-                      const Hf__TxnResponse *answer)
+static void answer_confirmed(struct hf_etcd *etcd, struct hf_task *member,
+                             const Hf__TxnResponse *answer)
 {
     const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, member->lease);
 
-    if (member->request && lease && lease->kept == member->kept &&
-        !lease->disturbed && guard_holds(etcd, &member->request->guard, answer))
+    if (member->request && lease &&
+        lease->own_revision == member->own_revision && !lease->disturbed &&
+        guard_holds(etcd, &member->request->guard, answer))
         member->request->lease_version = lease->version;
-    hf_task_refuse(etcd, member, HF_REFUSED_NOT);
+    hf_task_complete(etcd, member);
 }
 
-static void was_read(struct hf_etcd *etcd, struct hf_task *member,
-                     const Hf__KeyValue *kv, const Hf__TxnResponse *answer)
+static void handle_record_read(struct hf_etcd *etcd, struct hf_task *member,
+                               const Hf__KeyValue *kv,
+                               const Hf__TxnResponse *answer)
 {
     const struct hf_etcd_lease *lease = hf_etcd_lease_seen(etcd, kv);
     struct hf_store_request *request = member->request;
@@ -295,26 +332,27 @@ static void was_read(struct hf_etcd *etcd, struct hf_task *member,
             &(struct hf_rpc){.end = HF_RPC_UNSENT,
                              .why = "the record of the lease cannot be read"});
     } else if (request->kind == HF_STORE_LEASE_SHOW) {
-        show(etcd, member, lease);
-    } else if ((uint64_t)kv->mod_revision == member->kept) {
-        confirmed(etcd, member, answer);
+        answer_show(etcd, member, lease);
+    } else if ((uint64_t)kv->mod_revision == member->own_revision) {
+        answer_confirmed(etcd, member, answer);
     } else if (!hf_etcd_lease_renew(etcd, member)) {
-        hf_task_again(etcd, member);
+        hf_task_retry(etcd, member);
     }
 }
 
-static void was_written(struct hf_etcd *etcd, struct hf_task *member)
+static void handle_record_written(struct hf_etcd *etcd, struct hf_task *member)
 {
     struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, member->lease);
 
     if (lease && !hf_etcd_is_private(lease)) {
         hf_etcd_lease_written(etcd, lease, member);
-        /* A new number, so it needs no guard. */
-        if (member->request && lease->kept == member->revision)
+        /* The write gave the lease a new version. That makes the caller read
+         * the keys again, so the guard condition need not be checked. */
+        if (member->request && lease->own_revision == member->revision)
             member->request->lease_version = lease->version;
     }
     hf_etcd_last_seen_renewal(etcd, member->lease, member->revision);
-    hf_task_refuse(etcd, member, HF_REFUSED_NOT);
+    hf_task_complete(etcd, member);
 }
 
 void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -323,8 +361,10 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_span took = hf_time_since(etcd->now, task->since);
     struct hf_task *next;
 
-    etcd->renewals[task->is_reading ? READS : WRITES].flights--;
-    /* Read for a while, or one client could make all others ask twice. */
+    etcd->renewals[task->is_reading ? READS : WRITES].in_flight--;
+    /* A compare has failed. Use reads for a while, because otherwise one client
+     * whose compares keep failing could force all other renewals to be sent
+     * twice. */
     if (task->is_compared && task->call.end == HF_RPC_UNSENT)
         etcd->compare_at = hf_time_add(etcd->now, hf_span_ms(5000));
     if (answer && task->is_reading && took.ns > SLOW.ns)
@@ -338,16 +378,19 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
         next = member->next;
         member->revision = task->revision;
         if (answer && member->is_compared)
-            confirmed(etcd, member, answer);
+            answer_confirmed(etcd, member, answer);
         else if (range && range->n_kvs)
-            was_read(etcd, member, range->kvs[0], answer);
+            handle_record_read(etcd, member, range->kvs[0], answer);
         else if (child && child->succeeded)
-            was_written(etcd, member);
+            handle_record_written(etcd, member);
         else if (range || child)
-            has_no_record(etcd, member);
+            handle_missing_record(etcd, member);
         else if (task->call.end != HF_RPC_ANSWERED)
-            hf_task_again(etcd,
-                          member); /* a write too: a late one only adopts */
+            hf_task_retry(etcd,
+                          /* Even a write may be repeated. If the lost write is
+                           * executed late, it only acts as an adoption, which
+                           * is always safe. */
+                          member);
         else
             hf_task_fail(etcd, member, &task->call);
     }

@@ -1,16 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Renewing and showing leases. Only for src/store/etcd. */
+/*
+ * The requests LEASE_RENEW and LEASE_SHOW. They are queued, so that many of
+ * them share one call to etcd. Only for src/store/etcd; state.h explains the
+ * terms.
+ */
 #ifndef HF_STORE_ETCD_LEASE_RENEW_H
 #define HF_STORE_ETCD_LEASE_RENEW_H
 
 #include "store/etcd/task.h"
 
-/* Answer the request, or queue it. False: it has to wait. */
+/*
+ * Answer a LEASE_RENEW request at once, or queue it. Returns false if it has to
+ * wait for a transaction that is creating or deleting the lease record.
+ */
 bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task);
+/* Answer a LEASE_SHOW request at once, or queue it. */
 void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task);
-/* Answer a request for HF_LEASE_ALL from what is known. */
+/*
+ * Answer a LEASE_SHOW request for HF_LEASE_ALL from the leases that the handle
+ * knows now.
+ */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task);
-struct hf_time hf_etcd_renew_tend(struct hf_etcd *etcd);
+/*
+ * Send the queued requests that are due. Returns when to call this function
+ * again.
+ */
+struct hf_time hf_etcd_renew_tick(struct hf_etcd *etcd);
+/*
+ * Handle the answer to an HF_TASK_RENEW for each request in it, and free the
+ * task.
+ */
 void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 #endif

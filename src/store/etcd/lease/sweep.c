@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads all lease records about once a minute, in case the watch of cache.c has
- * missed something. Less often it also reads all keys: those on a backing lease
- * without a record were left by an arbiter that died while it ended a lease.
+ * The sweep; see sweep.h. It reads all lease records about once a minute, in
+ * case the watch has missed a change. Less often it also reads all keys. If a
+ * key is on a backing lease that has no lease record, an arbiter has died while
+ * it was ending that lease, and the sweep revokes the backing lease.
  *
- * All pages are read at one revision. Otherwise a lease that begins between two
- * of them would look like such a leftover.
+ * All pages are read at one revision. Otherwise a lease that was created
+ * between two pages would look like such a leftover.
  */
 #include "store/etcd/lease/sweep.h"
 
@@ -23,8 +24,11 @@
 
 enum {
     PAGE = 500,
-    PAUSE = 9,      /* after a page, as a multiple of the time that it took */
-    KEYS_PAUSE = 20 /* the same after all keys */
+    /* The pause after a page, as a multiple of the time that the page took. */
+    PAUSE = 9,
+    /* The pause before the keys are read again, as a multiple of the time that
+     * the whole sweep took. */
+    KEYS_PAUSE = 20
 };
 
 #define SWEEP_EVERY hf_span_ms(60000)
@@ -36,10 +40,10 @@ void hf_etcd_sweep_soon(struct hf_etcd *etcd)
         hf_time_min(etcd->sweep.keys_at, hf_time_add(etcd->now, SWEEP_SOON));
 }
 
-static void stop(struct hf_etcd_sweep *sweep)
+static void stop_sweep(struct hf_etcd_sweep *sweep)
 {
     sweep->step = HF_SWEEP_IDLE;
-    sweep->task = NULL; /* its answer is ignored */
+    sweep->task = NULL; /* the answer to a page in flight is ignored */
     hf_table_clear(&sweep->backings);
     hf_table_clear(&sweep->changed);
 }
@@ -50,12 +54,12 @@ void hf_etcd_sweep_abort(struct hf_etcd *etcd)
 
     if (etcd->sweep.step != HF_SWEEP_IDLE)
         hf_etcd_sweep_soon(etcd);
-    stop(&etcd->sweep);
+    stop_sweep(&etcd->sweep);
     while ((task = hf_task_take(&etcd->sweep.served)))
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
 }
 
-static void begin(struct hf_etcd *etcd)
+static void begin_sweep(struct hf_etcd *etcd)
 {
     struct hf_etcd_sweep *sweep = &etcd->sweep;
     struct hf_task *task;
@@ -89,21 +93,23 @@ static void read_page(struct hf_etcd *etcd)
         hf_etcd_sweep_abort(etcd);
         return;
     }
-    /* With values: without, etcd 3.7 answers from an index that has no leases.
-     */
+    /* Do not set keys_only. etcd 3.7 would then answer from its index, which
+     * does not have the leases of the keys. */
     txn->success[txn->n_success++] = hf_build_area(&build, area_of(sweep));
     range = txn->success[0]->range;
     range->key =
         hf_build_key(&build, area_of(sweep),
                      (struct hf_bytes){sweep->after, sweep->after_size});
-    range->key.len++; /* with its NUL, it is the next key */
+    /* Including the terminating NUL gives the next possible key, so the page
+     * starts after the last key that was read. */
+    range->key.len++;
     range->revision = (int64_t)sweep->revision;
     range->limit = PAGE;
     sweep->task->narrowed = !sweep->is_wide && hf_etcd_narrow(etcd, range);
     hf_task_send_txn(etcd, sweep->task, txn);
 }
 
-struct hf_time hf_etcd_sweep_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_sweep_tick(struct hf_etcd *etcd)
 {
     struct hf_etcd_sweep *sweep = &etcd->sweep;
     struct hf_time at = hf_time_min(sweep->leases_at, sweep->keys_at);
@@ -113,7 +119,7 @@ struct hf_time hf_etcd_sweep_tend(struct hf_etcd *etcd)
     if (sweep->step == HF_SWEEP_IDLE) {
         if (!sweep->waiting.first && !hf_time_reached(at, etcd->now))
             return at;
-        begin(etcd);
+        begin_sweep(etcd);
     }
     if (!sweep->task && (sweep->waiting.first || sweep->served.first ||
                          hf_time_reached(sweep->page_at, etcd->now)))
@@ -123,7 +129,10 @@ struct hf_time hf_etcd_sweep_tend(struct hf_etcd *etcd)
 
 /* ---- answers ------------------------------------------------------------- */
 
-/* False: no memory. */
+/*
+ * Process one lease record or key that the sweep has read. Returns false if
+ * memory ran out.
+ */
 static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
 {
     struct hf_etcd_sweep *sweep = &etcd->sweep;
@@ -148,7 +157,7 @@ static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     return !sweep->reads_keys || hf_table_add(&sweep->backings, backing, etcd);
 }
 
-static void leases_were_read(struct hf_etcd *etcd)
+static void finish_leases(struct hf_etcd *etcd)
 {
     struct hf_etcd_sweep *sweep = &etcd->sweep;
     const struct hf_etcd_lease *lease;
@@ -168,26 +177,26 @@ static void leases_were_read(struct hf_etcd *etcd)
     sweep->step = HF_SWEEP_KEYS;
     sweep->after_size = 0;
     if (!sweep->reads_keys)
-        stop(sweep);
+        stop_sweep(sweep);
 }
 
-static struct hf_time after(const struct hf_etcd *etcd, struct hf_time began,
-                            int64_t factor)
+static struct hf_time pause_until(const struct hf_etcd *etcd,
+                                  struct hf_time began, int64_t factor)
 {
     return hf_time_add(
         etcd->now,
         (struct hf_span){factor * hf_time_since(etcd->now, began).ns});
 }
 
-static void keys_were_read(struct hf_etcd *etcd)
+static void finish_keys(struct hf_etcd *etcd)
 {
     struct hf_etcd_sweep *sweep = &etcd->sweep;
-    struct hf_time at = after(etcd, sweep->began, KEYS_PAUSE);
+    struct hf_time at = pause_until(etcd, sweep->began, KEYS_PAUSE);
 
     sweep->keys_at = hf_time_min(
         sweep->keys_at, at.ns > sweep->leases_at.ns ? at : sweep->leases_at);
     sweep->fills_cache = false;
-    stop(sweep);
+    stop_sweep(sweep);
 }
 
 static bool take_page(struct hf_etcd *etcd, const Hf__RangeResponse *page)
@@ -209,9 +218,9 @@ static bool take_page(struct hf_etcd *etcd, const Hf__RangeResponse *page)
         sweep->after_size = last.len - skip;
         memcpy(sweep->after, last.data + skip, sweep->after_size);
     } else if (sweep->step == HF_SWEEP_LEASES) {
-        leases_were_read(etcd);
+        finish_leases(etcd);
     } else {
-        keys_were_read(etcd);
+        finish_keys(etcd);
     }
     return true;
 }
@@ -226,7 +235,7 @@ void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task)
             answer ? hf_etcd_range_at(answer, 0) : NULL;
 
         sweep->task = NULL;
-        sweep->page_at = hf_time_min(after(etcd, task->since, PAUSE),
+        sweep->page_at = hf_time_min(pause_until(etcd, task->since, PAUSE),
                                      hf_time_add(etcd->now, SWEEP_SOON));
         if (!sweep->revision)
             sweep->revision = task->revision;

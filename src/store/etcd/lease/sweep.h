@@ -1,41 +1,62 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the leases that the watch has missed, and the keys that dead arbiters
- * have left. Only for src/store/etcd. */
+/*
+ * The sweep is a periodic scan of etcd. It finds leases that the watch has
+ * missed, and keys that a dead arbiter has left behind. Only for
+ * src/store/etcd; state.h explains the terms.
+ */
 #ifndef HF_STORE_ETCD_LEASE_SWEEP_H
 #define HF_STORE_ETCD_LEASE_SWEEP_H
 
 #include "base/hash_table.h"
 #include "store/etcd/task.h"
 
-/* Reads all lease records, and then perhaps all keys, at one revision. */
+/*
+ * The state of the sweep. A sweep first reads all lease records and then, if
+ * `reads_keys`, all keys. It reads both in pages, at one revision.
+ */
 struct hf_etcd_sweep {
     enum { HF_SWEEP_IDLE, HF_SWEEP_LEASES, HF_SWEEP_KEYS } step;
     unsigned int number;
-    struct hf_task *task; /* the page that is on its way */
+    struct hf_task *task; /* the page in flight, or NULL */
     uint64_t revision;
     char after[HF_STORE_KEY_BYTES_MAX]; /* the last key that was read */
     size_t after_size;
-    struct hf_table backings; /* that have a record, or were revoked */
-    struct hf_table changed;  /* hashes of keys that the live feed has had */
+    /* The backing leases that have a lease record, or that this sweep has
+     * already revoked. */
+    struct hf_table backings;
+    /* The hashes of the keys that the watch has reported during this sweep. The
+     * sweep must not overwrite them in the cache. */
+    struct hf_table changed;
     struct hf_time began;
     struct hf_time page_at;
-    struct hf_time leases_at; /* when the next one begins */
-    struct hf_time keys_at;   /* the same for one that reads the keys */
-    bool is_wide;             /* the next page must not be narrowed */
+    struct hf_time leases_at; /* when the next sweep begins */
+    struct hf_time keys_at; /* when the next sweep that reads the keys begins */
+    /* The last page came back short after hf_etcd_narrow, so read it again with
+     * the full range. */
+    bool is_wide;
     bool reads_keys;
-    bool keeps_alive; /* the backing leases are due for that */
+    /* This sweep also sends keep-alives for the backing leases. */
+    bool keeps_alive;
     bool fills_cache;
-    /* Requests for HF_LEASE_ALL that wait for the next one, and for this one.
-     */
+    /* Requests for HF_LEASE_ALL. Those in `waiting` need the next sweep, and
+     * those in `served` are answered by the running sweep. */
     struct hf_task_list waiting;
     struct hf_task_list served;
 };
 
-/* There may be keys whose lease has no record. */
+/*
+ * Schedule a sweep that reads the keys, within a second. Call this when there
+ * may be keys whose lease has no record.
+ */
 void hf_etcd_sweep_soon(struct hf_etcd *etcd);
-/* Give up the one that is running; another one follows soon. */
+/* Abort the running sweep, if there is one, and schedule another one soon. */
 void hf_etcd_sweep_abort(struct hf_etcd *etcd);
-struct hf_time hf_etcd_sweep_tend(struct hf_etcd *etcd);
+/*
+ * Begin a sweep or read its next page, if that is due. Returns when to call
+ * this function again.
+ */
+struct hf_time hf_etcd_sweep_tick(struct hf_etcd *etcd);
+/* Handle the answer to an HF_TASK_SWEEP, and free the task. */
 void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The handle that wrote the record of a lease last is its timekeeper: it has
- * the revision of that write and a timer, and it alone ends the lease. The
- * rules have the numbers of docs/internals/etcd-store.md. If one is left out,
- * two clients can hold a key.
+ * Expiry, adoption and hand-over of leases. The handle that wrote the lease
+ * record last is the timekeeper of the lease. It keeps the revision of that
+ * write and a timer, and it alone ends the lease. The numbered rules are those
+ * in docs/internals/etcd-store.md. If any of the first five is left out, two
+ * clients can hold the same key.
  */
 #include "store/etcd/lease/timekeeper.h"
 
@@ -22,16 +23,25 @@
 #include "store/etcd/txn/txn_use.h"
 
 enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
-/* More would delay the renewals at the other arbiters. */
+/*
+ * The most pages that a hand-over writes. More would delay the renewals at the
+ * other arbiters.
+ */
 enum { HAND_OVER_PAGES_MAX = 50 };
 
 #define RETRY_AFTER hf_span_ms(1000)
-/* A write that has taken this long hangs; one that has failed counts for longer
- * than until its next try. */
+/*
+ * A page of expiries and adoptions counts as hanging after HANGS_AFTER. A
+ * failed page counts as a failure for FAILURE_LASTS, which is longer than the
+ * time until the next try.
+ */
 #define HANGS_AFTER hf_span_ms(5000)
 #define FAILURE_LASTS hf_span_ms(1500)
-/* Every handle times a fixed lease. Those that have not granted it end it this
- * much later, so that etcd usually gets only one request. */
+/*
+ * Every handle runs a timer for a fixed lease. The handles that have not
+ * granted the lease end it this much later, so that etcd usually gets only one
+ * revocation.
+ */
 #define FIXED_STAGGER hf_span_ms(500)
 
 /* ---- the record ---------------------------------------------------------- */
@@ -39,8 +49,12 @@ enum { HAND_OVER_PAGES_MAX = 50 };
 struct record {
     uint32_t version;
     int64_t ttl_ms;
-    uint64_t keeper; /* 0: the lease is fixed, and everybody keeps its time */
-    int64_t left_ms; /* unless 0: see hand_over */
+    /* The name of the timekeeper. It is 0 for a fixed lease, for which every
+     * handle runs a timer. */
+    uint64_t keeper;
+    /* The time that was left when the timekeeper shut down, or 0. See
+     * build_hand_over. */
+    int64_t left_ms;
 };
 
 static const struct hf_field fields[] = {
@@ -85,7 +99,7 @@ static void set_record(struct hf_etcd_lease *lease, uint64_t changed,
         keeper->leases++;
     lease->keeper = keeper;
     lease->changed = changed;
-    lease->kept = 0;
+    lease->own_revision = 0;
     lease->has_lapsed = lease->has_remainder = false;
 }
 
@@ -97,7 +111,10 @@ void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
     hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, at);
 }
 
-/* A hundredth more than the span, because two clocks differ in their rates. */
+/*
+ * Return the end of a span that begins at `start`. The span is lengthened by 1
+ * %, because the client's clock may run slower than ours.
+ */
 static struct hf_time end_of(struct hf_time start, int64_t span_ms)
 {
     struct hf_span span = hf_span_ms(span_ms);
@@ -106,28 +123,35 @@ static struct hf_time end_of(struct hf_time start, int64_t span_ms)
     return hf_time_add(start, span);
 }
 
-/* Not from etcd->now: the process may have been paused between reading the
- * clock and reading the socket. */
+/*
+ * Read the clock afresh instead of using etcd->now. The process may have been
+ * paused after it read etcd->now and before it received the renewal, and the
+ * timer would then fire too early.
+ */
 void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
     hf_etcd_set_timer(etcd, lease,
                       end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms));
 }
 
-static void look_later(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
+static void check_later(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
     hf_etcd_set_timer(etcd, lease, hf_time_add(etcd->now, RETRY_AFTER));
 }
 
-/* Rule 1: only the answer to its own write makes a handle the timekeeper. */
+/*
+ * Rule 1: a handle becomes the timekeeper only through the answer to its own
+ * write, never through a read.
+ */
 void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                            const struct hf_task *task)
 {
-    /* Answers may come in another order than that of the commits. */
+    /* Answers may arrive in another order than the commits were made. Ignore
+     * this one if a newer record is known. */
     if (task->revision < lease->changed)
         return;
     set_record(lease, task->revision, NULL);
-    lease->kept = lease->is_fixed ? 0 : task->revision;
+    lease->own_revision = lease->is_fixed ? 0 : task->revision;
     lease->version = ++etcd->versions;
     hf_etcd_restart_timer(etcd, lease);
 }
@@ -146,7 +170,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     lease = hf_etcd_lease_find(etcd, id);
     if (lease && (changed <= lease->changed || hf_etcd_is_private(lease)))
         return lease;
-    /* A record that cannot be read never lapses, and is not ours to judge. */
+    /* Ignore a record that cannot be decoded. Without its TTL this handle
+     * cannot tell when the lease ends, so it never expires the lease. */
     if (hf_field_decode(fields, (const char *)kv->value.data, kv->value.len,
                         &record, NULL) ||
         record.version != RECORD_VERSION || record.ttl_ms <= 0 ||
@@ -157,7 +182,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
         lease = hf_etcd_lease_add(etcd, id);
     if (!lease)
         return NULL;
-    /* Nobody renews a fixed lease, so a count that began earlier stays true. */
+    /* A fixed lease is never renewed, so a timer that was started earlier
+     * remains a valid limit. */
     ends_by =
         lease->is_fixed && lease->timer.place ? lease->timer.at : HF_TIME_NEVER;
     lease->ttl_ms = record.ttl_ms;
@@ -181,8 +207,10 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
             etcd, lease,
             hf_time_add(end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms),
                         lease->is_own ? hf_span_ms(0) : FIXED_STAGGER));
+    /* Check again later. If no living peer is the timekeeper by then, this
+     * handle adopts the lease. */
     else
-        look_later(etcd, lease); /* by then it should have a timekeeper */
+        check_later(etcd, lease);
     return lease;
 }
 
@@ -191,7 +219,7 @@ void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
 {
     const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, id);
 
-    if (lease && lease->changed <= revision && !lease->is_moving &&
+    if (lease && lease->changed <= revision && !lease->is_record_changing &&
         !hf_etcd_is_private(lease))
         hf_etcd_lease_drop(etcd, id);
 }
@@ -203,9 +231,10 @@ int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd)
     size_t at = 0;
 
     while ((lease = hf_table_next(&etcd->leases, &at))) {
-        /* A first grant may be committed, but not answered yet. */
+        /* A lease whose record is being created counts too, because that
+         * transaction may already be committed. */
         if (!lease->is_fixed &&
-            (lease->is_moving || !hf_etcd_is_private(lease)) &&
+            (lease->is_record_changing || !hf_etcd_is_private(lease)) &&
             lease->ttl_ms > longest)
             longest = lease->ttl_ms;
     }
@@ -214,50 +243,63 @@ int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd)
 
 /* ---- expiry and adoption ------------------------------------------------- */
 
-/* Its timer has run out. True: etcd has to end it, or we adopt it. */
-static bool take_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
+/*
+ * Handle a lease whose timer has fired. Returns true if the caller must send an
+ * operation that expires or adopts the lease.
+ */
+static bool handle_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
-    if (lease->is_moving) {
-        look_later(etcd, lease);
+    if (lease->is_record_changing) {
+        check_later(etcd, lease);
         return false;
     }
     if (hf_etcd_is_private(lease)) {
         hf_etcd_lease_recycle(etcd, lease);
         return false;
     }
-    if (!lease->changed) { /* if it has a record after all, we will see that */
+    if (!lease->changed) {
+        /* No record is known, so forget the lease. If a record exists after
+         * all, the watch or the sweep will report it. */
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
     }
     /* No renewal can race with the end of a fixed lease. So its record need not
-     * be deleted first, and goes with its keys in one revision. */
+     * be deleted first: one revocation deletes the record and the keys, in one
+     * revision. */
     if (lease->is_fixed) {
         lease->has_lapsed = true;
-        look_later(etcd, lease); /* in case that fails */
+        check_later(etcd, lease); /* try again if the revocation fails */
         hf_etcd_revoke_send(etcd, lease->id, NULL);
         return false;
     }
-    if (lease->kept || lease->has_remainder) {
-        /* Rule 4: first stop being its timekeeper. */
+    if (lease->own_revision || lease->has_remainder) {
+        /* Rule 4: stop being the timekeeper before deleting the lease
+         * record. */
         lease->has_lapsed = true;
-        lease->kept = 0;
+        lease->own_revision = 0;
     } else if (lease->keeper && !lease->keeper->is_dead) {
         return false;
     }
-    look_later(etcd, lease); /* unless the answer says otherwise */
+    /* Try again later, unless etcd's answer changes the timer first. */
+    check_later(etcd, lease);
     return lease->has_lapsed || !etcd->has_alarm;
 }
 
-/* Rules 4 and 5: delete or write the record if it still has that revision. */
-static Hf__Op *end_or_adopt(struct hf_build *build,
-                            const struct hf_etcd_lease *lease)
+/*
+ * Rules 4 and 5: build the operation that deletes the lease record (expiry) or
+ * writes it (adoption), provided that the record still has the known revision.
+ * If the record has changed, the operation reads it.
+ */
+static Hf__Op *build_expiry_or_adoption(struct hf_build *build,
+                                        const struct hf_etcd_lease *lease)
 {
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", lease->id);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 1);
 
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
-    /* Tells the other handles, in case we die before we have revoked it. */
+    /* The key ended/ID tells the other handles to revoke the backing lease, in
+     * case this handle dies before it has done so. */
     if (lease->has_lapsed && !build->etcd->has_alarm)
         txn->success[txn->n_success++] =
             hf_build_put(build, hf_build_lease_key(build, "ended/", lease->id),
@@ -275,9 +317,12 @@ static struct hf_time next_timer(const struct hf_etcd *etcd)
                        hf_timers_next(&etcd->timers[1]));
 }
 
-/* Sessions and fixed leases take turns, so that very many of one kind do not
- * hold up the other. */
-static struct hf_timer *ring(struct hf_etcd *etcd)
+/*
+ * Take the next timer that has fired, or return NULL. Renewable and fixed
+ * leases take turns, so that a large number of one kind cannot delay the other
+ * kind.
+ */
+static struct hf_timer *take_fired_timer(struct hf_etcd *etcd)
 {
     bool is_fixed = etcd->is_turn_of_fixed;
 
@@ -287,42 +332,46 @@ static struct hf_timer *ring(struct hf_etcd *etcd)
     return hf_timers_ring(&etcd->timers[is_fixed], etcd->now, UINT64_MAX);
 }
 
-/* One page at a time, so that renewals never wait behind much of this. A timer
- * that is looked at late does no harm. */
-struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
+/*
+ * Only one page is in flight at a time, so that renewals never wait behind many
+ * expiries. Handling a timer late is safe: the lease only lasts longer.
+ */
+struct hf_time hf_etcd_timers_tick(struct hf_etcd *etcd)
 {
     struct hf_timer *timer;
     struct hf_build build;
     struct hf_task *task;
     Hf__TxnRequest *txn;
 
-    if (etcd->is_leaving || etcd->has_timers_out ||
+    if (etcd->is_leaving || etcd->has_timers_in_flight ||
         etcd->revokes > HF_ETCD_REVOKES_MAX)
         return HF_TIME_NEVER;
     if (!hf_time_reached(next_timer(etcd), etcd->now))
         return next_timer(etcd);
-    txn = hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX);
+    txn = hf_build_guarded(etcd, &build, HF_ETCD_PAGE_OPS_MAX);
     task = hf_task_new(etcd, HF_TASK_TIMERS, "");
     if (task)
-        task->uses = calloc(HF_ETCD_TOGETHER_MAX, sizeof(*task->uses));
+        task->uses = calloc(HF_ETCD_PAGE_OPS_MAX, sizeof(*task->uses));
     if (!txn || !task || !task->uses) {
         hf_task_free(task);
         return hf_time_add(etcd->now, RETRY_AFTER);
     }
-    while (task->use_count < HF_ETCD_TOGETHER_MAX &&
-           etcd->revokes <= HF_ETCD_REVOKES_MAX && (timer = ring(etcd))) {
+    while (task->use_count < HF_ETCD_PAGE_OPS_MAX &&
+           etcd->revokes <= HF_ETCD_REVOKES_MAX &&
+           (timer = take_fired_timer(etcd))) {
         struct hf_etcd_lease *lease = (struct hf_etcd_lease *)timer;
 
-        if (!take_timer(etcd, lease))
+        if (!handle_timer(etcd, lease))
             continue;
-        txn->success[txn->n_success++] = end_or_adopt(&build, lease);
+        txn->success[txn->n_success++] =
+            build_expiry_or_adoption(&build, lease);
         task->uses[task->use_count++] = (struct hf_etcd_use){
             .lease = lease->id,
             .kind = lease->has_lapsed ? HF_USE_EXPIRE : HF_USE_ADOPT};
     }
-    etcd->has_timers_out = task->use_count > 0;
+    etcd->has_timers_in_flight = task->use_count > 0;
     etcd->timers_sent_at = etcd->now;
-    if (etcd->has_timers_out)
+    if (etcd->has_timers_in_flight)
         hf_task_send_txn(etcd, task, txn);
     else
         hf_task_free(task);
@@ -332,7 +381,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
 bool hf_etcd_timers_are_stuck(const struct hf_etcd *etcd)
 {
     return !hf_time_reached(etcd->timers_fail_until, etcd->now) ||
-           (etcd->has_timers_out &&
+           (etcd->has_timers_in_flight &&
             hf_time_reached(hf_time_add(etcd->timers_sent_at, HANGS_AFTER),
                             etcd->now));
 }
@@ -341,7 +390,7 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
 
-    etcd->has_timers_out = false;
+    etcd->has_timers_in_flight = false;
     if (!answer)
         etcd->timers_fail_until = hf_time_add(etcd->now, FAILURE_LASTS);
     for (size_t i = 0; i < task->use_count; i++) {
@@ -354,7 +403,8 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
         if (!child) {
             hf_etcd_sweep_soon(etcd);
         } else if (use->kind == HF_USE_EXPIRE && child->succeeded) {
-            /* The record is gone, by us: only now may the keys go. */
+            /* This handle has deleted the lease record. Only now is it safe to
+             * delete the keys. */
             hf_etcd_lease_drop(etcd, use->lease);
             hf_etcd_revoke_send(etcd, use->lease, NULL);
         } else if (child->succeeded && lease) {
@@ -370,10 +420,14 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
 /* ---- leaving ------------------------------------------------------------- */
 
 /*
- * Adoption restarts a timer. So if arbiters restart in turn, a dead holder
- * would keep its key for ever. A lease whose client has just renewed it will be
- * renewed elsewhere, or be handed over by its next timekeeper; that spares etcd
- * a write for each live lease.
+ * Returns whether to write the remaining time of the lease into its record
+ * before this handle closes. Without that, another handle adopts the lease and
+ * restarts its timer. So if the arbiters restarted in turn, a dead holder could
+ * keep its key for ever.
+ *
+ * A lease that was renewed recently is skipped, which saves a write for each
+ * live lease. Either its client renews it at another arbiter, or its next
+ * timekeeper hands it over.
  */
 static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)
@@ -381,25 +435,30 @@ static bool is_worth_handing_over(const struct hf_etcd *etcd,
     struct hf_time overdue_at =
         hf_time_add(lease->renewed_at, hf_span_ms(lease->ttl_ms / 2));
 
-    if (!lease->changed || lease->is_moving || lease->disturbed ||
+    if (!lease->changed || lease->is_record_changing || lease->disturbed ||
         hf_etcd_is_private(lease))
         return false;
     if (lease->has_lapsed || lease->is_fixed || lease->has_remainder)
         return true;
-    return lease->kept &&
+    return lease->own_revision &&
            (!lease->renewed_at.ns || hf_time_reached(overdue_at, etcd->now));
 }
 
-/* Rule 7: first stop being its timekeeper, then write what is left, if the
- * record still has that revision. */
-static Hf__Op *hand_over(struct hf_build *build, struct hf_etcd_lease *lease)
+/*
+ * Rule 7: stop being the timekeeper, and build the operation that writes the
+ * remaining time into the lease record, provided that the record still has the
+ * known revision.
+ */
+static Hf__Op *build_hand_over(struct hf_build *build,
+                               struct hf_etcd_lease *lease)
 {
     struct hf_span left = hf_time_since(lease->timer.at, build->etcd->now);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
 
-    /* Without the hundredth of end_of, which each reader adds again. */
+    /* Subtract the 1 % that end_of has added, because each handle that reads
+     * the record adds it again. */
     left.ns -= left.ns / 101;
-    lease->kept = 0;
+    lease->own_revision = 0;
     hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
@@ -409,20 +468,23 @@ static Hf__Op *hand_over(struct hf_build *build, struct hf_etcd_lease *lease)
     return hf_build_txn_op(build, txn);
 }
 
-/* From position *at of the table on. False: that was the last page. */
+/*
+ * Send one page of the hand-over, beginning at the position *at in the table of
+ * leases. Returns false if no further page is needed.
+ */
 static bool hand_over_page(struct hf_etcd *etcd, size_t *at)
 {
     struct hf_build build;
-    Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX);
+    Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, HF_ETCD_PAGE_OPS_MAX);
     struct hf_task *task =
         txn ? hf_task_new(etcd, HF_TASK_HAND_OVER, "") : NULL;
     struct hf_etcd_lease *lease;
     size_t count = 0;
 
-    while (task && count < HF_ETCD_TOGETHER_MAX &&
+    while (task && count < HF_ETCD_PAGE_OPS_MAX &&
            (lease = hf_table_next(&etcd->leases, at))) {
         if (is_worth_handing_over(etcd, lease)) {
-            txn->success[txn->n_success++] = hand_over(&build, lease);
+            txn->success[txn->n_success++] = build_hand_over(&build, lease);
             count++;
         }
     }
@@ -432,7 +494,7 @@ static bool hand_over_page(struct hf_etcd *etcd, size_t *at)
     }
     etcd->hand_overs++;
     hf_task_send_txn(etcd, task, txn);
-    return count == HF_ETCD_TOGETHER_MAX;
+    return count == HF_ETCD_PAGE_OPS_MAX;
 }
 
 bool hf_etcd_hand_over(void *context)

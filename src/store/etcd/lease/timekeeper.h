@@ -1,37 +1,69 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which handle ends a lease, and when. Only for src/store/etcd. */
+/*
+ * Decides which handle ends a lease, and when. The handle that wrote the lease
+ * record last is the timekeeper of the lease: it runs the timer, and expires
+ * the lease. Only for src/store/etcd; state.h explains the other terms.
+ */
 #ifndef HF_STORE_ETCD_LEASE_TIMEKEEPER_H
 #define HF_STORE_ETCD_LEASE_TIMEKEEPER_H
 
 #include "store/etcd/lease/lease.h"
 #include "store/etcd/pb.h"
 
-/* A put of the record, which names this handle. */
+/* Build a put of the lease record that names this handle as timekeeper. */
 Hf__Op *hf_build_lease_put(struct hf_build *build,
                            const struct hf_etcd_lease *lease);
-/* etcd has answered that put of `task`. */
+/*
+ * Note that etcd has committed such a put, at task->revision. This handle
+ * becomes the timekeeper and restarts the timer, unless a newer revision of the
+ * record is already known.
+ */
 void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                            const struct hf_task *task);
-/* When the timekeeper looks at it next; HF_TIME_NEVER: not at all. */
+/*
+ * Set the time at which the lease is next checked for expiry or adoption.
+ * HF_TIME_NEVER cancels the timer.
+ */
 void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                        struct hf_time at);
+/* Set the timer of the lease to its full TTL plus 1 %, counted from now. */
 void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
-/* A read or the watch shows this record. NULL: it is damaged, or no memory. */
+/*
+ * Update the table of leases from a lease record that a read or the watch has
+ * returned. Returns the lease, or NULL if `kv` is not a valid lease record or
+ * memory ran out.
+ */
 struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
                                          const Hf__KeyValue *kv);
-/* The lease had no record at this revision. */
+/*
+ * Note that the lease had no record at `revision`. The lease is forgotten,
+ * unless this handle knows better.
+ */
 void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
                           uint64_t revision);
-/* Of the known leases that are not fixed; 0 if there are none. */
+/*
+ * Return the longest TTL among the known leases that may have keys and are not
+ * fixed, or 0 if there is no such lease.
+ */
 int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd);
-struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd);
-/* Is this handle unable to end its leases, because its writes fail or hang? */
+/*
+ * Expire or adopt the leases whose timers have fired. Returns when to call this
+ * function again.
+ */
+struct hf_time hf_etcd_timers_tick(struct hf_etcd *etcd);
+/*
+ * Returns whether this handle is unable to expire its leases, because its
+ * writes fail or hang.
+ */
 bool hf_etcd_timers_are_stuck(const struct hf_etcd *etcd);
+/* Handle the answer to an HF_TASK_TIMERS, and free the task. */
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
-/* See hand_over in struct hf_store_traits; `context` is the handle. */
+/*
+ * The function `hand_over` of struct hf_store_traits. `context` is the handle.
+ */
 bool hf_etcd_hand_over(void *context);
-/* Frees the task. */
+/* Handle the answer to an HF_TASK_HAND_OVER, and free the task. */
 void hf_etcd_hand_over_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 #endif

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A channel to one etcd member. It moves bytes between HTTP/2 (h2.c) and the
+ * socket (connection.c). See channel.h.
+ */
 #include "store/etcd/net/channel.h"
 
 #include <errno.h>
@@ -13,29 +17,30 @@
 enum {
     OUT_SIZE = 65536,
     IN_SIZE = 65536,
-    FRAME_SIZE_MAX = 20000 /* 16 KB, and the head of the frame */
+    /* The largest HTTP/2 frame: 16 KB and its header, rounded up. */
+    FRAME_SIZE_MAX = 20000
 };
 
 struct tcp_channel {
-    struct hf_channel channel; /* first */
+    struct hf_channel channel; /* must be the first member */
     struct hf_endpoint endpoint;
     bool is_https;
     struct hf_rpc_list *ready;
     struct hf_connection connection;
-    int epoll;        /* has only the socket, edge-triggered */
-    struct hf_h2 *h2; /* NULL while it connects */
+    int epoll;        /* watches only the socket, edge-triggered */
+    struct hf_h2 *h2; /* NULL until the connection is established */
     bool has_failed;
     bool can_read;
     bool can_write;
-    bool has_new; /* something was added that may have to be sent */
+    bool has_new; /* Something was passed to HTTP/2 that may have to be sent. */
 
     size_t out_size;
-    size_t sent; /* so many bytes of `out` are gone */
+    size_t sent; /* how many bytes of `out` have been sent */
     char out[OUT_SIZE];
     uint8_t in[IN_SIZE];
 };
 
-static struct tcp_channel *own(struct hf_channel *channel)
+static struct tcp_channel *tcp_of(struct hf_channel *channel)
 {
     return (struct tcp_channel *)channel;
 }
@@ -72,8 +77,11 @@ static void finish_connecting(struct tcp_channel *tcp)
     }
 }
 
-/* Fill `out` with what HTTP/2 has to say. False: the connection is useless. */
-static bool gather(struct tcp_channel *tcp)
+/*
+ * If `out` has been sent completely, refill it with pending HTTP/2 frames.
+ * Returns false after a fatal error of HTTP/2.
+ */
+static bool fill_output(struct tcp_channel *tcp)
 {
     if (tcp->sent < tcp->out_size)
         return true;
@@ -96,7 +104,7 @@ static void flush(struct tcp_channel *tcp)
     while (!tcp->has_failed && tcp->can_write) {
         ssize_t put;
 
-        if (!gather(tcp)) {
+        if (!fill_output(tcp)) {
             fail(tcp, "an error in HTTP/2");
             return;
         }
@@ -134,7 +142,7 @@ static void receive(struct tcp_channel *tcp, bool *has_received)
 
 static enum hf_channel_state run(struct hf_channel *channel, bool *has_received)
 {
-    struct tcp_channel *tcp = own(channel);
+    struct tcp_channel *tcp = tcp_of(channel);
     struct epoll_event event;
 
     if (epoll_wait(tcp->epoll, &event, 1, 0) == 1)
@@ -144,7 +152,9 @@ static enum hf_channel_state run(struct hf_channel *channel, bool *has_received)
     if (tcp->h2) {
         flush(tcp);
         receive(tcp, has_received);
-        flush(tcp); /* what HTTP/2 answers by itself */
+        /* Send the frames with which HTTP/2 itself replies, such as
+         * acknowledgements. */
+        flush(tcp);
     }
     if (tcp->has_failed)
         return HF_CHANNEL_FAILED;
@@ -163,31 +173,31 @@ static bool has_output(const struct hf_channel *channel)
 static bool start(struct hf_channel *channel, struct hf_rpc *call,
                   const char *token)
 {
-    own(channel)->has_new = true;
-    return hf_h2_start(own(channel)->h2, call, token);
+    tcp_of(channel)->has_new = true;
+    return hf_h2_start(tcp_of(channel)->h2, call, token);
 }
 
 static void resume(struct hf_channel *channel, struct hf_rpc *call)
 {
-    own(channel)->has_new = true;
-    hf_h2_resume(own(channel)->h2, call);
+    tcp_of(channel)->has_new = true;
+    hf_h2_resume(tcp_of(channel)->h2, call);
 }
 
 static void cancel(struct hf_channel *channel, struct hf_rpc *call)
 {
-    own(channel)->has_new = true;
-    hf_h2_cancel(own(channel)->h2, call);
+    tcp_of(channel)->has_new = true;
+    hf_h2_cancel(tcp_of(channel)->h2, call);
 }
 
 static void ping(struct hf_channel *channel)
 {
-    own(channel)->has_new = true;
-    hf_h2_ping(own(channel)->h2);
+    tcp_of(channel)->has_new = true;
+    hf_h2_ping(tcp_of(channel)->h2);
 }
 
 static void close_channel(struct hf_channel *channel)
 {
-    struct tcp_channel *tcp = own(channel);
+    struct tcp_channel *tcp = tcp_of(channel);
 
     hf_h2_free(tcp->h2);
     hf_connection_close(&tcp->connection);
@@ -206,7 +216,10 @@ static const struct hf_channel_ops tcp_ops = {
     .close = close_channel,
 };
 
-/* Returns 0 or an errno. */
+/*
+ * Start to connect the socket, and register it with epoll. Returns 0 or an
+ * errno.
+ */
 static int open_socket(struct tcp_channel *tcp, struct hf_connection_tls *tls,
                        int outer_epoll)
 {

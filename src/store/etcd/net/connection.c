@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The addresses of etcd members, and TCP connections to them. See connection.h.
+ */
 #include "store/etcd/net/connection.h"
 
 #include <errno.h>
@@ -11,7 +14,10 @@
 
 #include "store/etcd/net/connection_tls.h"
 
-/* How long the kernel tries to deliver something. */
+/*
+ * How long the kernel retransmits unacknowledged data before it ends the
+ * connection (TCP_USER_TIMEOUT).
+ */
 enum { USER_TIMEOUT_MS = 10000 };
 
 /* ---- endpoints ----------------------------------------------------------- */
@@ -25,8 +31,12 @@ static enum hf_err bad_endpoint(const char *text, int size,
                         size, text);
 }
 
-/* Split "HOST:PORT" or "[ADDRESS]:PORT". False: it is neither. */
-static bool split(const char *text, size_t size, struct hf_endpoint *endpoint)
+/*
+ * Parse "HOST:PORT" or "[ADDRESS]:PORT" into `endpoint`. Returns false if the
+ * text has neither form.
+ */
+static bool parse_authority(const char *text, size_t size,
+                            struct hf_endpoint *endpoint)
 {
     const char *colon;
     size_t host_size;
@@ -98,7 +108,7 @@ enum hf_err hf_endpoints_read(const char *text,
             size--;
         if ((!is_https && strncmp(text, "http://", 7) != 0) || size < skip)
             return bad_endpoint(text, (int)size, error);
-        if (!split(text + skip, size - skip, &endpoint))
+        if (!parse_authority(text + skip, size - skip, &endpoint))
             return bad_endpoint(text, (int)size, error);
         if (endpoints->count && endpoints->is_https != is_https)
             return hf_error_set(error, HF_ERR_USAGE,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Where the members of the cluster are, and a connection to one of them: TCP,
- * with TLS or without. Nothing blocks but hf_endpoint_look_up.
+ * Parsing and resolving the addresses of etcd members, and a connection to one
+ * member over TCP, with or without TLS. Only hf_endpoint_look_up waits for the
+ * network.
  */
 #ifndef HF_STORE_ETCD_CONNECTION_H
 #define HF_STORE_ETCD_CONNECTION_H
@@ -15,52 +16,73 @@
 #include "base/err.h"
 #include "store/etcd/grpc/endpoint.h"
 
-/* Read "http://HOST:PORT,...". Names are not looked up. Errors: USAGE. */
+/*
+ * Parse a list of the form "http://HOST:PORT,...". Host names are not looked
+ * up. Errors: USAGE.
+ */
 enum hf_err hf_endpoints_read(const char *text,
                               struct hf_endpoint_list *endpoints,
                               struct hf_error *error);
-/* Set `to` to the addresses of `name`, or to one entry without an address.
- * `flags` are those of getaddrinfo. */
+/*
+ * Look up the host of `name`, and set `to` to its addresses. If the lookup
+ * fails, `to` gets one entry that has no address. `flags` are passed to
+ * getaddrinfo(3), which may block.
+ */
 void hf_endpoint_look_up(const struct hf_endpoint *name, int flags,
                          struct hf_endpoint_list *to);
-/* What all connections with TLS have in common. */
+/* The TLS settings and certificates that all connections share. */
 struct hf_connection_tls;
 
-/* `ca`, `certificate` and `key` are paths or NULL. A new connection reads the
- * files again if they have changed. Errors: CONFIG, DENIED, NOMEM. */
+/*
+ * Load the TLS files. `ca`, `certificate` and `key` are paths or NULL. Each new
+ * connection reads the files again if they have changed. The caller frees *tls
+ * with hf_connection_tls_free, which accepts NULL. Errors: CONFIG, DENIED,
+ * NOMEM, and USAGE if only one of `certificate` and `key` is given.
+ */
 enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
                                   const char *key,
                                   struct hf_connection_tls **tls,
                                   struct hf_error *error);
 void hf_connection_tls_free(struct hf_connection_tls *tls);
-/* Read the files again. Errors: as above; then the old ones stay in use. */
+/*
+ * Read the TLS files again. Errors: as for hf_connection_tls_new. After an
+ * error the previous certificates stay in use.
+ */
 enum hf_err hf_connection_tls_reload(struct hf_connection_tls *tls,
                                      struct hf_error *error);
-/* When our certificate expires, in seconds since 1970; 0: there is none. */
+/*
+ * Return when the client certificate expires, in seconds since 1970, or 0 if
+ * there is no client certificate.
+ */
 int64_t hf_connection_tls_expires(const struct hf_connection_tls *tls);
 
 struct hf_connection {
-    int fd;    /* -1: closed */
-    void *ssl; /* NULL: no TLS */
+    int fd;    /* the socket, or -1 if it is closed */
+    void *ssl; /* OpenSSL's state, or NULL without TLS */
 };
 
-/* Start to connect. Returns 0 or -errno. `tls` NULL: without TLS. */
+/* Start to connect, with TLS unless `tls` is NULL. Returns 0 or -errno. */
 int hf_connection_open(struct hf_connection *connection,
                        const struct hf_endpoint *endpoint,
                        struct hf_connection_tls *tls);
+/* Close the connection. Closing it a second time does nothing. */
 void hf_connection_close(struct hf_connection *connection);
 /*
- * Is the connection ready for data, after the handshakes? Returns 0, -EAGAIN
- * (not yet), or another -errno; `why` then has a sentence if TLS failed.
+ * Continue the TCP and TLS handshakes. Returns 0 if the connection is ready for
+ * data, -EAGAIN if it is not ready yet, and another -errno if it has failed. If
+ * TLS has failed, `why` gets a message.
  */
 int hf_connection_ready(struct hf_connection *connection, char *why,
                         size_t size);
-/* Like recv(2) and send(2), but they return -errno. */
+/* These two work like recv(2) and send(2), but return -errno for an error. */
 ssize_t hf_connection_read(struct hf_connection *connection, void *to,
                            size_t size);
 ssize_t hf_connection_write(struct hf_connection *connection, const void *from,
                             size_t size);
-/* Write why a read or write has just failed with `errnum`; 0: at the end. */
+/*
+ * Write a message about the read or write that has just failed with `errnum`.
+ * An `errnum` of 0 means that the server has closed the connection.
+ */
 void hf_connection_explain(const struct hf_connection *connection, int errnum,
                            char *why, size_t size);
 

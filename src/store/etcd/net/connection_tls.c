@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * TLS for connections to etcd, with OpenSSL: loading the certificates, the
+ * handshake, reading and writing. See connection.h and connection_tls.h.
+ */
 #include "store/etcd/net/connection_tls.h"
 
 #include <arpa/inet.h>
@@ -19,13 +23,14 @@ enum { CA, CERTIFICATE, KEY, FILES };
 struct hf_connection_tls {
     SSL_CTX *context;
     char *paths[FILES];
-    uint64_t version; /* of the files, when they were read */
+    /* The result of version_of_files when the files were last read. */
+    uint64_t version;
 };
 
 /* ---- files --------------------------------------------------------------- */
 
-static enum hf_err refuse(const char *path, const char *what,
-                          struct hf_error *error)
+static enum hf_err fail_file(const char *path, const char *what,
+                             struct hf_error *error)
 {
     const char *why = ERR_reason_error_string(ERR_peek_error());
 
@@ -43,9 +48,9 @@ static enum hf_err check_readable(const char *path, struct hf_error *error)
                               errno, "cannot open %s", path);
 }
 
-static enum hf_err load(SSL_CTX *context, const char *ca,
-                        const char *certificate, const char *key,
-                        struct hf_error *error)
+static enum hf_err load_files(SSL_CTX *context, const char *ca,
+                              const char *certificate, const char *key,
+                              struct hf_error *error)
 {
     const char *const paths[] = {ca, certificate, key};
 
@@ -61,24 +66,30 @@ static enum hf_err load(SSL_CTX *context, const char *ca,
                             "a key its certificate");
     if ((ca ? SSL_CTX_load_verify_file(context, ca)
             : SSL_CTX_set_default_verify_paths(context)) != 1)
-        return refuse(ca ? ca : "the system's root certificates",
-                      "this is not a certificate in PEM", error);
+        return fail_file(ca ? ca : "the system's root certificates",
+                         "this is not a certificate in PEM", error);
     if (!certificate)
         return HF_ERR_OK;
-    /* Or OpenSSL asks for the password of a key on the terminal. */
+    /* Supply an empty password. Otherwise OpenSSL would ask on the terminal for
+     * the password of an encrypted key. */
     SSL_CTX_set_default_passwd_cb_userdata(context, (void *)(uintptr_t) "");
     if (SSL_CTX_use_certificate_chain_file(context, certificate) != 1)
-        return refuse(certificate, "this is not a certificate in PEM", error);
-    /* This also compares the key with the certificate. */
+        return fail_file(certificate, "this is not a certificate in PEM",
+                         error);
+    /* Loading the key also checks that it matches the certificate. */
     if (SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) != 1)
-        return refuse(key,
-                      "this is not the private key of the certificate, in PEM "
-                      "and without a password",
-                      error);
+        return fail_file(
+            key,
+            "this is not the private key of the certificate, in PEM "
+            "and without a password",
+            error);
     return HF_ERR_OK;
 }
 
-/* A number that changes when one of the files is written or replaced. */
+/*
+ * Return a number that changes when one of the TLS files is written or
+ * replaced.
+ */
 static uint64_t version_of_files(const struct hf_connection_tls *tls)
 {
     uint64_t sum = 0;
@@ -107,19 +118,22 @@ enum hf_err hf_connection_tls_reload(struct hf_connection_tls *tls,
         SSL_CTX_set_alpn_protos(context, h2, sizeof(h2)) != 0)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory for TLS");
     else
-        err = load(context, tls->paths[CA], tls->paths[CERTIFICATE],
-                   tls->paths[KEY], error);
+        err = load_files(context, tls->paths[CA], tls->paths[CERTIFICATE],
+                         tls->paths[KEY], error);
     if (err) {
         SSL_CTX_free(context);
         return err;
     }
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    /* The same bytes are written again, but they may have moved. */
+    /* When a write is retried, it has the same bytes, but they may be at
+     * another address. */
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    /* HTTP/2 notices by itself if something is cut off. */
+    /* A missing TLS shutdown is no error, because HTTP/2 detects truncated data
+     * by itself. */
     SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
-    SSL_CTX_free(tls->context); /* its connections keep a reference */
+    /* Open connections keep their own reference to the old context. */
+    SSL_CTX_free(tls->context);
     tls->context = context;
     tls->version = version;
     return HF_ERR_OK;
@@ -181,7 +195,9 @@ void *hf_connection_tls_start(struct hf_connection_tls *tls, int fd,
     struct hf_error error;
     SSL *ssl;
 
-    /* If they are only half replaced, the old ones serve once more. */
+    /* Load the files again if they have changed. That can fail while only some
+     * of them have been replaced, and this connection then uses the old
+     * certificates. */
     if (version_of_files(tls) != tls->version)
         (void)hf_connection_tls_reload(tls, &error);
     ssl = SSL_new(tls->context);
@@ -202,15 +218,18 @@ void *hf_connection_tls_start(struct hf_connection_tls *tls, int fd,
 
 void hf_connection_tls_end(void *ssl)
 {
-    /* Tell the server, if the socket takes it at once. */
+    /* Try once to send close_notify, without waiting for the socket. */
     if (SSL_is_init_finished(ssl))
         (void)SSL_shutdown(ssl);
     SSL_free(ssl);
     ERR_clear_error();
 }
 
-/* What does the result of an OpenSSL function mean? 0: the end. */
-static int judge(SSL *ssl, int result)
+/*
+ * Convert the result of a failed OpenSSL call to -errno. Returns 0 if the
+ * server has closed the connection.
+ */
+static int result_to_errno(SSL *ssl, int result)
 {
     int saved = errno;
     int errnum;
@@ -252,7 +271,7 @@ int hf_connection_tls_handshake(void *ssl, char *why, size_t size)
         snprintf(why, size, "the server does not speak HTTP/2");
         return -EPROTO;
     }
-    status = judge(ssl, result);
+    status = result_to_errno(ssl, result);
     if (status == -EAGAIN)
         return status;
     verified = SSL_get_verify_result(ssl);
@@ -275,7 +294,7 @@ ssize_t hf_connection_tls_read(void *ssl, void *to, size_t size)
 
     ERR_clear_error();
     got = SSL_read(ssl, to, size > INT_MAX ? INT_MAX : (int)size);
-    return got > 0 ? got : judge(ssl, got);
+    return got > 0 ? got : result_to_errno(ssl, got);
 }
 
 ssize_t hf_connection_tls_write(void *ssl, const void *from, size_t size)
@@ -286,7 +305,7 @@ ssize_t hf_connection_tls_write(void *ssl, const void *from, size_t size)
     put = SSL_write(ssl, from, size > INT_MAX ? INT_MAX : (int)size);
     if (put > 0)
         return put;
-    put = judge(ssl, put);
+    put = result_to_errno(ssl, put);
     return put ? put : -EPIPE;
 }
 
@@ -296,8 +315,9 @@ bool hf_connection_tls_explain(void *ssl, char *why, size_t size)
     const char *reason;
     char unused;
 
-    /* In TLS 1.3 the server refuses a certificate after the handshake. A write
-     * may fail before its alert was read. */
+    /* In TLS 1.3 the server rejects a client certificate only after the
+     * handshake, with an alert. A write may fail before that alert has been
+     * read, so read it now. */
     if (ERR_GET_LIB(ERR_peek_error()) != ERR_LIB_SSL &&
         SSL_is_init_finished(ssl))
         (void)hf_connection_tls_read(ssl, &unused, 1);

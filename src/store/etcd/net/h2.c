@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* HTTP/2 for gRPC calls, with nghttp2. See h2.h. */
 #include "store/etcd/net/h2.h"
 
 #include <stdlib.h>
@@ -7,8 +8,8 @@
 #include <nghttp2/nghttp2.h>
 
 /*
- * How much the server may send before we have read it. The defaults of 64 KB
- * would make long lists crawl.
+ * The flow-control windows for one call and for the whole connection. With the
+ * default of 64 KB, long lists would arrive very slowly.
  */
 enum { CALL_WINDOW = 4 * 1024 * 1024, WINDOW = 16 * 1024 * 1024 };
 
@@ -25,7 +26,7 @@ static struct hf_rpc *call_of(nghttp2_session *session, int32_t stream)
     return nghttp2_session_get_stream_user_data(session, stream);
 }
 
-/* ---- what nghttp2 tells -------------------------------------------------- */
+/* ---- callbacks of nghttp2 ------------------------------------------------ */
 
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
                      const uint8_t *name, size_t name_size,
@@ -86,7 +87,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame,
 
 /* ---- the connection ------------------------------------------------------ */
 
-static bool begin(struct hf_h2 *h2)
+static bool create_session(struct hf_h2 *h2)
 {
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
@@ -120,7 +121,7 @@ struct hf_h2 *hf_h2_new(struct hf_rpc_list *ready, const char *authority,
         return NULL;
     *h2 = (struct hf_h2){
         .ready = ready, .authority = authority, .is_https = is_https};
-    if (begin(h2))
+    if (create_session(h2))
         return h2;
     hf_h2_free(h2);
     return NULL;
@@ -144,7 +145,7 @@ static ssize_t give_body(nghttp2_session *session, int32_t stream, uint8_t *to,
 
     (void)source;
     (void)user;
-    if (!call) /* cancelled */
+    if (!call) /* the call was cancelled */
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     left = call->out.size - call->sent;
     if (left > room)
@@ -181,7 +182,7 @@ bool hf_h2_start(struct hf_h2 *h2, struct hf_rpc *call, const char *token)
         header("te", "trailers"),
         header("content-type", "application/grpc"),
         header("user-agent", "holdfast"),
-        header("token", token), /* only if there is one */
+        header("token", token), /* left out if the token is empty */
     };
     size_t count = sizeof(headers) / sizeof(headers[0]) - !*token;
     const nghttp2_data_provider body = {.read_callback = give_body};

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The implementation of struct hf_dialer (grpc/dialer.h) for the real network,
+ * and the function that opens the etcd store with it. See open.h.
+ */
 #include "store/etcd/net/open.h"
 
 #include <errno.h>
@@ -10,12 +14,12 @@
 #include "store/etcd/net/resolver.h"
 
 struct tcp_dialer {
-    struct hf_dialer dialer; /* first */
+    struct hf_dialer dialer; /* must be the first member */
     struct hf_resolver *resolver;
-    struct hf_connection_tls *tls; /* NULL: plain HTTP */
+    struct hf_connection_tls *tls; /* NULL for plain HTTP */
 };
 
-static struct tcp_dialer *own(struct hf_dialer *dialer)
+static struct tcp_dialer *tcp_of(struct hf_dialer *dialer)
 {
     return (struct tcp_dialer *)dialer;
 }
@@ -25,12 +29,13 @@ static struct hf_channel *dial(struct hf_dialer *dialer,
                                struct hf_rpc_list *ready,
                                char why[HF_CHANNEL_WHY_SIZE])
 {
-    return hf_channel_dial(endpoint, own(dialer)->tls, dialer->fd, ready, why);
+    return hf_channel_dial(endpoint, tcp_of(dialer)->tls, dialer->fd, ready,
+                           why);
 }
 
 static bool resolve(struct hf_dialer *dialer, struct hf_time now)
 {
-    return hf_resolver_step(own(dialer)->resolver, &dialer->endpoints, now);
+    return hf_resolver_step(tcp_of(dialer)->resolver, &dialer->endpoints, now);
 }
 
 static struct hf_time resolve_at(const struct hf_dialer *dialer)
@@ -40,12 +45,12 @@ static struct hf_time resolve_at(const struct hf_dialer *dialer)
 
 static void refresh(struct hf_dialer *dialer)
 {
-    hf_resolver_refresh(own(dialer)->resolver);
+    hf_resolver_refresh(tcp_of(dialer)->resolver);
 }
 
 static enum hf_err reload(struct hf_dialer *dialer, struct hf_error *error)
 {
-    struct hf_connection_tls *tls = own(dialer)->tls;
+    struct hf_connection_tls *tls = tcp_of(dialer)->tls;
 
     return tls ? hf_connection_tls_reload(tls, error) : HF_ERR_OK;
 }
@@ -59,8 +64,8 @@ static int64_t certificate_expires(const struct hf_dialer *dialer)
 
 static void close_dialer(struct hf_dialer *dialer)
 {
-    hf_resolver_free(own(dialer)->resolver);
-    hf_connection_tls_free(own(dialer)->tls);
+    hf_resolver_free(tcp_of(dialer)->resolver);
+    hf_connection_tls_free(tcp_of(dialer)->tls);
     if (dialer->fd >= 0)
         (void)close(dialer->fd);
     free(dialer);

@@ -5,12 +5,18 @@
 
 #include "store/etcd/etcd.h"
 
-/* A dialer for options->endpoints, with the TLS files of the options. Errors:
- * USAGE (invalid endpoints), CONFIG and DENIED (TLS files), NOMEM. */
+/*
+ * Create a dialer for options->endpoints, with the TLS files that the options
+ * name. The caller owns *dialer. Errors: USAGE (invalid endpoints), CONFIG and
+ * DENIED (TLS files), NOMEM.
+ */
 enum hf_err hf_dialer_open(const struct hf_etcd_options *options,
                            struct hf_dialer **dialer, struct hf_error *error);
-/* hf_etcd_new with such a dialer and with options->state. Errors: those of both
- * functions, and CONFIG if another process uses the state file. */
+/*
+ * Open the store: call hf_etcd_new with a dialer from hf_dialer_open and with
+ * the state file options->state. Errors: those of both functions, and CONFIG if
+ * another process uses the state file.
+ */
 enum hf_err hf_etcd_open(struct hf_sys *sys,
                          const struct hf_etcd_options *options,
                          struct hf_store **store, struct hf_error *error);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * getaddrinfo blocks, so each look-up has a thread. It shares no memory with
- * the loop: question and answer go through a socket pair.
+ * DNS lookups in the background; see resolver.h. getaddrinfo(3) blocks, so each
+ * lookup runs in a thread of its own. The thread shares no memory with the
+ * event loop: the name and the result go through a socket pair.
  */
 #include "store/etcd/net/resolver.h"
 
@@ -11,14 +12,17 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-/* Members that are not in use move too, and no failure would show that. */
+/*
+ * Names are also looked up periodically. A member that is not in use may change
+ * its address, and no failed connection would reveal that.
+ */
 #define INTERVAL hf_span_ms(30000)
 #define INTERVAL_MIN hf_span_ms(1000)
 
 struct name {
-    struct hf_endpoint_list found; /* at least one entry */
+    struct hf_endpoint_list found; /* always has at least one entry */
     bool is_address;
-    int fd; /* to the thread; -1: there is none */
+    int fd; /* the socket to the lookup thread, or -1 if none is running */
 };
 
 struct hf_resolver {
@@ -43,7 +47,10 @@ static void *run_thread(void *argument)
     return NULL;
 }
 
-/* The thread must not take the signals that the loop waits for. */
+/*
+ * Start a lookup thread with all signals blocked, so that it cannot receive the
+ * signals that the event loop waits for.
+ */
 static bool start_thread(int fd)
 {
     pthread_t thread;
@@ -60,7 +67,7 @@ static bool start_thread(int fd)
     return !errnum;
 }
 
-static void ask(const struct hf_resolver *resolver, struct name *name)
+static void start_lookup(const struct hf_resolver *resolver, struct name *name)
 {
     struct hf_endpoint *question = &name->found.at[0];
     struct epoll_event event = {.events = EPOLLIN | EPOLLET};
@@ -78,7 +85,10 @@ static void ask(const struct hf_resolver *resolver, struct name *name)
     (void)close(ends[1]);
 }
 
-/* False: there is none yet. */
+/*
+ * Read the result of a lookup thread. Returns false if the lookup has not
+ * finished. Sets *has_new if the result contains a new address.
+ */
 static bool take_answer(struct name *name, bool *has_new)
 {
     struct hf_endpoint_list found;
@@ -98,9 +108,13 @@ static bool take_answer(struct name *name, bool *has_new)
     return true;
 }
 
-/* First addresses come first, so that no name crowds out another. */
-static void merge(const struct hf_resolver *resolver,
-                  struct hf_endpoint_list *to)
+/*
+ * Combine the addresses of all names into one list. It takes the first address
+ * of every name, then the second, and so on, so that a name with many addresses
+ * cannot fill the list alone.
+ */
+static void merge_addresses(const struct hf_resolver *resolver,
+                            struct hf_endpoint_list *to)
 {
     to->count = 0;
     for (size_t rank = 0; rank < HF_ENDPOINTS_MAX; rank++) {
@@ -127,9 +141,9 @@ bool hf_resolver_step(struct hf_resolver *resolver,
         struct name *name = &resolver->names[i];
 
         if (name->fd >= 0 && take_answer(name, &has_new))
-            merge(resolver, endpoints);
+            merge_addresses(resolver, endpoints);
         if (name->fd < 0 && is_due && !name->is_address)
-            ask(resolver, name);
+            start_lookup(resolver, name);
     }
     return has_new;
 }

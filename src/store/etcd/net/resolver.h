@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the addresses of the members up to date, for grpc.c. Nothing blocks. A
- * name that cannot be looked up keeps the addresses that it had.
+ * Keeps the addresses of the etcd members up to date by looking up their host
+ * names in the background. No function blocks. If a lookup fails, the name
+ * keeps the addresses that it had.
  */
 #ifndef HF_STORE_ETCD_RESOLVER_H
 #define HF_STORE_ETCD_RESOLVER_H
@@ -11,19 +12,25 @@
 
 struct hf_resolver;
 
-/* `epoll` becomes readable when an answer has come. NULL: no memory. */
+/*
+ * Create a resolver for a copy of the endpoints `given`. The epoll descriptor
+ * `epoll` becomes readable when a lookup has finished. Returns NULL if memory
+ * ran out.
+ */
 struct hf_resolver *hf_resolver_new(const struct hf_endpoint_list *given,
                                     int epoll);
-/* Does not wait for look-ups in progress. Takes NULL. */
+/* Free the resolver, which may be NULL, without waiting for running lookups. */
 void hf_resolver_free(struct hf_resolver *resolver);
-/* Look the names up again, within a second. */
+/* Make hf_resolver_step look up all names again within a second. */
 void hf_resolver_refresh(struct hf_resolver *resolver);
 /*
- * Start the look-ups that are due, and put their answers into `endpoints`,
- * which keeps at least one entry for each name. True: an address is new.
+ * Start the lookups that are due, and store the results of finished lookups in
+ * `endpoints`, which keeps at least one entry for each name. Returns true if
+ * there is a new address.
  */
 bool hf_resolver_step(struct hf_resolver *resolver,
                       struct hf_endpoint_list *endpoints, struct hf_time now);
+/* Return when the next lookups are due. */
 struct hf_time hf_resolver_wake_at(const struct hf_resolver *resolver);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which cluster is this, and may it be used? A round of questions finds that
- * out, and seal.c judges the answers. Requests wait for the round on a new
- * connection, after an election, and when the record of the store has changed.
- * Other rounds run beside them. See docs/internals/etcd-seal.md.
+ * Rounds of checks; see cluster.h. This file makes the calls of a round, and
+ * seal.c evaluates their answers. Requests wait for the round on a new
+ * connection, after a Raft election, and when the store record has changed. The
+ * periodic rounds run alongside the requests. See docs/internals/etcd-seal.md.
  */
 #include "store/etcd/seal/cluster.h"
 
@@ -21,31 +21,51 @@
 #include "store/etcd/txn/txn_read.h"
 
 #define ROUND_EVERY hf_span_ms(5000)
-/* Longer than it takes to try each member. */
+/*
+ * How long requests get the error of an alarm. This is longer than it takes to
+ * try each member.
+ */
 #define REFUSAL_LASTS hf_span_ms(10000)
-/* Less than a request waits, so that an outage is known as one by then. */
+/*
+ * How long a quorum is assumed to exist after an answer. This is shorter than a
+ * request waits for a connection, so a request that times out during an outage
+ * reports the outage.
+ */
 #define QUORUM_LASTS hf_span_ms(4000)
-/* Much less than the five minutes of history that compaction leaves. */
+/*
+ * How often the heartbeat key is written. This must be much less than the five
+ * minutes of history that compaction leaves.
+ */
 #define HEARTBEAT_EVERY hf_span_ms(60000)
-/* How long requests wait for the other members. One of them may be frozen. */
+/*
+ * How long requests wait for the comparison of the members. There must be a
+ * limit, because a member may be frozen.
+ */
 #define AGREE_LIMIT hf_span_ms(300)
 
-/* Enough for the longest key, or for the record of the store. */
-enum { QUESTION_SIZE = 16 * HF_BUILD_OP };
+/*
+ * The buffer for building one call. It is enough for the longest key, or for
+ * the store record.
+ */
+enum { CALL_BUFFER_SIZE = 16 * HF_BUILD_OP };
 
-/* If requests wait for this round, try another member. */
-static void give_up(struct hf_etcd *etcd, const char *why)
+/*
+ * Abort the round. If requests are waiting for it, also switch to another
+ * member.
+ */
+static void abort_round(struct hf_etcd *etcd, const char *why)
 {
     etcd->round.step = HF_STEP_NONE;
     if (!etcd->is_ready && hf_grpc_connection(etcd->grpc) == etcd->connection)
         hf_grpc_leave(etcd->grpc, why, etcd->now);
 }
 
-static void refuse(struct hf_etcd *etcd, enum hf_err code, const char *why)
+static void abort_for_alarm(struct hf_etcd *etcd, enum hf_err code,
+                            const char *why)
 {
     (void)hf_error_set(&etcd->round.refusal, code, "%s", why);
     etcd->round.refusal_ends = hf_time_add(etcd->now, REFUSAL_LASTS);
-    give_up(etcd, why);
+    abort_round(etcd, why);
 }
 
 const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd)
@@ -58,7 +78,7 @@ const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd)
     return &round->refusal;
 }
 
-/* ---- questions ----------------------------------------------------------- */
+/* ---- calls --------------------------------------------------------------- */
 
 static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
                 const ProtobufCMessage *message)
@@ -70,9 +90,9 @@ static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
     round->task =
         hf_task_new(etcd, writes ? HF_TASK_BIND : HF_TASK_CHECK, path);
     if (round->task)
-        (void)hf_task_once(etcd, round->task, message);
+        (void)hf_task_send_message(etcd, round->task, message);
     else
-        give_up(etcd, "no memory for a question");
+        abort_round(etcd, "no memory for a question");
 }
 
 static void ask_status(struct hf_etcd *etcd, enum hf_etcd_step step)
@@ -123,21 +143,22 @@ static const Hf__TxnRequest *build_txn(struct hf_build *build,
 
 static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 {
-    struct hf_build build = {.etcd = etcd, .left = QUESTION_SIZE};
+    struct hf_build build = {.etcd = etcd, .left = CALL_BUFFER_SIZE};
     void *memory = NULL;
 
     build.at = hf_etcd_alloc(&memory, build.left);
     if (build.at)
         ask(etcd, step, "/etcdserverpb.KV/Txn", &build_txn(&build, step)->base);
     else
-        give_up(etcd, "no memory for a question");
+        abort_round(etcd, "no memory for a question");
     hf_etcd_free(&memory);
 }
 
 /*
- * A member tells its status and its members as it knows them, however far it
- * lags. So a linearizable read comes first, which makes it catch up. A read
- * need only show what was acknowledged before it was sent.
+ * Send the first read of a round. A member reports its status and the member
+ * list from its local state, however far it lags. So this linearizable read
+ * comes first, and makes the member catch up. A read need only show what was
+ * acknowledged before it was sent, so the values to compare with are noted now.
  */
 static void ask_first(struct hf_etcd *etcd)
 {
@@ -147,14 +168,14 @@ static void ask_first(struct hf_etcd *etcd)
     ask_txn(etcd, HF_STEP_FIRST);
 }
 
-void hf_etcd_greet(struct hf_etcd *etcd)
+void hf_etcd_round_start(struct hf_etcd *etcd)
 {
     Hf__AuthenticateRequest message;
     struct hf_error error;
 
     etcd->connection = hf_grpc_connection(etcd->grpc);
     etcd->is_ready = etcd->round.needs_login = false;
-    hf_etcd_agree_stop(etcd);
+    hf_etcd_comparison_stop(etcd);
     if (!etcd->user) {
         ask_status(etcd, HF_STEP_VERSION);
         return;
@@ -169,7 +190,7 @@ void hf_etcd_greet(struct hf_etcd *etcd)
     ask(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
 }
 
-void hf_etcd_doubt(struct hf_etcd *etcd)
+void hf_etcd_require_round(struct hf_etcd *etcd)
 {
     etcd->connection = 0;
     etcd->is_ready = false;
@@ -177,35 +198,39 @@ void hf_etcd_doubt(struct hf_etcd *etcd)
 
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd)
 {
-    /* A full etcd takes no put, neither this one nor a late one. */
+    /* A full etcd accepts no put. So the store record cannot be written, but a
+     * late transaction cannot succeed either. */
     if (etcd->has_alarm)
         return;
     etcd->round.needs_barrier = true;
     if (etcd->is_ready)
-        hf_etcd_doubt(etcd);
+        hf_etcd_require_round(etcd);
 }
 
-bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv)
+bool hf_etcd_check_identity(struct hf_etcd *etcd, const Hf__KeyValue *kv)
 {
     if (kv && (uint64_t)kv->mod_revision == etcd->identity_revision)
         return true;
     if (etcd->is_ready)
-        hf_etcd_doubt(etcd);
+        hf_etcd_require_round(etcd);
     return false;
 }
 
 /* ---- versions ------------------------------------------------------------ */
 
-/* From which patch on each line of etcd is good, and from which on it works. */
+/*
+ * For each minor version of etcd 3: the first patch release without known
+ * problems (`good`), and the first that is safe for locks (`works`).
+ */
 static const struct {
     unsigned int minor;
     unsigned int good;
     unsigned int works;
 } versions[] = {{4, 1000, 42}, {5, 33, 28}, {6, 14, 9}, {7, 1, 1}};
 
-enum judgement { GOOD, WORKS, UNSAFE };
+enum rating { GOOD, WORKS, UNSAFE };
 
-/* Read "3.6.14" or "3.7.0-rc.1". */
+/* Parse a version such as "3.6.14" or "3.7.0-rc.1" into three numbers. */
 static bool read_version(const char *text, unsigned long to[3])
 {
     for (size_t i = 0; i < 3; i++) {
@@ -221,44 +246,45 @@ static bool read_version(const char *text, unsigned long to[3])
     return true;
 }
 
-static enum judgement judge_version(const char *version)
+static enum rating rate_version(const char *version)
 {
-    unsigned long is[3];
+    unsigned long parts[3];
 
-    if (!read_version(version, is))
+    if (!read_version(version, parts))
         return UNSAFE;
     for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
-        if (is[0] == 3 && is[1] == versions[i].minor)
-            return is[2] >= versions[i].good    ? GOOD
-                   : is[2] >= versions[i].works ? WORKS
-                                                : UNSAFE;
+        if (parts[0] != 3 || parts[1] != versions[i].minor)
+            continue;
+        if (parts[2] >= versions[i].good)
+            return GOOD;
+        return parts[2] >= versions[i].works ? WORKS : UNSAFE;
     }
-    return is[0] > 3 || (is[0] == 3 && is[1] > 7) ? GOOD : UNSAFE;
+    return parts[0] > 3 || (parts[0] == 3 && parts[1] > 7) ? GOOD : UNSAFE;
 }
 
 bool hf_etcd_is_safe_version(const char *version)
 {
-    return judge_version(version) != UNSAFE;
+    return rate_version(version) != UNSAFE;
 }
 
 static void check_version(struct hf_etcd *etcd,
                           const Hf__StatusResponse *answer)
 {
-    enum judgement judgement = judge_version(answer->version);
+    enum rating rating = rate_version(answer->version);
     char text[400];
 
-    if (judgement == UNSAFE && !etcd->allow_unsafe) {
+    if (rating == UNSAFE && !etcd->allow_unsafe) {
         snprintf(text, sizeof(text),
                  "etcd %.40s can grant a lock twice; use 3.5.33, 3.6.14, 3.7.1 "
                  "or later, or --allow-unsafe-etcd for a trial",
                  answer->version);
         etcd->is_unusable = true;
-        give_up(etcd, text);
+        abort_round(etcd, text);
         return;
     }
-    if (judgement != GOOD) {
+    if (rating != GOOD) {
         snprintf(text, sizeof(text),
-                 judgement == UNSAFE
+                 rating == UNSAFE
                      ? "etcd %.40s can grant a lock twice: use it for trials "
                        "only"
                      : "etcd %.40s has known faults in its access control: "
@@ -271,12 +297,13 @@ static void check_version(struct hf_etcd *etcd,
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void login(struct hf_etcd *etcd, const Hf__AuthenticateResponse *answer)
+static void handle_login(struct hf_etcd *etcd,
+                         const Hf__AuthenticateResponse *answer)
 {
     if (answer && hf_grpc_set_token(etcd->grpc, answer->token))
         ask_status(etcd, HF_STEP_VERSION);
     else
-        give_up(etcd, "no answer to the password");
+        abort_round(etcd, "no answer to the password");
 }
 
 static bool is_corrupt(const Hf__StatusResponse *answer)
@@ -288,22 +315,28 @@ static bool is_corrupt(const Hf__StatusResponse *answer)
     return false;
 }
 
-/* etcd takes no write now. The seal follows when the alarm is off. */
+/*
+ * etcd accepts no write while the alarm is raised. So the seal is saved in the
+ * state file now, and is written to etcd after the alarm has been cleared.
+ */
 void hf_etcd_found_corrupt(struct hf_etcd *etcd)
 {
     static const char why[] = "corruption: etcd has raised its alarm CORRUPT";
 
     etcd->is_ready = false;
-    refuse(etcd, HF_ERR_SUSPENDED, why);
+    abort_for_alarm(etcd, HF_ERR_SUSPENDED, why);
     hf_etcd_seal(etcd, "%s", why);
 }
 
-static void status(struct hf_etcd *etcd, const Hf__StatusResponse *answer)
+static void handle_status(struct hf_etcd *etcd,
+                          const Hf__StatusResponse *answer)
 {
-    if (!answer || !answer->leader || answer->is_learner) {
-        give_up(etcd, !answer              ? "its status cannot be read"
-                      : answer->is_learner ? "it is a learner"
-                                           : "it has no leader");
+    if (!answer) {
+        abort_round(etcd, "its status cannot be read");
+    } else if (answer->is_learner) {
+        abort_round(etcd, "it is a learner");
+    } else if (!answer->leader) {
+        abort_round(etcd, "it has no leader");
     } else if (is_corrupt(answer)) {
         hf_etcd_found_corrupt(etcd);
     } else if (etcd->round.step == HF_STEP_VERSION) {
@@ -314,11 +347,12 @@ static void status(struct hf_etcd *etcd, const Hf__StatusResponse *answer)
     }
 }
 
-static void members(struct hf_etcd *etcd, const Hf__MemberListResponse *answer)
+static void handle_members(struct hf_etcd *etcd,
+                           const Hf__MemberListResponse *answer)
 {
     if (!answer || !answer->header || !answer->n_members ||
         answer->n_members > HF_ETCD_MEMBERS_MAX) {
-        give_up(etcd, "its list of members cannot be read");
+        abort_round(etcd, "its list of members cannot be read");
         return;
     }
     etcd->cluster = answer->header->cluster_id;
@@ -335,8 +369,12 @@ static uint64_t changed_at(const Hf__RangeResponse *range)
     return range->n_kvs ? (uint64_t)range->kvs[0]->mod_revision : 0;
 }
 
-static bool shows(const Hf__RangeResponse *range,
-                  const struct hf_etcd_commit *commit)
+/*
+ * Returns whether a read has found the put `commit`, with the same revision and
+ * value.
+ */
+static bool shows_commit(const Hf__RangeResponse *range,
+                         const struct hf_etcd_commit *commit)
 {
     return changed_at(range) == commit->revision &&
            range->kvs[0]->value.len >= commit->size &&
@@ -348,10 +386,13 @@ static void compare_members(struct hf_etcd *etcd)
 {
     etcd->round.step = HF_STEP_AGREE;
     etcd->round.at = hf_time_add(etcd->now, AGREE_LIMIT);
-    hf_etcd_agree_start(etcd);
+    hf_etcd_comparison_start(etcd);
 }
 
-/* Without a state file, each start would leave another key behind. */
+/*
+ * A handle without a state file writes no heartbeat key. It has no lasting
+ * name, so each start would leave another key behind in etcd.
+ */
 static bool is_heartbeat_due(const struct hf_etcd *etcd)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
@@ -362,18 +403,20 @@ static bool is_heartbeat_due(const struct hf_etcd *etcd)
             hf_time_reached(etcd->round.heartbeat_at, etcd->now));
 }
 
-static void conclude(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
+static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
 {
     struct hf_etcd_round *round = &etcd->round;
     uint64_t revision = (uint64_t)answer->header->revision;
     struct hf_error error;
 
-    /* The applied index was read between two revisions. The later one gives a
-     * bound that is safe to record, the earlier one that is safe to check. */
+    /* The applied index was read between two reads of the revision. Subtracting
+     * the later revision gives a lower bound for how far the log is ahead,
+     * which is safe to record. The check in seal.c subtracts the earlier
+     * revision, which gives an upper bound. */
     etcd->log_ahead = round->applied - answer->header->revision;
-    switch (hf_etcd_judge(etcd, hf_etcd_identity_in(answer), &error)) {
+    switch (hf_etcd_evaluate_round(etcd, hf_etcd_last_read(answer), &error)) {
     case HF_VERDICT_ERROR:
-        give_up(etcd, error.text);
+        abort_round(etcd, error.text);
         return;
     case HF_VERDICT_WRITE:
         etcd->is_ready = false;
@@ -395,7 +438,7 @@ static void conclude(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     }
 }
 
-static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
+static void handle_txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
 {
     struct hf_etcd_round *round = &etcd->round;
     const Hf__RangeResponse *first =
@@ -405,19 +448,21 @@ static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
 
     round->quorum_until = hf_time_add(etcd->now, QUORUM_LASTS);
     if (!answer || !answer->header) {
-        give_up(etcd, "its answer cannot be read");
+        abort_round(etcd, "its answer cannot be read");
     } else if (round->step == HF_STEP_BIND) {
         round->needs_barrier = false;
-        ask_first(etcd); /* whoever has written it */
+        /* Begin again, whether this handle or another one has written the store
+         * record. */
+        ask_first(etcd);
     } else if (round->step == HF_STEP_HEARTBEAT) {
         etcd->last_seen.memory.heartbeat = (uint64_t)answer->header->revision;
         etcd->last_seen.is_dirty = true;
         compare_members(etcd);
     } else if (round->step == HF_STEP_COMMIT && first) {
-        round->is_commit_lost = !shows(first, &round->commit);
+        round->is_commit_lost = !shows_commit(first, &round->commit);
         ask_txn(etcd, HF_STEP_LAST);
     } else if (!first || !record) {
-        give_up(etcd, "its data cannot be read");
+        abort_round(etcd, "its data cannot be read");
     } else if (round->step == HF_STEP_FIRST) {
         round->revision = (uint64_t)answer->header->revision;
         round->first_term = answer->header->raft_term;
@@ -425,46 +470,57 @@ static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
         round->changed = changed_at(record);
         ask_status(etcd, HF_STEP_STATUS);
     } else if (changed_at(record) != round->changed) {
-        ask_first(etcd); /* the record is newer than the other answers */
+        /* The store record has changed during the round, so the other answers
+         * may be outdated. */
+        ask_first(etcd);
     } else {
-        conclude(etcd, answer);
+        conclude_round(etcd, answer);
     }
 }
 
-static void go_on(struct hf_etcd *etcd, struct hf_rpc *call, void **memory)
+static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
+                          void **memory)
 {
     enum hf_etcd_step step = etcd->round.step;
 
     etcd->is_unusable |= call->status == HF_RPC_INVALID_ARGUMENT ||
                          call->status == HF_RPC_PERMISSION_DENIED;
     if (call->end != HF_RPC_ANSWERED)
-        give_up(etcd, "it does not answer");
+        abort_round(etcd, "it does not answer");
     else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)
-        ask_txn(etcd, HF_STEP_LAST); /* compacted, or in the future */
+        /* The revision of our last put is compacted or not reached yet, so the
+         * put cannot be checked. Other checks cover both cases. */
+        ask_txn(etcd, HF_STEP_LAST);
     else if (step == HF_STEP_HEARTBEAT && call->status != HF_RPC_OK)
-        compare_members(etcd); /* a full cluster must still take releases */
+        /* Continue without the heartbeat key, because releases must still work
+         * on a full cluster. */
+        compare_members(etcd);
     else if (call->status == HF_RPC_RESOURCE_EXHAUSTED && etcd->has_alarm)
-        refuse(etcd, HF_ERR_NOSPACE, etcd->status.no_grants);
+        abort_for_alarm(etcd, HF_ERR_NOSPACE, etcd->status.no_grants);
     else if (call->status != HF_RPC_OK)
-        give_up(etcd, call->why);
+        abort_round(etcd, call->why);
     else if (step == HF_STEP_LOGIN)
-        login(etcd, hf_etcd_unpack(call, &hf__authenticate_response__descriptor,
-                                   memory));
+        handle_login(
+            etcd, hf_etcd_unpack(call, &hf__authenticate_response__descriptor,
+                                 memory));
     else if (step == HF_STEP_VERSION || step == HF_STEP_STATUS)
-        status(etcd,
-               hf_etcd_unpack(call, &hf__status_response__descriptor, memory));
+        handle_status(
+            etcd,
+            hf_etcd_unpack(call, &hf__status_response__descriptor, memory));
     else if (step == HF_STEP_MEMBERS)
-        members(etcd, hf_etcd_unpack(
-                          call, &hf__member_list_response__descriptor, memory));
+        handle_members(
+            etcd, hf_etcd_unpack(call, &hf__member_list_response__descriptor,
+                                 memory));
     else
-        txn(etcd, hf_etcd_unpack(call, &hf__txn_response__descriptor, memory));
+        handle_txn(etcd,
+                   hf_etcd_unpack(call, &hf__txn_response__descriptor, memory));
 }
 
-void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered)
+void hf_etcd_round_answer(struct hf_etcd *etcd, struct hf_task *answered)
 {
-    /* Otherwise a newer round has begun, or is about to. */
+    /* Ignore the answer if a newer round has begun or is about to begin. */
     if (answered == etcd->round.task && etcd->connection)
-        go_on(etcd, &answered->call, &answered->memory);
+        handle_answer(etcd, &answered->call, &answered->memory);
     if (answered == etcd->round.task)
         etcd->round.task = NULL;
     hf_task_free(answered);
@@ -472,24 +528,24 @@ void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered)
 
 /* ---- time ---------------------------------------------------------------- */
 
-struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_round_tick(struct hf_etcd *etcd)
 {
     struct hf_etcd_round *round = &etcd->round;
-    struct hf_time at = hf_etcd_agree_tend(etcd);
+    struct hf_time at = hf_etcd_comparison_tick(etcd);
     bool is_due = hf_time_reached(round->at, etcd->now);
 
     if (!etcd->connection)
         return at;
     if (round->step == HF_STEP_AGREE &&
-        (is_due || !hf_etcd_agree_is_running(etcd))) {
+        (is_due || !hf_etcd_comparison_is_running(etcd))) {
         round->step = HF_STEP_NONE;
         round->at = hf_time_add(etcd->now, ROUND_EVERY);
         etcd->is_ready = true;
-        etcd->has_news |= etcd->waiting.first != NULL;
+        etcd->recheck_waiting |= etcd->waiting.first != NULL;
     } else if (round->step == HF_STEP_NONE && is_due) {
         round->at = hf_time_add(etcd->now, ROUND_EVERY);
         if (round->needs_login)
-            hf_etcd_greet(etcd);
+            hf_etcd_round_start(etcd);
         else
             ask_first(etcd);
     }

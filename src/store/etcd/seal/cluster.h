@@ -1,76 +1,104 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A round of questions that finds out which cluster this is, and whether it may
- * be used. Only for src/store/etcd. */
+/*
+ * Rounds of checks. A round is a series of calls that finds out which cluster
+ * the handle is connected to, and whether that cluster has lost data. Only for
+ * src/store/etcd; state.h explains the other terms.
+ *
+ * The "heartbeat" in this folder is the key heartbeat/NAME, which a handle
+ * writes about once a minute so that it can detect a rollback. It is unrelated
+ * to lease/heartbeat.h.
+ */
 #ifndef HF_STORE_ETCD_SEAL_CLUSTER_H
 #define HF_STORE_ETCD_SEAL_CLUSTER_H
 
 #include "store/etcd/seal/roster.h"
 #include "store/etcd/seal/seal.h"
 
-/* One round of the questions of cluster.c. */
+/*
+ * The state of the current round, and what remains known from earlier rounds.
+ */
 struct hf_etcd_round {
     enum hf_etcd_step {
         HF_STEP_NONE,
         HF_STEP_LOGIN,
         HF_STEP_VERSION,
-        HF_STEP_FIRST, /* read the record of the store, and our heartbeat */
+        HF_STEP_FIRST, /* read the store record and our heartbeat key */
         HF_STEP_STATUS,
         HF_STEP_MEMBERS,
         HF_STEP_COMMIT, /* read our last put, at its revision */
-        HF_STEP_LAST,   /* read the record again */
-        HF_STEP_BIND,   /* write it, and begin again */
+        HF_STEP_LAST,   /* read the store record again */
+        HF_STEP_BIND,   /* write the store record, and begin again */
         HF_STEP_HEARTBEAT,
         HF_STEP_AGREE
     } step;
-    struct hf_task *task; /* the question that is on its way */
-    struct hf_time at;    /* NONE: begin the next round; AGREE: stop waiting */
+    struct hf_task *task; /* the call in flight, or NULL */
+    /* In HF_STEP_NONE, when the next round begins. In HF_STEP_AGREE, when to
+     * stop waiting for the comparison of the members. */
+    struct hf_time at;
     struct hf_time heartbeat_at;
-    /* Until then a quorum counts as present, since one has answered a round. */
+    /* etcd has recently answered a call of a round that needs a quorum. Until
+     * this time the quorum is assumed to exist. */
     struct hf_time quorum_until;
     bool needs_login;
     bool needs_barrier; /* see hf_etcd_bar_late_writes */
-    /* Why the last round has failed although etcd answered, and until when that
-     * counts. Code OK: it has not. */
+    /* The error that requests get because an alarm of etcd has stopped the last
+     * round, and the time until which it applies. The code is HF_ERR_OK if
+     * there is no such error. */
     struct hf_error refusal;
     struct hf_time refusal_ends;
-    uint64_t passed_on; /* the connection of the last good round */
-    uint64_t term;      /* and its Raft term */
+    /* The connection on which the last successful round ran. */
+    uint64_t passed_on;
+    uint64_t term; /* the Raft term of that round */
 
-    /* What was known when it began. */
+    /* The newest revision and our last put, as known when the round began. */
     uint64_t revision_seen;
     struct hf_etcd_commit commit;
-    /* What it has found. */
-    uint64_t revision; /* of the first read */
+    /* What the calls of this round have returned. */
+    uint64_t revision; /* etcd's revision at the first read */
     uint64_t first_term;
-    uint64_t changed;   /* revision of the record, or 0 */
-    uint64_t heartbeat; /* revision of our heartbeat, or 0 */
-    int64_t applied;    /* index in etcd's log */
+    uint64_t changed;   /* the revision of the store record, or 0 */
+    uint64_t heartbeat; /* the revision of our heartbeat key, or 0 */
+    int64_t applied;    /* the applied index of etcd's Raft log */
     bool is_commit_lost;
-    /* What BIND writes. */
+    /* The contents of the store record that HF_STEP_BIND writes. */
     struct hf_store_identity identity;
     struct hf_etcd_seal seal;
     struct hf_roster roster;
 };
 
-/* Ask the first questions on a new connection. */
-void hf_etcd_greet(struct hf_etcd *etcd);
-/* etcd has answered a question of the round. Frees the task. */
-void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered);
-/* An answer shows the store's record; NULL: there is none. False: it is not
- * the one that is known, and everything has to be checked again. */
-bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv);
-/* etcd has said that its alarm CORRUPT is raised. */
+/*
+ * Begin a round that includes the login and the check of etcd's version, as a
+ * new connection needs. Requests wait until it has passed.
+ */
+void hf_etcd_round_start(struct hf_etcd *etcd);
+/* Handle the answer to a call of a round, and free the task. */
+void hf_etcd_round_answer(struct hf_etcd *etcd, struct hf_task *answered);
+/*
+ * Compare the store record from an answer with the revision that the handle
+ * knows. `kv` is NULL if the answer had no record. If they differ, this
+ * requires a new round and returns false.
+ */
+bool hf_etcd_check_identity(struct hf_etcd *etcd, const Hf__KeyValue *kv);
+/* Handle etcd's CORRUPT alarm: stop using the cluster, and seal the store. */
 void hf_etcd_found_corrupt(struct hf_etcd *etcd);
-/* Does an alarm of etcd keep the handle from using it? Then NOSPACE or
- * SUSPENDED says so; otherwise the result is NULL. */
+/*
+ * If an alarm of etcd keeps the handle from using the cluster, return the error
+ * for requests, NOSPACE or SUSPENDED. Otherwise return NULL.
+ */
 const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd);
-/* Send no request until everything has been checked again. */
-void hf_etcd_doubt(struct hf_etcd *etcd);
-/* Write the record of the store again before any further request is sent. Every
- * transaction compares that record, so those that are still on their way fail.
+/* Hold back all requests until a new round has passed. */
+void hf_etcd_require_round(struct hf_etcd *etcd);
+/*
+ * Make sure that no transaction in flight can be executed later. The store
+ * record is written again before any further request is sent. Every writing
+ * transaction compares the revision of that record, so the older ones then
+ * fail.
  */
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd);
-/* Do what is due, and return when to call this again. */
-struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd);
+/*
+ * Begin or continue a round if that is due. Returns when to call this function
+ * again.
+ */
+struct hf_time hf_etcd_round_tick(struct hf_etcd *etcd);
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Do the members have the same data? They can differ while all of them report
- * that they are healthy. Each address gets a short connection of its own and
- * two linearizable reads: the member must have reached a revision that another
- * one has shown, and have the same keys at that revision. A member that is down
- * or lags does not answer, which proves nothing.
+ * Compares the data of the etcd members, which can differ even though all of
+ * them report that they are healthy. Each address gets a short connection of
+ * its own and two linearizable reads. The member must have reached a revision
+ * that another member has shown, and must have the same keys at that revision.
+ * A member that is down or lags does not answer, and that is not treated as a
+ * failed check.
  */
 #include "store/etcd/seal/compare_members.h"
 
@@ -19,33 +20,36 @@
 #include "store/etcd/txn/txn_read.h"
 #include "store/etcd/watch/sample.h"
 
-/* Keys in one comparison. The next one goes on from there. */
+/* One comparison covers PAGE keys. The next comparison continues after them. */
 enum { PAGE = 2000, KEY_SIZE = HF_STORE_KEY_BYTES_MAX + 8 };
 
 struct member {
-    struct hf_grpc *grpc; /* NULL: done */
+    struct hf_grpc *grpc; /* NULL when this member is finished */
     struct hf_rpc call;
     enum { CONNECTING, REVISION, KEYS, AGREES } step;
     uint64_t id;
 };
 
-struct hf_etcd_agree {
+struct hf_etcd_comparison {
     uint64_t revision;
-    char from[KEY_SIZE]; /* the first key of the page, without the prefix */
+    /* The first key of this page, without the store's prefix. */
+    char from[KEY_SIZE];
     size_t from_size;
-    char next[KEY_SIZE]; /* and of the next page */
+    char next[KEY_SIZE]; /* the first key of the next page */
     size_t next_size;
-    uint8_t end[KEY_SIZE + 200]; /* of the range, with the prefix */
-    size_t end_size;             /* 0: not chosen yet */
+    /* The end of the range that is read, with the store's prefix. */
+    uint8_t end[KEY_SIZE + 200];
+    size_t end_size; /* 0 until the end has been chosen */
     bool is_narrowed;
     char first[48];  /* the address that answered first */
-    uint64_t digest; /* of its answer */
+    uint64_t digest; /* the hash of that member's answer */
     uint32_t agreeing;
-    size_t open; /* members that are not done */
+    size_t open; /* how many members are not finished */
     struct member members[HF_ENDPOINTS_MAX];
 };
 
-static void finish(struct hf_etcd_agree *agree, struct member *member)
+static void finish_member(struct hf_etcd_comparison *comparison,
+                          struct member *member)
 {
     if (!member->grpc)
         return;
@@ -54,13 +58,16 @@ static void finish(struct hf_etcd_agree *agree, struct member *member)
     hf_grpc_close(member->grpc);
     hf_rpc_clear(&member->call);
     member->grpc = NULL;
-    agree->open--;
+    comparison->open--;
 }
 
-/* Ask the next question. False: no memory. */
+/*
+ * Send the member its next read: first for its revision, and then for the page
+ * of keys. Returns false if memory ran out.
+ */
 static bool send_read(struct hf_etcd *etcd, struct member *member)
 {
-    struct hf_etcd_agree *agree = etcd->agree;
+    struct hf_etcd_comparison *comparison = etcd->comparison;
     struct hf_build build = {.etcd = etcd, .left = 8 * HF_BUILD_OP + KEY_SIZE};
     void *memory = NULL;
     Hf__TxnRequest *txn;
@@ -75,22 +82,25 @@ static bool send_read(struct hf_etcd *etcd, struct member *member)
                         hf_build_key(&build, "store", (struct hf_bytes){0}));
     txn->success[txn->n_success++] = op;
     if (member->step == KEYS) {
-        op->range->revision = (int64_t)agree->revision;
+        op->range->revision = (int64_t)comparison->revision;
         op = hf_build_range(
-            &build,
-            hf_build_key(&build, "",
-                         (struct hf_bytes){agree->from, agree->from_size}));
+            &build, hf_build_key(&build, "",
+                                 (struct hf_bytes){comparison->from,
+                                                   comparison->from_size}));
         op->range->range_end = hf_build_end(
             &build, hf_build_key(&build, "", (struct hf_bytes){0}));
-        op->range->revision = (int64_t)agree->revision;
+        op->range->revision = (int64_t)comparison->revision;
         op->range->limit = PAGE;
-        if (!agree->end_size) { /* all members must get the same one */
-            agree->is_narrowed = hf_etcd_narrow(etcd, op->range);
-            agree->end_size = op->range->range_end.len;
-            memcpy(agree->end, op->range->range_end.data, agree->end_size);
+        if (!comparison->end_size) {
+            /* Choose the end of the range only once, because all members must
+             * read the same range. */
+            comparison->is_narrowed = hf_etcd_narrow(etcd, op->range);
+            comparison->end_size = op->range->range_end.len;
+            memcpy(comparison->end, op->range->range_end.data,
+                   comparison->end_size);
         }
         op->range->range_end =
-            (ProtobufCBinaryData){agree->end_size, agree->end};
+            (ProtobufCBinaryData){comparison->end_size, comparison->end};
         txn->success[txn->n_success++] = op;
     }
     hf_rpc_clear(&member->call);
@@ -118,24 +128,24 @@ static uint64_t digest_of(uint64_t digest, const Hf__RangeResponse *range)
 
 static void turn_page(struct hf_etcd *etcd, const Hf__RangeResponse *page)
 {
-    struct hf_etcd_agree *agree = etcd->agree;
-    ProtobufCBinaryData last = {agree->is_narrowed ? agree->end_size : 0,
-                                agree->end};
+    struct hf_etcd_comparison *comparison = etcd->comparison;
+    ProtobufCBinaryData last = {
+        comparison->is_narrowed ? comparison->end_size : 0, comparison->end};
     size_t skip = strlen(etcd->prefix);
 
-    agree->next_size = 0;
+    comparison->next_size = 0;
     if (page->n_kvs == PAGE)
         last = page->kvs[PAGE - 1]->key;
     if (last.len > skip && last.len - skip <= KEY_SIZE) {
-        agree->next_size = last.len - skip;
-        memcpy(agree->next, last.data + skip, agree->next_size);
+        comparison->next_size = last.len - skip;
+        memcpy(comparison->next, last.data + skip, comparison->next_size);
     }
 }
 
-static void compare(struct hf_etcd *etcd, struct member *member,
-                    const Hf__TxnResponse *answer)
+static void compare_page(struct hf_etcd *etcd, struct member *member,
+                         const Hf__TxnResponse *answer)
 {
-    struct hf_etcd_agree *agree = etcd->agree;
+    struct hf_etcd_comparison *comparison = etcd->comparison;
     const Hf__RangeResponse *record = hf_etcd_range_at(answer, 0);
     const Hf__RangeResponse *page = hf_etcd_range_at(answer, 1);
     const char *address = hf_grpc_member(member->grpc);
@@ -144,35 +154,42 @@ static void compare(struct hf_etcd *etcd, struct member *member,
     if (!record || !page)
         return;
     digest = digest_of(digest_of(0, record), page);
-    if (!agree->agreeing) {
-        snprintf(agree->first, sizeof(agree->first), "%.47s", address);
-        agree->digest = digest;
+    if (!comparison->agreeing) {
+        snprintf(comparison->first, sizeof(comparison->first), "%.47s",
+                 address);
+        comparison->digest = digest;
         turn_page(etcd, page);
-    } else if (digest != agree->digest) {
+    } else if (digest != comparison->digest) {
         hf_etcd_seal(etcd, "agreement: %s and %.47s have different data",
-                     agree->first, address);
+                     comparison->first, address);
         return;
     }
-    /* One member can have several addresses. */
+    /* One member can have several addresses, so count each member id only
+     * once. */
     member->id = answer->header->member_id;
     for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++) {
-        if (agree->members[i].step == AGREES &&
-            agree->members[i].id == member->id)
+        if (comparison->members[i].step == AGREES &&
+            comparison->members[i].id == member->id)
             return;
     }
     member->step = AGREES;
-    agree->agreeing++;
+    comparison->agreeing++;
 }
 
-/* False: this member is done. */
-static bool answered(struct hf_etcd *etcd, struct member *member, void **memory)
+/*
+ * Handle the end of a member's call. Returns true if another read was sent, and
+ * false if this member is finished.
+ */
+static bool handle_answer(struct hf_etcd *etcd, struct member *member,
+                          void **memory)
 {
     const Hf__TxnResponse *answer = NULL;
     const char *address = hf_grpc_member(member->grpc);
 
     if (member->call.end != HF_RPC_ANSWERED)
         return false;
-    /* A member forgets our token when it restarts. */
+    /* A member forgets our login token when it restarts, so log in again in the
+     * next round. */
     if (member->call.status == HF_RPC_UNAUTHENTICATED)
         etcd->round.needs_login = true;
     if (member->call.status == HF_RPC_OK)
@@ -185,23 +202,25 @@ static bool answered(struct hf_etcd *etcd, struct member *member, void **memory)
                  "etcd at %s belongs to another cluster than %s: correct the "
                  "addresses of the store",
                  address, hf_grpc_member(etcd->grpc));
-    else if ((uint64_t)answer->header->revision < etcd->agree->revision)
+    else if ((uint64_t)answer->header->revision < etcd->comparison->revision)
         hf_etcd_seal(etcd, "agreement: %.47s lacks changes that %.47s has",
                      address, hf_grpc_member(etcd->grpc));
     else if (member->step == REVISION)
         return send_read(etcd, member);
     else
-        compare(etcd, member, answer);
+        compare_page(etcd, member, answer);
     return false;
 }
 
-/* False: this member is done. */
-static bool go_on(struct hf_etcd *etcd, struct member *member)
+/*
+ * Run the connection to one member. Returns false if this member is finished.
+ */
+static bool run_member(struct hf_etcd *etcd, struct member *member)
 {
     while (hf_grpc_next(member->grpc, etcd->now)) {
         void *memory = NULL;
-        bool has_more =
-            member->call.end == HF_RPC_OPEN || answered(etcd, member, &memory);
+        bool has_more = member->call.end == HF_RPC_OPEN ||
+                        handle_answer(etcd, member, &memory);
 
         hf_etcd_free(&memory);
         if (!has_more)
@@ -212,60 +231,60 @@ static bool go_on(struct hf_etcd *etcd, struct member *member)
     return !hf_grpc_why(member->grpc)[0];
 }
 
-bool hf_etcd_agree_is_running(const struct hf_etcd *etcd)
+bool hf_etcd_comparison_is_running(const struct hf_etcd *etcd)
 {
-    return etcd->agree && etcd->agree->open;
+    return etcd->comparison && etcd->comparison->open;
 }
 
-struct hf_time hf_etcd_agree_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_comparison_tick(struct hf_etcd *etcd)
 {
     struct hf_time at = HF_TIME_NEVER;
 
-    if (!hf_etcd_agree_is_running(etcd))
+    if (!hf_etcd_comparison_is_running(etcd))
         return at;
     for (size_t i = 0; i < HF_ENDPOINTS_MAX; i++) {
-        struct member *member = &etcd->agree->members[i];
+        struct member *member = &etcd->comparison->members[i];
 
-        if (member->grpc && go_on(etcd, member))
+        if (member->grpc && run_member(etcd, member))
             at = hf_time_min(at, hf_grpc_wake_at(member->grpc));
         else
-            finish(etcd->agree, member);
+            finish_member(etcd->comparison, member);
     }
-    if (!etcd->agree->open)
-        etcd->checks.members_agree = etcd->agree->agreeing;
+    if (!etcd->comparison->open)
+        etcd->checks.members_agree = etcd->comparison->agreeing;
     return at;
 }
 
-void hf_etcd_agree_stop(struct hf_etcd *etcd)
+void hf_etcd_comparison_stop(struct hf_etcd *etcd)
 {
-    for (size_t i = 0; etcd->agree && i < HF_ENDPOINTS_MAX; i++)
-        finish(etcd->agree, &etcd->agree->members[i]);
+    for (size_t i = 0; etcd->comparison && i < HF_ENDPOINTS_MAX; i++)
+        finish_member(etcd->comparison, &etcd->comparison->members[i]);
 }
 
-void hf_etcd_agree_start(struct hf_etcd *etcd)
+void hf_etcd_comparison_start(struct hf_etcd *etcd)
 {
     size_t count = hf_grpc_endpoint_count(etcd->grpc);
-    struct hf_etcd_agree *agree;
+    struct hf_etcd_comparison *comparison;
 
     if (count == 1) {
         etcd->checks.members_agree = 1;
         return;
     }
-    if (!etcd->agree)
-        etcd->agree = calloc(1, sizeof(*etcd->agree));
-    agree = etcd->agree;
-    if (!agree || agree->open)
+    if (!etcd->comparison)
+        etcd->comparison = calloc(1, sizeof(*etcd->comparison));
+    comparison = etcd->comparison;
+    if (!comparison || comparison->open)
         return;
-    agree->revision = etcd->revision;
-    agree->agreeing = 0;
-    agree->end_size = 0;
-    agree->from_size = agree->next_size;
-    memcpy(agree->from, agree->next, agree->next_size);
+    comparison->revision = etcd->revision;
+    comparison->agreeing = 0;
+    comparison->end_size = 0;
+    comparison->from_size = comparison->next_size;
+    memcpy(comparison->from, comparison->next, comparison->next_size);
     for (size_t i = 0; i < count; i++) {
-        struct member *member = &agree->members[i];
+        struct member *member = &comparison->members[i];
 
         *member = (struct member){.grpc = hf_grpc_beside(etcd->grpc, i)};
         hf_rpc_init(&member->call, "", false);
-        agree->open += member->grpc != NULL;
+        comparison->open += member->grpc != NULL;
     }
 }

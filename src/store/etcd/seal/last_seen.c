@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The state file, and what the handle remembers in it. See last_seen.h. */
 #include "store/etcd/seal/last_seen.h"
 
 #include <errno.h>
@@ -14,8 +15,11 @@
 
 enum { FILE_VERSION = 1, FILE_SIZE = 4096 };
 
-/* Commits are saved this often, in the background, so that a slow disk delays
- * no renewal. Epochs and seals are saved before they are used. */
+/*
+ * The newest put and revision are saved this often, in the background, so that
+ * a slow disk delays no renewal. Epochs and seals are saved at once, before
+ * they are used.
+ */
 #define SAVE_EVERY hf_span_ms(1000)
 
 #define FIELD(name, member, kind)                                              \
@@ -57,7 +61,10 @@ static void start_save(struct hf_etcd *etcd)
     hf_buf_clear(&text);
 }
 
-/* Returns 0 or an errno; EINPROGRESS if the write is still running. */
+/*
+ * Collect the result of the running write; with `blocks`, wait for it. Returns
+ * 0 or an errno, which is EINPROGRESS if the write is still running.
+ */
 static int finish_save(struct hf_etcd *etcd, bool blocks)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
@@ -65,7 +72,8 @@ static int finish_save(struct hf_etcd *etcd, bool blocks)
 
     if (errnum == EINPROGRESS)
         return errnum;
-    /* A full disk here is no reason to stop every job. */
+    /* Only log the failure. A full disk on this arbiter is no reason to stop
+     * every job. */
     if (errnum && etcd->checks.has_state_file)
         snprintf(etcd->notice, sizeof(etcd->notice),
                  "cannot write %.400s: %s; after a restart this arbiter may "
@@ -77,8 +85,8 @@ static int finish_save(struct hf_etcd *etcd, bool blocks)
     return errnum;
 }
 
-/* Blocks. Returns 0 or an errno. */
-static int save(struct hf_etcd *etcd)
+/* Write the state file and wait for the disk. Returns 0 or an errno. */
+static int save_and_wait(struct hf_etcd *etcd)
 {
     if (etcd->last_seen.is_saving)
         (void)finish_save(etcd, true);
@@ -89,10 +97,10 @@ static int save(struct hf_etcd *etcd)
 void hf_etcd_last_seen_save(struct hf_etcd *etcd)
 {
     if (etcd->last_seen.file)
-        (void)save(etcd);
+        (void)save_and_wait(etcd);
 }
 
-static enum hf_err load(struct hf_etcd *etcd, struct hf_error *error)
+static enum hf_err load_state_file(struct hf_etcd *etcd, struct hf_error *error)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     struct hf_durable_file *file = etcd->last_seen.file;
@@ -140,9 +148,9 @@ enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
             hf_etcd_hash(hf_etcd_hash(0, host, strlen(host)), file->path,
                          strlen(file->path));
 
-    if (load(etcd, error))
+    if (load_state_file(etcd, error))
         return error->code;
-    errnum = save(etcd);
+    errnum = save_and_wait(etcd);
     etcd->last_seen.is_loaded = !errnum;
     if (!errnum)
         return HF_ERR_OK;
@@ -163,12 +171,16 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
         return;
     if (etcd->last_seen.is_loaded) {
         etcd->last_seen.memory.is_closed = true;
-        (void)save(etcd);
+        (void)save_and_wait(etcd);
     }
     etcd->last_seen.file->ops->close(etcd->last_seen.file);
 }
 
-/* Forget the highest figures of the minute before the one that has ended. */
+/*
+ * Start a new minute for the longest TTL and the number of arbiters. The
+ * remembered values drop to the maximum of the minute that has just ended, so
+ * older peaks are forgotten.
+ */
 static void begin_minute(struct hf_etcd *etcd)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
@@ -183,7 +195,7 @@ static void begin_minute(struct hf_etcd *etcd)
     last_seen->arbiters = (uint32_t)etcd->round.roster.count;
 }
 
-struct hf_time hf_etcd_last_seen_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_last_seen_tick(struct hf_etcd *etcd)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
 
@@ -218,7 +230,8 @@ void hf_etcd_last_seen_put(struct hf_etcd *etcd, const char *area,
 
     if (revision <= commit->revision)
         return;
-    /* Other keys might not come back from JSON as they were. */
+    /* Remember only keys of printable ASCII. Other bytes might not survive the
+     * JSON of the state file unchanged. */
     for (size_t i = 0; i < key.size; i++) {
         if (key.data[i] < ' ' || key.data[i] > '~')
             return;
@@ -235,7 +248,8 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
                            const struct hf_store_request *request,
                            uint64_t revision)
 {
-    /* A commit to data that is in doubt must not replace the evidence. */
+    /* While the cluster is being checked, keep the older put. A put on data
+     * that may have been restored must not replace the evidence of the loss. */
     if (!etcd->is_ready)
         return;
     for (size_t i = 0; i < request->branch_count; i++) {
@@ -273,7 +287,7 @@ enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
     if (!etcd->last_seen.file || ttl_ms <= before)
         return HF_ERR_OK;
     memory->ttl_max_ms = ttl_ms;
-    errnum = save(etcd);
+    errnum = save_and_wait(etcd);
     if (!errnum)
         return HF_ERR_OK;
     memory->ttl_max_ms = before;

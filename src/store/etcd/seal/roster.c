@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The list of the arbiters that have used the current epoch. See roster.h. */
 #include "store/etcd/seal/roster.h"
 
 #include <sys/param.h>
@@ -34,8 +35,9 @@ bool hf_roster_report(struct hf_roster *roster, uint64_t name,
 {
     struct hf_roster_entry *entry;
 
-    /* Without a place: this data may lack leases of whoever was there before.
-     */
+    /* Join without a place, so that no earlier arbiter is marked as replaced.
+     * The data may have been restored, and may lack the leases of that earlier
+     * arbiter. */
     (void)hf_roster_join(roster, name, 0);
     entry = find(roster, name);
     if (!entry || entry->has_reported)

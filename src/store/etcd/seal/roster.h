@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The arbiters that have used the store in its current epoch. Each may have
- * granted a lease that no other one has seen. So after a loss of data, the
- * longest TTL is known only when all of them have reported what they remember.
- * The roster is part of the record of the store. Only for src/store/etcd. Pure.
+ * The roster lists the arbiters that have used the store in its current epoch.
+ * Each of them may have granted a lease that no other arbiter has seen. So
+ * after a loss of data, the longest TTL is known only when all of them have
+ * reported what they remember. The roster is part of the store record. This
+ * module does no I/O, and is only for src/store/etcd.
  */
 #ifndef HF_STORE_ETCD_SEAL_ROSTER_H
 #define HF_STORE_ETCD_SEAL_ROSTER_H
@@ -15,31 +16,47 @@
 enum { HF_ROSTER_MAX = 64 };
 
 struct hf_roster_entry {
-    uint64_t name;     /* from its state file; never 0 */
-    uint64_t place;    /* a hash of its host and that file's path, or 0 */
-    bool has_reported; /* since the store was sealed */
-    /* Another arbiter has joined in its place, so its state file is gone. It
-     * cannot grant without joining again. So data that has this mark also has
-     * all leases of this arbiter, and nobody needs its report. */
+    uint64_t name; /* the random name in the arbiter's state file; never 0 */
+    /* A hash of the arbiter's host name and the path of its state file, or
+     * 0. */
+    uint64_t place;
+    /* The arbiter has reported its longest TTL since the store was sealed. */
+    bool has_reported;
+    /* Another arbiter has joined with the same `place`, so the state file of
+     * this arbiter is gone. This arbiter cannot grant a lease without joining
+     * again, which clears the mark. So any data that has the mark also has all
+     * leases of this arbiter, and nobody needs to wait for its report. */
     bool is_replaced;
 };
 
 struct hf_roster {
     struct hf_roster_entry entries[HF_ROSTER_MAX];
     size_t count;
-    /* The most entries that a reporting arbiter has seen. A snapshot may lack
-     * some, and an empty store lacks all. */
+    /* The largest roster that any reporting arbiter remembers. It can exceed
+     * `count`, because a restored snapshot may lack some entries, and an empty
+     * store lacks all of them. */
     uint32_t count_seen;
 };
 
-/* Each of these two returns whether it has changed the roster. */
+/*
+ * Add the arbiter `name`, unless it is listed or the roster is full. Other
+ * entries with the same nonzero `place` are marked as replaced. Returns whether
+ * the roster has changed.
+ */
 bool hf_roster_join(struct hf_roster *roster, uint64_t name, uint64_t place);
+/*
+ * Mark the arbiter `name` as having reported, and add it if necessary.
+ * `count_seen` is the size of the roster that it remembers. Returns whether the
+ * roster has changed.
+ */
 bool hf_roster_report(struct hf_roster *roster, uint64_t name,
                       uint32_t count_seen);
-/* For a new seal. */
+/* Clear all marks `has_reported`, because a new seal needs new reports. */
 void hf_roster_forget_reports(struct hf_roster *roster);
-/* At least so many arbiters have yet to report. A full roster is never
- * complete. */
+/*
+ * Return a lower bound for the number of arbiters that have not reported yet.
+ * The result is never 0 for a full roster, which may have turned arbiters away.
+ */
 uint32_t hf_roster_unheard(const struct hf_roster *roster);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The record of the store, and the verdict on what cluster.c has read. If data
- * was lost, revisions may repeat. Then epoch_min is raised above every epoch
- * that is known, first in the state file and then in the record. That seals the
- * store until an operator advances the epoch.
+ * The store record, and the checks on what cluster.c has read; see seal.h. If
+ * the cluster has lost data, its revisions may repeat, and so could fencing
+ * tokens. In that case epoch_min is raised above every known epoch, first in
+ * the state file and then in the store record. That seals the store until an
+ * operator advances the epoch.
  */
 #include "store/etcd/seal/seal.h"
 
@@ -22,12 +23,16 @@
 #include "store/etcd/watch/cache.h"
 #include "store/etcd/watch/watch.h"
 
-/* Higher than those of smaller stores, so that tokens rise when a team moves
- * here. */
+/*
+ * FIRST_EPOCH is higher than the first epochs of the SQLite stores, so that
+ * tokens keep rising when a team moves to etcd.
+ */
 enum { RECORD_VERSION = 2, FIRST_EPOCH = 1000, RECORD_SIZE = 8192 };
 
-/* A member may count what it is just executing in one number and not yet in the
- * other. */
+/*
+ * The tolerance for `log_ahead`. A member may already count the entry that it
+ * is executing in its revision but not in its applied index, or the reverse.
+ */
 enum { AHEAD_MARGIN = 2 };
 
 struct record {
@@ -35,11 +40,11 @@ struct record {
     struct hf_store_identity identity;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     uint64_t cluster;
-    /*
-     * How far the log of etcd was ahead of its revisions when this was written.
-     * This only grows: leases are in the log, too. A snapshot that is restored
-     * keeps its revision and gets a new log.
-     */
+    /* etcd's applied Raft index minus its revision when this record was
+     * written. The difference only grows, because the log also has entries that
+     * create no revision, such as grants of leases. A restored snapshot keeps
+     * its revision but gets a new log, so a smaller difference reveals a
+     * restore. */
     int64_t log_ahead;
     struct hf_etcd_member *members;
     size_t member_count;
@@ -80,14 +85,14 @@ static const struct hf_field fields[] = {
 
 /* ---- the record of the store --------------------------------------------- */
 
-static void clear(struct record *record)
+static void clear_record(struct record *record)
 {
     free(record->members);
     free(record->arbiters);
 }
 
-static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
-                          struct hf_error *error)
+static enum hf_err decode_record(const Hf__KeyValue *kv, struct record *record,
+                                 struct hf_error *error)
 {
     enum hf_err err = hf_field_decode(fields, (const char *)kv->value.data,
                                       kv->value.len, record, error);
@@ -99,7 +104,7 @@ static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
             "the Holdfast that wrote it, or a new --etcd-prefix",
             record->version, RECORD_VERSION);
     if (err)
-        clear(record);
+        clear_record(record);
     return err;
 }
 
@@ -122,7 +127,8 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
     memcpy(record.secret, etcd->secret, sizeof(record.secret));
     if (epoch_min) {
         record.identity.epoch_min = epoch_min;
-        /* The others join again before they use the new epoch. */
+        /* A new epoch starts with a new roster. The other arbiters join it
+         * again before they use the epoch. */
         roster = (struct hf_roster){.count = 0};
         if (etcd->last_seen.memory.name)
             (void)hf_roster_join(&roster, etcd->last_seen.memory.name,
@@ -157,7 +163,10 @@ static size_t common_members(const struct hf_etcd *etcd,
     return common;
 }
 
-/* Compare the cluster with its own record. Returns what has failed, or NULL. */
+/*
+ * Compare the cluster with what the store record says about it. Returns the
+ * text of the failed check, or NULL.
+ */
 static const char *check_record(const struct hf_etcd *etcd,
                                 const struct record *record)
 {
@@ -166,7 +175,9 @@ static const char *check_record(const struct hf_etcd *etcd,
     if (record->cluster != etcd->cluster)
         return "cluster-id: the data was restored or copied into another etcd "
                "cluster";
-    /* Members change lawfully under a connection that stays open. */
+    /* Check the members only on a new connection. If the connection has stayed
+     * open since the last successful round, the members were changed in the
+     * regular way. */
     if (round->passed_on != etcd->connection &&
         2 * common_members(etcd, record) <= record->member_count)
         return "members: half or more of the members are gone, as after "
@@ -185,14 +196,18 @@ static bool is_same_store(const struct hf_etcd *etcd,
                   sizeof(record->identity.id)) == 0;
 }
 
-/* Compare it with what this handle remembers. */
+/*
+ * Compare the cluster with what this handle remembers. Returns the text of the
+ * failed check, or NULL.
+ */
 static const char *check_memory(const struct hf_etcd *etcd,
                                 const struct record *record)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const struct hf_etcd_round *round = &etcd->round;
 
-    /* What was lost in earlier epochs can do no harm. */
+    /* The store has moved to a later epoch than this handle remembers. Data
+     * that was lost in earlier epochs can no longer make tokens repeat. */
     if (record->identity.epoch_min > memory->identity.epoch_min)
         return NULL;
     if (!is_same_store(etcd, record))
@@ -212,10 +227,11 @@ static const char *check_memory(const struct hf_etcd *etcd,
 }
 
 /*
- * Fail if the cluster has an open store that this handle has never used. That
- * may be a cluster that was rebuilt while the handle was away, but the former
- * one may just as well be in use still. Only an operator knows. A store with an
- * epoch that is not later is sealed instead, see check_memory.
+ * Fail if the cluster has an unsealed store with a later epoch that this handle
+ * has never used. The cluster may have been rebuilt while the handle was away,
+ * but the former store may just as well still be in use, and only an operator
+ * can know. If the epoch of the other store is not later, check_memory seals
+ * that store instead.
  */
 static enum hf_err check_other_store(const struct hf_etcd *etcd,
                                      const struct record *record,
@@ -246,7 +262,9 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
 
     if (memory->identity.epoch_min < epoch_min)
         memory->identity.epoch_min = epoch_min;
-    if (memory->identity.epoch_min) /* otherwise see judge_record */
+    /* If no epoch is known yet, evaluate_record sets it when it reads the store
+     * record. */
+    if (memory->identity.epoch_min)
         memory->identity.epoch_min++;
     snprintf(memory->failed, sizeof(memory->failed), "%s", failed);
     snprintf(etcd->notice, sizeof(etcd->notice),
@@ -265,11 +283,14 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     vsnprintf(failed, sizeof(failed), format, arguments);
     va_end(arguments);
     remember_seal(etcd, failed, 0);
-    hf_etcd_doubt(etcd);
+    hf_etcd_require_round(etcd);
 }
 
-/* Put this handle into the roster of the record that is written next; if that
- * is sealed, with what it remembers. False: there is nothing to add. */
+/*
+ * Add this handle to the roster in the store record that is written next. If
+ * that record is sealed, also report the longest TTL that this handle
+ * remembers. Returns whether the roster has changed.
+ */
 static bool sign_roster(struct hf_etcd *etcd)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
@@ -282,8 +303,8 @@ static bool sign_roster(struct hf_etcd *etcd)
         round->seal.ttl_ms = memory->ttl_ms;
     if (!memory->open_epoch)
         return false;
-    /* Without a state file it has no lasting name, so it is in no roster yet.
-     */
+    /* A handle without a state file has no lasting name, so no roster lists it.
+     * It reports under its temporary name, as one more arbiter. */
     if (!memory->name)
         return hf_roster_report(&round->roster, etcd->name,
                                 memory->arbiters + 1);
@@ -299,7 +320,10 @@ static void take_roster(struct hf_roster *roster, const struct record *record)
         roster->entries[i] = record->arbiters[i];
 }
 
-/* The record that is written next has the seal that is remembered. */
+/*
+ * Copy the seal that this handle remembers into the store record that is
+ * written next.
+ */
 static void plan_seal(struct hf_etcd *etcd)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
@@ -314,8 +338,11 @@ static void plan_seal(struct hf_etcd *etcd)
     (void)sign_roster(etcd);
 }
 
-/* What the handle knows about leases and revisions may not be true any more.
- * A backing lease that was empty may be gone, or have its old keys again. */
+/*
+ * Forget all leases, cached keys and watches, because they may not be true for
+ * the data that the cluster has now. For example, a backing lease that was
+ * empty may be gone, or may have its old keys again.
+ */
 static void forget_data(struct hf_etcd *etcd)
 {
     hf_etcd_leases_clear(etcd);
@@ -324,9 +351,13 @@ static void forget_data(struct hf_etcd *etcd)
     hf_etcd_watch_refuse_all(etcd);
 }
 
-/* The memory starts again with each epoch. */
-static void adopt(struct hf_etcd *etcd, const struct record *record,
-                  const Hf__KeyValue *kv)
+/*
+ * Start to remember a new epoch. The last put and the heartbeat key of the
+ * previous epoch are forgotten, and the store record becomes the last put.
+ */
+static void remember_new_epoch(struct hf_etcd *etcd,
+                               const struct record *record,
+                               const Hf__KeyValue *kv)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
@@ -343,9 +374,12 @@ static void adopt(struct hf_etcd *etcd, const struct record *record,
         (uint64_t)kv->mod_revision);
 }
 
-/* The handle may use the store now. */
-static void know(struct hf_etcd *etcd, const struct record *record,
-                 const Hf__KeyValue *kv)
+/*
+ * Take the identity and the seal from a store record that has passed all
+ * checks. The handle may use the store after this.
+ */
+static void accept_record(struct hf_etcd *etcd, const struct record *record,
+                          const Hf__KeyValue *kv)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const struct hf_etcd_seal *seal = &record->seal;
@@ -355,7 +389,7 @@ static void know(struct hf_etcd *etcd, const struct record *record,
                   record->identity.epoch_min > memory->identity.epoch_min;
 
     if (is_new)
-        adopt(etcd, record, kv);
+        remember_new_epoch(etcd, record, kv);
     if (!seal->failed[0]) {
         is_new |= memory->open_epoch != record->identity.epoch_min;
         memory->open_epoch = record->identity.epoch_min;
@@ -366,7 +400,8 @@ static void know(struct hf_etcd *etcd, const struct record *record,
         if (is_new || !etcd->checks.failed[0])
             etcd->checks.sealed_at = etcd->now;
         etcd->checks.unheard = hf_roster_unheard(&etcd->round.roster);
-        /* A hundredth more, because clocks differ in their rates. */
+        /* Add 1 %, because the clocks of the holders may run slower than
+         * ours. */
         etcd->lost_leases_end = hf_time_add(etcd->checks.sealed_at,
                                             hf_span_ms(ttl_ms + ttl_ms / 100));
     }
@@ -380,17 +415,20 @@ static void know(struct hf_etcd *etcd, const struct record *record,
     etcd->checks.members = (uint32_t)etcd->member_count;
 }
 
-static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
-                                         const struct record *record,
-                                         const Hf__KeyValue *kv)
+static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
+                                            const struct record *record,
+                                            const Hf__KeyValue *kv)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const char *failed = check_record(etcd, record);
 
-    /* A check has failed before this handle had read any record. */
+    /* A check failed before this handle had read any store record, so the seal
+     * has no epoch yet. */
     if (memory->failed[0] && !memory->identity.epoch_min) {
         memory->identity.epoch_min = record->identity.epoch_min + 1;
-        hf_etcd_last_seen_save(etcd); /* or a restart would seal once more */
+        /* Save the epoch of the seal now. Otherwise a restart would seal the
+         * store a second time. */
+        hf_etcd_last_seen_save(etcd);
     }
     memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
     etcd->round.identity = record->identity;
@@ -412,12 +450,13 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
         record->member_count != etcd->member_count ||
         common_members(etcd, record) != etcd->member_count)
         return HF_VERDICT_WRITE;
-    know(etcd, record, kv);
+    accept_record(etcd, record, kv);
     return HF_VERDICT_USE;
 }
 
-enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
-                                   struct hf_error *error)
+enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
+                                            const Hf__KeyValue *kv,
+                                            struct hf_error *error)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     struct hf_etcd_round *round = &etcd->round;
@@ -425,7 +464,7 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
     struct record record;
 
     if (kv) {
-        if (decode(kv, &record, error)) {
+        if (decode_record(kv, &record, error)) {
             etcd->is_unusable = true;
             return HF_VERDICT_ERROR;
         }
@@ -433,9 +472,9 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
             etcd->is_unusable = true;
             verdict = HF_VERDICT_ERROR;
         } else {
-            verdict = judge_record(etcd, &record, kv);
+            verdict = evaluate_record(etcd, &record, kv);
         }
-        clear(&record);
+        clear_record(&record);
         return verdict;
     }
     if (etcd->sys->random(etcd->sys, round->identity.id,

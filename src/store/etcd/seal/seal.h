@@ -1,34 +1,56 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether the cluster has lost data, and seals the store if so. Only
- * for src/store/etcd. */
+/*
+ * Decides whether the cluster has lost data, and seals the store if it has. A
+ * sealed store grants and renews nothing until an operator starts a higher
+ * epoch. Only for src/store/etcd; state.h explains the other terms.
+ */
 #ifndef HF_STORE_ETCD_SEAL_SEAL_H
 #define HF_STORE_ETCD_SEAL_SEAL_H
 
 #include "store/etcd/pb.h"
 #include "store/etcd/seal/last_seen.h"
 
-/* Why the store is sealed, as its record says. */
+/* The part of the store record that describes a seal. */
 struct hf_etcd_seal {
-    char failed[HF_ETCD_FAILED_SIZE]; /* "": it is not */
-    uint32_t last_seen; /* the last open epoch that the sealing handle saw */
-    int64_t ttl_ms;     /* the longest TTL that any handle has reported */
+    /* The check that has failed, or "" if the store is not sealed. */
+    char failed[HF_ETCD_FAILED_SIZE];
+    /* The last epoch that the sealing handle saw without a seal. */
+    uint32_t last_seen;
+    int64_t ttl_ms; /* the longest TTL that any handle has reported */
 };
 
 enum hf_etcd_verdict {
-    HF_VERDICT_USE,   /* the record is right, sealed or not */
-    HF_VERDICT_WRITE, /* it has to be written first */
+    /* The store record is up to date, whether it is sealed or not. */
+    HF_VERDICT_USE,
+    HF_VERDICT_WRITE, /* the store record must be written first */
     HF_VERDICT_ERROR
 };
-/* Judge etcd->round and the record of the store; NULL: there is none. */
-enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
-                                   struct hf_error *error);
-/* Seal the store unless it is sealed. The text is "CHECK: what was found". */
+/*
+ * Run the checks on the answers in etcd->round and on the store record `kv`,
+ * which is NULL if the cluster has none. With HF_VERDICT_WRITE, etcd->round has
+ * the record to write. With HF_VERDICT_ERROR, `error` says why the cluster
+ * cannot be used.
+ */
+enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
+                                            const Hf__KeyValue *kv,
+                                            struct hf_error *error);
+/*
+ * Seal the store, unless it is sealed already. The formatted text must have the
+ * form "CHECK: what was found". The seal is saved in the state file at once,
+ * and the next round writes it to etcd.
+ */
 void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Does a transaction that puts this epoch into use write the record? */
+/*
+ * Returns whether a transaction that puts `epoch` into use must write the store
+ * record, because it raises epoch_min or lifts a seal.
+ */
 bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch);
-/* The record with another epoch_min and no seal, for a transaction. With 0, the
- * record that the verdict WRITE asks for. */
+/*
+ * Build the value of the store record. If `epoch_min` is not 0, the record has
+ * that epoch and no seal; this is for a transaction that starts the epoch. With
+ * 0, it is the record that HF_VERDICT_WRITE asks for.
+ */
 ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
                                            uint32_t epoch_min);
 

@@ -1,28 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * From a transaction of the store contract to one of etcd.
+ * Translates a transaction of store.h into a transaction of etcd. state.h
+ * explains the terms.
  *
- * In etcd a transaction can have transactions as its operations. All their
- * conditions see the state before the whole, but reads see what was written
- * before them. So a branch is such a child, in which the reads come first; with
- * several branches that are not independent, the reads of all come first, in
- * children of their own:
+ * In etcd, an operation of a transaction can itself be a transaction, called a
+ * child here. The conditions of all children see the state before the outermost
+ * transaction, but a read sees the writes that precede it. So each branch
+ * becomes a child in which the reads come first. If there are several branches
+ * that are not independent, the reads of all branches come first, in children
+ * of their own:
  *
- *   if the record of the store is unchanged
- *       [if CONDITIONS: reads, else reads] ...
- *       [if CONDITIONS: writes, else writes] ...
- *   else read that record
+ *     if the store record is unchanged
+ *         [if CONDITIONS: reads, else reads] ...
+ *         [if CONDITIONS: writes, else writes] ...
+ *     else read the store record
  *
- * Puts on a lease are one level deeper, "if the record of the lease exists".
- * Otherwise they put something on an etcd lease that cannot exist, so that etcd
- * refuses the whole transaction, as the contract wants it.
+ * Puts on a lease are nested one level deeper, under the condition that the
+ * lease record exists. If it does not, that child puts a key on an etcd lease
+ * that cannot exist. etcd then rejects the whole transaction, which is what
+ * store.h requires for a missing lease.
  *
- * Each grant has the condition that the epoch is unchanged. If several branches
- * begin with the same condition, it is checked once, with the record of the
- * store. If it fails nothing is executed, and the next try leaves it in place.
+ * Every grant of a lock has the condition that the epoch is unchanged. If
+ * several branches begin with the same condition, it is moved to the outermost
+ * transaction and checked only once. If it fails there, nothing is executed,
+ * and the next try leaves the condition in the branches.
  *
- * A transaction that only reads must not have children, because etcd would
- * commit it. It is flat: CONDITIONS, reads, and the record of the store last.
+ * A transaction that only reads must not have children, because etcd would then
+ * commit it. Such a transaction is flat: it has the conditions, the reads, and
+ * finally a read of the store record.
  */
 #include "store/etcd/txn/txn.h"
 
@@ -39,20 +44,33 @@
 #include "store/etcd/txn/txn_use.h"
 #include "store/etcd/watch/sample.h"
 
-/* As many keys as one transaction of ours can create for one queue: see
- * HF_DO_LIST in txn_read.c. */
+/*
+ * How many more keys a list asks for than the user wants. SLACK is the most
+ * keys that one of our transactions can add to a queue, and SLACK_WIDE is for
+ * the second try. read_list in txn_read.c explains why the extra keys are
+ * needed.
+ */
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
-/* etcd checks all writes again at each level, so a level costs time. But its
- * limit of 128 operations is for the sum of the longest lists of all levels. */
+/*
+ * Up to this many branches are direct children of the outermost transaction.
+ * More are wrapped in an extra child. That costs time, because etcd checks all
+ * writes again at each level of nesting. But it helps to stay within etcd's
+ * limit of 128 operations, which applies to the sum of the longest operation
+ * lists of all levels.
+ */
 enum { UNWRAPPED_MAX = 48 };
-/* No backing lease has this id. */
+/*
+ * A lease id whose backing lease never exists. A put on it makes etcd reject
+ * the transaction.
+ */
 #define NO_BACKING (UINT64_C(0x7fffffffffff) << 16)
 
 struct plan {
     struct hf_etcd *etcd;
     struct hf_task *task;
     struct hf_build *build;
-    const struct hf_condition *common; /* that is checked once, or NULL */
+    /* The condition that was moved to the outermost transaction, or NULL. */
+    const struct hf_condition *common;
 };
 
 /* ---- size ---------------------------------------------------------------- */
@@ -61,14 +79,17 @@ static size_t size_of_side(const struct hf_action *actions, size_t count)
 {
     size_t size = 0;
 
-    /* A put may also need the record of its lease, and two compares. */
+    /* A put may also need a put of its lease record, and two compares. */
     for (size_t i = 0; i < count; i++)
         size +=
             6 * HF_BUILD_OP + 2 * actions[i].key.size + actions[i].value.size;
     return size;
 }
 
-/* More than the whole can need, since hf_build_take must not fail. */
+/*
+ * Return an upper bound for the memory that building the transaction needs. It
+ * must be generous, because hf_build_take cannot fail.
+ */
 static size_t size_of(const struct hf_etcd *etcd, const struct hf_task *task)
 {
     const struct hf_store_request *request = task->request;
@@ -98,7 +119,9 @@ static void add_condition(struct plan *plan, Hf__TxnRequest *txn,
 
     switch (condition->kind) {
     case HF_IF_UNCHANGED:
-        /* For etcd, a key that does not exist was last changed at 0. */
+        /* For etcd a missing key has the modification revision 0, but this
+         * condition must fail for a missing key. So revision 0 gets a compare
+         * that is never true. */
         hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                     condition->revision ? HF__COMPARE_RESULT__COMPARE_EQUAL
                                         : HF__COMPARE_RESULT__COMPARE_LESS,
@@ -126,7 +149,7 @@ static bool begins_with(const struct hf_branch *branch,
            hf_bytes_compare(first->key, condition->key) == 0;
 }
 
-/* A condition with which two neighbours begin, or NULL. */
+/* Return a condition with which two adjacent branches begin, or NULL. */
 static const struct hf_condition *
 common_condition(const struct hf_store_request *request)
 {
@@ -163,7 +186,9 @@ static Hf__Op *read_of(struct plan *plan, const struct hf_action *action)
         op->range->limit = action->limit;
         if (hf_bytes_compare(action->value, action->key) >= 0) {
             op->range->key = hf_build_key(build, "kv/", action->value);
-            op->range->key.len++; /* with its NUL, it is the next key */
+            /* Including the terminating NUL gives the next possible key, so the
+             * range starts after `value`. */
+            op->range->key.len++;
         }
     }
     if (action->kind != HF_DO_LIST)
@@ -186,7 +211,11 @@ static void add_reads(struct plan *plan, Hf__Op **ops, size_t *count,
 
 /* ---- puts on leases ------------------------------------------------------ */
 
-/* The value, and a last line that says which use of the backing lease this is.
+/*
+ * Build the value that is stored for a put. A key on a lease gets an extra last
+ * line with the low 16 bits of the lease id in hex. etcd stores only the
+ * backing lease, and these bits say which reuse of the backing lease the key
+ * belongs to.
  */
 static ProtobufCBinaryData value_of(struct plan *plan,
                                     const struct hf_action *action)
@@ -210,24 +239,29 @@ static Hf__Op *put_record(struct plan *plan, hf_lease_id id)
     return hf_build_lease_put(plan->build, hf_etcd_lease_find(plan->etcd, id));
 }
 
-/* Is the lease still what we think that it is? */
-static void add_lease(struct plan *plan, Hf__TxnRequest *txn, hf_lease_id id,
-                      size_t branch)
+/*
+ * Add to `txn` the condition that the record of the lease exists, unless this
+ * handle is about to create that record.
+ */
+static void require_lease_record(struct plan *plan, Hf__TxnRequest *txn,
+                                 hf_lease_id id, size_t branch)
 {
     struct hf_build *build = plan->build;
     const struct hf_etcd_lease *lease = hf_etcd_lease_own(plan->etcd, id);
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
     char name[32];
 
-    /* Nobody else can create its record, and no request is sent twice. */
+    /* The lease has no record yet, and needs no condition: no other handle can
+     * create the record, and no request is sent twice. */
     if (hf_etcd_is_private(lease))
         return;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
                 HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     if (lease)
         return;
-    /* Tell the handle that has granted it: its backing lease has more than that
-     * handle knows of. */
+    /* Another handle has granted this lease. Put a marker under more/, which
+     * tells that handle that the backing lease has keys that it does not know
+     * of, and so must not be reused. */
     snprintf(name, sizeof(name), "%016llx/%zu", (unsigned long long)id, branch);
     txn->success[txn->n_success++] = hf_build_put(
         build,
@@ -235,7 +269,10 @@ static void add_lease(struct plan *plan, Hf__TxnRequest *txn, hf_lease_id id,
         (ProtobufCBinaryData){0, NULL}, id);
 }
 
-/* All puts of one side that are attached to leases. */
+/*
+ * Build a child with all puts among `actions` that attach their key to a lease.
+ * Returns NULL if there is no such put.
+ */
 static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
                            size_t count, size_t branch, bool is_otherwise)
 {
@@ -254,8 +291,8 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
         while (actions[j].kind != HF_DO_PUT ||
                actions[j].lease != actions[i].lease)
             j++;
-        if (j == i) /* the first put on this lease */
-            add_lease(plan, txn, actions[i].lease, branch);
+        if (j == i) /* this is the first put on this lease */
+            require_lease_record(plan, txn, actions[i].lease, branch);
     }
     if (!txn->n_success)
         return NULL;
@@ -277,10 +314,13 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
 }
 
 /*
- * Rule 6: unless we are still its timekeeper, and so know of this anyway, put
- * the record of the lease again. Its timekeeper then finds another revision.
+ * Build the operation that tells the timekeeper of a lease that the lease was
+ * disturbed (rule 6 in etcd-store.md). It puts the lease record again,
+ * unchanged, so that the timekeeper finds a new revision. The put is skipped if
+ * this handle is still the timekeeper, because it knows of the change anyway.
  */
-static Hf__Op *touch(struct hf_build *build, const struct hf_etcd_use *use)
+static Hf__Op *touch_lease_record(struct hf_build *build,
+                                  const struct hf_etcd_use *use)
 {
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", use->lease);
     Hf__Op *put = hf_build_put(build, key, (ProtobufCBinaryData){0, NULL}, 0);
@@ -288,9 +328,10 @@ static Hf__Op *touch(struct hf_build *build, const struct hf_etcd_use *use)
 
     put->put->ignore_value = put->put->ignore_lease = true;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
-                HF__COMPARE_RESULT__COMPARE_GREATER, use->kept);
-    /* A full etcd must still take releases. The holder's own identity has asked
-     * for this one, since all else has other puts. */
+                HF__COMPARE_RESULT__COMPARE_GREATER, use->own_revision);
+    /* Leave the put out if etcd is full, because releases must still work then.
+     * The holder need not be told: a transaction without any other put is a
+     * release that the holder's own identity has asked for. */
     if (!build->etcd->has_alarm)
         txn->success[txn->n_success++] = put;
     return hf_build_txn_op(build, txn);
@@ -303,14 +344,19 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 
     for (size_t i = 0; i < task->use_count; i++) {
         if (task->uses[i].kind == HF_USE_DISTURB)
-            txn->success[txn->n_success++] = touch(plan->build, &task->uses[i]);
+            txn->success[txn->n_success++] =
+                touch_lease_record(plan->build, &task->uses[i]);
     }
     if (txn->n_success)
         to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
 }
 
-/* "If nobody else has put anything on it, delete the record of the lease." A
- * weak branch takes that condition itself, which spares etcd two children. */
+/*
+ * Build the operation that deletes the lease record, provided that no other
+ * handle has put a key on the lease (there is no marker under more/). For a
+ * weak branch that condition is added to the branch itself, which saves etcd
+ * two children.
+ */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)
 {
@@ -328,7 +374,7 @@ static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
     if (is_weak)
         return delete;
     txn->success[txn->n_success++] = delete;
-    txn->failure[txn->n_failure++] = touch(build, use);
+    txn->failure[txn->n_failure++] = touch_lease_record(build, use);
     return hf_build_txn_op(build, txn);
 }
 
@@ -396,7 +442,9 @@ static void add_writes(struct plan *plan, Hf__TxnRequest *txn, size_t branch,
         ops[(*count)++] = put_identity(plan);
 }
 
-static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
+/* Build the child for one branch, with its reads, its writes, or both. */
+static Hf__Op *build_branch(struct plan *plan, size_t branch, bool reads,
+                            bool writes)
 {
     const struct hf_branch *of = &plan->task->request->branches[branch];
     Hf__TxnRequest *txn =
@@ -428,7 +476,7 @@ static void add_children(struct plan *plan, Hf__TxnRequest *to, bool reads,
         to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
     }
     for (size_t i = 0; i < count; i++)
-        txn->success[txn->n_success++] = child(plan, i, reads, writes);
+        txn->success[txn->n_success++] = build_branch(plan, i, reads, writes);
 }
 
 static Hf__Op *read_identity(struct hf_build *build)
@@ -448,7 +496,7 @@ static Hf__TxnRequest *build_nested(struct plan *plan)
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL,
                 plan->etcd->identity_revision);
-    if (!plan->task->has_failed)
+    if (!plan->task->has_outer_failed)
         plan->common = common_condition(plan->task->request);
     if (plan->common)
         add_condition(plan, txn, plan->common);
@@ -473,7 +521,7 @@ static Hf__TxnRequest *build_flat(struct plan *plan)
     struct hf_build *build = plan->build;
     size_t count = plan->task->probe ? 0 : request->branch_count;
     Hf__TxnRequest *txn =
-        hf_build_txn(build, HF_STORE_CONDITIONS_MAX, HF_ETCD_TOGETHER_MAX + 1,
+        hf_build_txn(build, HF_STORE_CONDITIONS_MAX, HF_ETCD_PAGE_OPS_MAX + 1,
                      HF_STORE_ACTIONS_MAX + 1);
 
     for (size_t i = 0; i < count; i++) {
@@ -501,7 +549,9 @@ static Hf__TxnRequest *build_flat(struct plan *plan)
 
 /* ---- sending ------------------------------------------------------------- */
 
-/* Can it be one flat transaction? */
+/*
+ * Returns whether a transaction that only reads can be sent without children.
+ */
 static bool is_flat(const struct hf_store_request *request)
 {
     size_t reads = 0;
@@ -513,7 +563,7 @@ static bool is_flat(const struct hf_store_request *request)
             return false;
         reads += request->branches[i].then_count;
     }
-    return reads <= HF_ETCD_TOGETHER_MAX;
+    return reads <= HF_ETCD_PAGE_OPS_MAX;
 }
 
 static void send_txn(struct hf_etcd *etcd, struct hf_task *task)

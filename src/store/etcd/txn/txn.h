@@ -1,14 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends a transaction of store.h as a transaction of etcd. Only for
- * src/store/etcd. */
+/*
+ * Translates a transaction of store.h into a transaction of etcd, and sends it.
+ * txn_read.h handles the answer. Only for src/store/etcd.
+ */
 #ifndef HF_STORE_ETCD_TXN_TXN_H
 #define HF_STORE_ETCD_TXN_TXN_H
 
 #include "store/etcd/task.h"
 
-/* False: it has to wait for another transaction of the same lease. */
+/*
+ * Send the transaction of the task's request. Returns false if the request has
+ * to wait, because another transaction is creating or deleting the record of a
+ * lease that it uses, or because memory ran out.
+ */
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
-/* Read the identity and the revision, and go on as task->probe says. */
+/*
+ * Send a probe for the task: a call that only reads the store record and the
+ * current revision. `probe` says what then happens to the request.
+ */
 void hf_etcd_probe(struct hf_etcd *etcd, struct hf_task *task,
                    enum hf_task_probe probe);
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From the answer of etcd to the branches of a request; see txn.c. */
+/*
+ * Reads etcd's answer to a transaction; see txn_read.h. txn.c describes the
+ * form of the transaction.
+ */
 #include "store/etcd/txn/txn_read.h"
 
 #include <stdlib.h>
@@ -42,7 +45,7 @@ const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
                           branch);
 }
 
-/* Is everything there that we are going to look at? */
+/* Returns whether the answer has all the parts that the code below accesses. */
 static bool is_complete(const struct hf_task *task,
                         const Hf__TxnResponse *answer)
 {
@@ -93,7 +96,8 @@ bool hf_etcd_record(const struct hf_etcd *etcd, const Hf__KeyValue *from,
         memcmp(from->key.data, etcd->prefix, skip - 3) != 0 ||
         memcmp(from->key.data + skip - 3, "kv/", 3) != 0)
         return false;
-    /* See value_of in txn.c. */
+    /* Remove the last line of the value, which has the low 16 bits of the lease
+     * id. See value_of in txn.c. */
     if (from->lease && size >= 5 && value[size - 5] == '\n') {
         for (size_t i = size - 4; i < size; i++)
             use = use * 16 + ((unsigned int)hf_hex_digit(value[i]) & 15);
@@ -120,9 +124,10 @@ static int by_age(const void *left, const void *right)
 }
 
 /*
- * etcd gives the keys of one revision in no particular order. So more are asked
- * for than the user wants, and sorted here. Returns false if that was not
- * enough to know which ones come first.
+ * Sort the result of a list by age, and cut it to `limit`. etcd returns keys
+ * that were created in the same revision in no particular order, so txn.c asks
+ * for more keys than the user wants. Returns false if even those are too few to
+ * tell which keys come first.
  */
 static bool read_list(struct hf_action_result *result, uint32_t limit,
                       uint64_t count)
@@ -142,7 +147,7 @@ static bool read_list(struct hf_action_result *result, uint32_t limit,
 
 /* ---- branches ------------------------------------------------------------ */
 
-enum reading { READ, READ_NO_MEMORY, READ_MORE };
+enum reading { READ_OK, READ_NO_MEMORY, READ_MORE };
 
 static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
                                 const struct hf_action *action,
@@ -156,7 +161,7 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
         result->count = range ? (uint64_t)range->count : 0;
         if (!result->count)
             hf_etcd_cache_set(etcd, action->key, 0);
-        return READ;
+        return READ_OK;
     }
     records = hf_etcd_alloc(&task->memory, count * sizeof(*records));
     if (!records)
@@ -169,12 +174,15 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
     if (action->kind == HF_DO_RANGE)
         result->count = (uint64_t)range->count;
     if (action->kind != HF_DO_LIST)
-        return READ;
-    return read_list(result, action->limit, (uint64_t)range->count) ? READ
+        return READ_OK;
+    return read_list(result, action->limit, (uint64_t)range->count) ? READ_OK
                                                                     : READ_MORE;
 }
 
-/* `*at`: where the reads of this branch are in the answer. */
+/*
+ * Fill in the results of one branch. `*at` is the index of its first read in
+ * `reads`, and is advanced past its last read.
+ */
 static enum reading read_branch(struct hf_etcd *etcd, struct hf_task *task,
                                 struct hf_branch *branch,
                                 const Hf__TxnResponse *reads, size_t *at)
@@ -183,7 +191,7 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_task *task,
         branch->held ? branch->then : branch->otherwise;
     size_t count = branch->held ? branch->then_count : branch->otherwise_count;
     struct hf_action_result *results = NULL;
-    enum reading worst = READ;
+    enum reading worst = READ_OK;
 
     if (count) {
         results = hf_etcd_alloc(&task->memory, count * sizeof(*results));
@@ -191,7 +199,7 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_task *task,
             return READ_NO_MEMORY;
     }
     for (size_t i = 0; i < count; i++) {
-        enum reading one = READ;
+        enum reading one = READ_OK;
 
         if (hf_action_reads(&actions[i]))
             one = read_action(etcd, task, &actions[i],
@@ -211,7 +219,7 @@ static enum reading read_branches(struct hf_etcd *etcd, struct hf_task *task,
                                   const Hf__TxnResponse *answer)
 {
     struct hf_store_request *request = task->request;
-    enum reading worst = READ;
+    enum reading worst = READ_OK;
     size_t at = 0;
 
     for (size_t i = 0; i < request->branch_count; i++) {
@@ -234,7 +242,7 @@ static enum reading read_branches(struct hf_etcd *etcd, struct hf_task *task,
 
 /* ---- answers ------------------------------------------------------------- */
 
-const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer)
+const Hf__KeyValue *hf_etcd_last_read(const Hf__TxnResponse *answer)
 {
     const Hf__RangeResponse *range =
         answer->n_responses ? hf_etcd_range_at(answer, answer->n_responses - 1)
@@ -243,7 +251,7 @@ const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer)
     return range && range->n_kvs ? range->kvs[0] : NULL;
 }
 
-static void probed(struct hf_etcd *etcd, struct hf_task *task)
+static void finish_probe(struct hf_etcd *etcd, struct hf_task *task)
 {
     enum hf_task_probe probe = task->probe;
 
@@ -251,14 +259,18 @@ static void probed(struct hf_etcd *etcd, struct hf_task *task)
     if (!hf_task_is_expected(etcd, task))
         hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
     else if (probe == HF_PROBE_AGAIN)
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
+    else if (probe == HF_PROBE_REFUSE)
+        hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
     else
-        hf_task_refuse(etcd, task,
-                       probe == HF_PROBE_REFUSE ? HF_REFUSED_LEASE
-                                                : HF_REFUSED_NOT);
+        hf_task_complete(etcd, task);
 }
 
-/* The transaction has raised the epoch if one of its writes was executed. */
+/*
+ * If the transaction has put a new epoch into use, update the identity of the
+ * handle. A transaction with one branch has done so only if it executed a
+ * write.
+ */
 static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
                        const Hf__TxnResponse *answer)
 {
@@ -278,13 +290,15 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
         return;
     etcd->identity.epoch_min = request->epoch;
     etcd->identity_revision = (uint64_t)answer->header->revision;
-    hf_etcd_doubt(etcd); /* the state file gets the epoch before it is used */
+    /* Force a round of checks, which saves the new epoch in the state file
+     * before any request uses it. */
+    hf_etcd_require_round(etcd);
 }
 
-static void executed(struct hf_etcd *etcd, struct hf_task *task,
-                     const Hf__TxnResponse *answer)
+static void finish_executed(struct hf_etcd *etcd, struct hf_task *task,
+                            const Hf__TxnResponse *answer)
 {
-    enum reading reading = READ;
+    enum reading reading = READ_OK;
 
     if (task->request)
         reading = read_branches(etcd, task, answer);
@@ -301,31 +315,32 @@ static void executed(struct hf_etcd *etcd, struct hf_task *task,
         hf_task_fail(etcd, task, &call);
     } else if (reading == READ_MORE && task->is_reading && !task->is_wide) {
         task->is_wide = true;
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
     } else {
-        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+        hf_task_complete(etcd, task);
     }
 }
 
-static void understood(struct hf_etcd *etcd, struct hf_task *task,
-                       const Hf__TxnResponse *answer)
+static void handle_complete_answer(struct hf_etcd *etcd, struct hf_task *task,
+                                   const Hf__TxnResponse *answer)
 {
     bool is_same = true;
 
-    hf_etcd_see(etcd, task, answer->header);
+    hf_etcd_note_header(etcd, task, answer->header);
     if (task->is_flat || !answer->succeeded)
-        is_same = hf_etcd_identify(etcd, hf_etcd_identity_in(answer));
+        is_same = hf_etcd_check_identity(etcd, hf_etcd_last_read(answer));
     if (!is_same || (!task->is_flat && !answer->succeeded)) {
-        /* The record of the store has changed, or the common condition. */
-        task->has_failed = true;
+        /* Nothing was executed: the store record has changed, or the condition
+         * that the branches have in common has failed. */
+        task->has_outer_failed = true;
         hf_etcd_uses_end(etcd, task, NULL, false);
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
     } else if (task->probe) {
-        probed(etcd, task);
+        finish_probe(etcd, task);
     } else if (task->is_flat && !hf_task_is_expected(etcd, task)) {
         hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
     } else {
-        executed(etcd, task, answer);
+        finish_executed(etcd, task, answer);
     }
 }
 
@@ -338,27 +353,29 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
         answer = hf_etcd_unpack(&task->call, &hf__txn_response__descriptor,
                                 &task->memory);
     if (answer && is_complete(task, answer)) {
-        understood(etcd, task, answer);
+        handle_complete_answer(etcd, task, answer);
         return;
     }
     if (call->end == HF_RPC_UNSENT ||
         (task->is_reading && call->end == HF_RPC_LOST)) {
         hf_etcd_uses_end(etcd, task, NULL, false);
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
         return;
     }
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_NOT_FOUND) {
-        /* A lease, or its backing lease. Whose it was is not said. */
+        /* A lease record or a backing lease is missing. etcd does not say
+         * which, so none of the backing leases in this transaction may be
+         * reused. */
         for (size_t i = 0; i < task->use_count; i++) {
             struct hf_etcd_lease *lease =
                 hf_etcd_lease_find(etcd, task->uses[i].lease);
 
             if (lease)
-                lease->is_spoilt = true;
+                lease->forbids_reuse = true;
         }
         hf_etcd_uses_end(etcd, task, NULL, false);
         task->probe = HF_PROBE_REFUSE;
-        hf_task_again(etcd, task);
+        hf_task_retry(etcd, task);
         return;
     }
     hf_task_fail(etcd, task, call);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a transaction means for leases. The first one that puts a key on a lease
- * of this handle also creates its record, and the one that is marked as the
- * last deletes it, if no key is left. So the whole life of a lease costs two
- * transactions, and its backing lease is as good as new.
+ * Tracks what transactions do to leases; see txn_use.h. The first transaction
+ * that puts a key on a lease of this handle also creates the lease record. The
+ * transaction that is marked with `is_last` also deletes the record, if no key
+ * is left. So a whole lease costs only two commits, and its backing lease is
+ * then empty and can be reused.
  */
 #include "store/etcd/txn/txn_use.h"
 
@@ -16,7 +17,7 @@
 #include "store/etcd/txn/txn_read.h"
 #include "store/etcd/watch/cache.h"
 
-/* One side of a branch. */
+/* The actions of `then` or of `otherwise` in one branch. */
 struct side {
     const struct hf_action *actions;
     size_t count;
@@ -57,7 +58,11 @@ static void add_use(struct hf_task *task, const struct side *side,
 
 /* ---- puts ---------------------------------------------------------------- */
 
-/* False: another transaction is creating or deleting its record. */
+/*
+ * Record that `side` puts a key on the lease `id`. Returns false if the request
+ * has to wait, because another transaction is creating or deleting the lease
+ * record.
+ */
 static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
                         const struct side *side, hf_lease_id id)
 {
@@ -66,7 +71,7 @@ static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
 
     if (!lease)
         return true;
-    if (lease->is_moving)
+    if (lease->is_record_changing)
         return false;
     opens = hf_etcd_is_private(lease);
     for (size_t i = 0; i < task->use_count; i++) {
@@ -79,7 +84,8 @@ static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
              use->is_otherwise == side->is_otherwise))
             return true;
         if (use->branch != side->branch) {
-            /* Two branches must not both create it. */
+            /* etcd does not allow two branches to put the same key, so the
+             * outermost transaction creates the lease record. */
             use->branch = HF_USE_BY_MANY;
             for (size_t j = i + 1; j < task->use_count; j++) {
                 if (task->uses[j].lease == id)
@@ -94,7 +100,9 @@ static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
 
 /* ---- deletes ------------------------------------------------------------- */
 
-/* Does this side take the key with this hash off its lease? */
+/*
+ * Returns whether the actions delete or overwrite the key that has this hash.
+ */
 static bool removes(const struct hf_etcd *etcd, const struct side *side,
                     uint64_t hash)
 {
@@ -112,9 +120,10 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
                       const struct side *side,
                       const struct hf_etcd_lease *lease)
 {
-    /* Any handle may revoke what backs a fixed lease, however late. */
-    if (!lease || !lease->has_record || lease->is_fixed || lease->is_spoilt ||
-        lease->flights || find_use(task, lease->id))
+    /* A fixed lease is never closed for reuse, because any handle may revoke
+     * its backing lease at any later time. */
+    if (!lease || !lease->has_record || lease->is_fixed ||
+        lease->forbids_reuse || lease->in_flight || find_use(task, lease->id))
         return false;
     for (size_t i = 0; i < HF_ETCD_KEYS_KNOWN; i++) {
         if (lease->keys[i] && !removes(etcd, side, lease->keys[i]))
@@ -123,7 +132,11 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
     return true;
 }
 
-/* A transaction may write the record of a lease only once. */
+/*
+ * Record that the branch `index` disturbs a lease. No second use is added if
+ * the transaction already writes the lease record, because etcd allows only one
+ * write of a key.
+ */
 static void use_for_disturb(struct hf_etcd *etcd, struct hf_task *task,
                             size_t index)
 {
@@ -145,7 +158,8 @@ static void use_for_disturb(struct hf_etcd *etcd, struct hf_task *task,
             branch->is_last && can_close(etcd, task, &side, lease)
                 ? HF_USE_CLOSE
                 : HF_USE_DISTURB);
-    task->uses[task->use_count - 1].kept = lease ? lease->kept : 0;
+    task->uses[task->use_count - 1].own_revision =
+        lease ? lease->own_revision : 0;
 }
 
 /* ---- the whole ----------------------------------------------------------- */
@@ -175,7 +189,9 @@ bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task)
         for (size_t j = 0; j < side.count; j++) {
             if (side.actions[j].kind == HF_DO_PUT && side.actions[j].lease &&
                 !use_for_put(etcd, task, &side, side.actions[j].lease)) {
-                task->use_count = 0; /* none has begun, so none may be ended */
+                /* These uses have not begun, so hf_etcd_uses_end must not see
+                 * them. */
+                task->use_count = 0;
                 return false;
             }
         }
@@ -193,13 +209,13 @@ void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_task *task)
         struct hf_etcd_lease *lease =
             hf_etcd_lease_find(etcd, task->uses[i].lease);
 
-        if (task->uses[i].kept)
+        if (task->uses[i].own_revision)
             lease->disturbed++;
         if (task->uses[i].kind == HF_USE_DISTURB)
             continue;
-        lease->flights++;
+        lease->in_flight++;
         if (task->uses[i].kind != HF_USE_PUT)
-            lease->is_moving = true;
+            lease->is_record_changing = true;
     }
 }
 
@@ -232,18 +248,20 @@ static void end_use(struct hf_etcd *etcd, const struct hf_task *task,
                    hf_etcd_branch_of(task, answer, use->branch, true),
                    use->index)) {
         lease->has_record = lease->has_lapsed = false;
-        lease->kept = 0;
+        lease->own_revision = 0;
         hf_etcd_restart_timer(etcd, lease);
     } else {
-        /* Another handle has put something on it, or is about to revoke it. */
-        lease->is_spoilt = true;
+        /* The lease record was not deleted. Another handle has put a key on the
+         * lease, or is about to revoke it. */
+        lease->forbids_reuse = true;
     }
 }
 
 /*
- * A key that is not known would stay in a backing lease that is used again. So
- * a lease with more keys than are remembered is spoilt, and so is one with
- * transactions whose order is not known.
+ * Remember the key that a put has attached to a lease of this handle. A backing
+ * lease may be reused only if all its keys are known to be gone. So reuse is
+ * forbidden if the lease has more keys than can be remembered, or if other
+ * transactions on it are in flight, because their order is unknown.
  */
 static void note_put(struct hf_etcd *etcd, const struct side *side,
                      size_t index)
@@ -254,7 +272,7 @@ static void note_put(struct hf_etcd *etcd, const struct side *side,
 
     if (!lease)
         return;
-    for (size_t i = 0; !lease->flights && i < HF_ETCD_KEYS_KNOWN; i++) {
+    for (size_t i = 0; !lease->in_flight && i < HF_ETCD_KEYS_KNOWN; i++) {
         uint64_t *known = &lease->keys[i];
 
         for (size_t j = 0; *known && j < side->count; j++) {
@@ -267,7 +285,7 @@ static void note_put(struct hf_etcd *etcd, const struct side *side,
             return;
         }
     }
-    lease->is_spoilt = true;
+    lease->forbids_reuse = true;
 }
 
 static void note_keys(struct hf_etcd *etcd, const struct hf_task *task,
@@ -293,7 +311,7 @@ static void note_keys(struct hf_etcd *etcd, const struct hf_task *task,
 }
 
 void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
-                      const Hf__TxnResponse *answer, bool is_unsure)
+                      const Hf__TxnResponse *answer, bool is_unknown)
 {
     for (size_t i = 0; i < task->use_count; i++) {
         const struct hf_etcd_use *use = &task->uses[i];
@@ -301,33 +319,36 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
 
         if (!lease)
             continue;
-        /* One without an answer may still be executed, so it counts for ever.
-         */
-        if (use->kept && lease->disturbed && !is_unsure) {
+        /* A transaction with an unknown outcome may still be executed later, so
+         * it stays in the count `disturbed` for ever. */
+        if (use->own_revision && lease->disturbed && !is_unknown) {
             lease->disturbed--;
             lease->version = ++etcd->versions;
         }
         if (use->kind == HF_USE_DISTURB || !lease->is_own)
             continue;
-        lease->flights--;
+        lease->in_flight--;
         if (use->kind != HF_USE_PUT)
-            lease->is_moving = false;
+            lease->is_record_changing = false;
         if (answer)
             end_use(etcd, task, answer, use, lease);
-        if (is_unsure && use->kind != HF_USE_PUT) {
-            lease->is_unsure = true;
-            etcd->sweep.leases_at = etcd->now; /* has it a record now? */
+        if (is_unknown && use->kind != HF_USE_PUT) {
+            lease->is_record_unknown = true;
+            /* Sweep now, to find out whether the lease record exists. */
+            etcd->sweep.leases_at = etcd->now;
         }
-        /* Otherwise the lease could be found absent, and begin to exist later,
-         * with a key that nobody will release. */
-        if (is_unsure && use->kind == HF_USE_OPEN)
+        /* Make sure that etcd cannot execute the transaction later. Otherwise
+         * the lease could first be reported as absent and then appear, with a
+         * key that nobody will release. */
+        if (is_unknown && use->kind == HF_USE_OPEN)
             hf_etcd_bar_late_writes(etcd);
-        /* Without the request nobody knows any more what it put. */
-        if (is_unsure || (answer && !task->request))
-            lease->is_spoilt = true;
+        /* If the outcome is unknown or the request was cancelled, the keys on
+         * the backing lease are not known. */
+        if (is_unknown || (answer && !task->request))
+            lease->forbids_reuse = true;
     }
     if (answer && task->request)
         note_keys(etcd, task, answer);
     task->use_count = 0;
-    etcd->has_news = true;
+    etcd->recheck_waiting = true;
 }

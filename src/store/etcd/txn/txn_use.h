@@ -1,35 +1,55 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a transaction means for the leases of this handle. Only for
- * src/store/etcd. */
+/*
+ * Tracks what a transaction does to the leases that this handle knows: which
+ * lease records it creates or deletes, and which keys it attaches. Only for
+ * src/store/etcd; state.h explains the terms.
+ */
 #ifndef HF_STORE_ETCD_TXN_TXN_USE_H
 #define HF_STORE_ETCD_TXN_TXN_USE_H
 
 #include "store/etcd/task.h"
 
-/* How a transaction uses a lease. */
+/*
+ * One use of a lease by a transaction. If several branches put the first keys
+ * on a lease, `branch` is HF_USE_BY_MANY, and the outermost transaction creates
+ * the lease record.
+ */
 #define HF_USE_BY_MANY SIZE_MAX
 struct hf_etcd_use {
     hf_lease_id lease;
-    size_t branch;     /* BY_MANY: the whole transaction creates the record */
-    bool is_otherwise; /* on that side */
+    size_t branch;     /* the index of the branch, or HF_USE_BY_MANY */
+    bool is_otherwise; /* the use is in `otherwise`, not in `then` */
     enum hf_etcd_use_kind {
-        HF_USE_PUT,     /* puts keys on it */
-        HF_USE_OPEN,    /* the same, and creates its record */
-        HF_USE_CLOSE,   /* deletes its last keys, and its record */
-        HF_USE_DISTURB, /* see struct hf_branch */
-        HF_USE_EXPIRE,  /* these two are for timekeeper.c */
+        HF_USE_PUT,     /* puts keys on the lease */
+        HF_USE_OPEN,    /* puts the first keys, and creates the record */
+        HF_USE_CLOSE,   /* deletes the last keys, and the record */
+        HF_USE_DISTURB, /* see `disturbs` in struct hf_branch */
+        /* Only timekeeper.c uses the last two kinds, to expire and to adopt a
+         * lease. */
+        HF_USE_EXPIRE,
         HF_USE_ADOPT
     } kind;
-    uint64_t kept; /* CLOSE, DISTURB: of the lease, when this was sent */
-    size_t index;  /* CLOSE: where the answer says whether it did */
+    /* For CLOSE and DISTURB: the `own_revision` of the lease when the
+     * transaction was sent. */
+    uint64_t own_revision;
+    /* For CLOSE: the index of the operation that deletes the lease record. */
+    size_t index;
 };
 
-/* Find out how the transaction uses leases. False: it has to wait. */
+/*
+ * Fill in task->uses from the task's request. Returns false if the request has
+ * to wait, because another transaction is creating or deleting the record of
+ * one of its leases, or because memory ran out.
+ */
 bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task);
-/* It is on its way. */
+/* Note in the leases that the transaction is in flight. */
 void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_task *task);
-/* It was answered. `answer` NULL: not executed, or (`is_unsure`) unknown. */
+/*
+ * Update the leases after the transaction has ended. `answer` is etcd's answer
+ * if the transaction was executed. If `answer` is NULL, the transaction was not
+ * executed or, with `is_unknown`, may have been.
+ */
 void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
-                      const Hf__TxnResponse *answer, bool is_unsure);
+                      const Hf__TxnResponse *answer, bool is_unknown);
 
 #endif

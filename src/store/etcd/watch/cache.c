@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The live feed (watch.c) tells this handle which keys are on leases, which
- * leases exist, and who is alive. All that only chooses what is tried, and
- * when. etcd has lost events in many ways, so transactions decide, and sweep.c
- * reads everything again.
+ * The cache; see cache.h. The live feed (watch.c) tells this handle which keys
+ * are on leases and which leases exist. That only influences which requests are
+ * tried, and when. etcd has had many bugs that lose watch events, so only the
+ * conditions of transactions decide anything, and sweep.c reads everything
+ * again periodically.
  */
 #include "store/etcd/watch/cache.h"
 
@@ -23,8 +24,11 @@ uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key)
     return hf_siphash(etcd->hash_key, key.size ? key.data : "", key.size) | 1;
 }
 
-/* All keys that are equal up to "//" share an entry. The delete of one removes
- * it, and the next read brings it back. */
+/*
+ * Return the hash under which the key is cached. All keys of a queue, which are
+ * equal up to their first "//", share one entry. Deleting one of these keys
+ * removes the entry, and the next read of the queue restores it.
+ */
 static uint64_t entry_of(const struct hf_etcd *etcd, struct hf_bytes key)
 {
     const char *cut = key.size ? memmem(key.data, key.size, "//", 2) : NULL;
@@ -54,7 +58,9 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                            (void *)(uintptr_t)id);
         return;
     }
-    /* If it was deleted with etcdctl, nothing else tells its holder. */
+    /* Give the former lease of the key a new version, so that its holder reads
+     * its keys again. If somebody deleted the key with etcdctl, nothing else
+     * would tell the holder. */
     id = (uintptr_t)hf_table_remove(&etcd->seen, entry_of(etcd, key));
     lease = hf_etcd_lease_find(etcd, id);
     if (lease)
@@ -96,7 +102,10 @@ static void attach(struct hf_etcd *etcd, const struct hf_record *record)
         add_to_count(&etcd->row_counts, entry, is_attached - (former != 0));
 }
 
-/* A sweep reads an older revision, so the live feed knows better. */
+/*
+ * A sweep reads at an older revision, so it must not overwrite a key that the
+ * live feed has reported since.
+ */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record)
 {
     if (!hf_table_find(&etcd->sweep.changed,

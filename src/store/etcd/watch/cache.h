@@ -1,24 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the store probably contains. Only the cost of a request depends on it.
- * Only for src/store/etcd. */
+/*
+ * A cache of which keys exist and which leases they are on. It may be outdated,
+ * so it only serves to choose the cheaper request, never to decide one. Only
+ * for src/store/etcd.
+ */
 #ifndef HF_STORE_ETCD_WATCH_CACHE_H
 #define HF_STORE_ETCD_WATCH_CACHE_H
 
 #include "store/etcd/task.h"
 
-/* Never 0. */
+/*
+ * Return a hash of the key, which is never 0 and differs from handle to handle.
+ */
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
-/* See struct hf_store_traits. */
+/* The functions `count_seen` and `count_keys` of struct hf_store_traits. */
 uint64_t hf_etcd_count_seen(const void *etcd, struct hf_bytes key);
 int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
-/* The key is on this lease; 0: on none, or it does not exist. */
+/*
+ * Note that a transaction has shown `key` to be on `lease`. A `lease` of 0
+ * means that the key has no lease or does not exist.
+ */
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                        hf_lease_id lease);
-/* The sweep has read this record. */
+/*
+ * Add a record that the sweep has read, unless the watch has reported a newer
+ * state of its key.
+ */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
-/* The live feed has this event. */
+/*
+ * Apply an event of the live feed (watch.c) to the cache and to the table of
+ * leases.
+ */
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event);
-/* Events may have been missed. Nothing is known until all keys were read. */
+/*
+ * Empty the cache, because events may have been missed. It counts as unknown
+ * until a sweep has read all keys.
+ */
 void hf_etcd_cache_reset(struct hf_etcd *etcd);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The changes of a feed. A delete is reported with the record that it removed.
- * etcd can send that along (prev_kv), but then it reads the former value for
- * every change of every key. So the record is taken from the put, if the feed
- * still has that. Otherwise it is read, at the revision before the delete.
+ * The buffer of a feed; see feed.h. store.h requires a delete to be reported
+ * with the record that it removed. etcd can send that record (prev_kv), but it
+ * then reads the former value for every change of every key. So the record is
+ * taken from the last put of the key, if the feed still has that put. Otherwise
+ * the record is read from etcd, at the revision before the delete.
  */
 #include "store/etcd/watch/feed.h"
 
@@ -19,7 +20,10 @@
 
 enum { LOOKUPS_MAX = 4 };
 
-/* NULL: no memory. */
+/*
+ * Allocate a copy of the change with its key and value. Returns NULL if memory
+ * ran out.
+ */
 static struct hf_feed_change *copy_of(const struct hf_change *change)
 {
     const struct hf_record *record = &change->record;
@@ -49,7 +53,7 @@ bool hf_feed_add(struct hf_etcd *etcd, struct hf_feed *feed,
     struct hf_feed_change *copy;
 
     if (!is_known && change->revision <= feed->from)
-        return true; /* nobody will ask for it */
+        return true; /* No request can ask for a delete that is this old. */
     if (!is_known && put &&
         hf_bytes_compare(put->of.record.key, change->record.key) == 0) {
         full.record = put->of.record;
@@ -63,7 +67,9 @@ bool hf_feed_add(struct hf_etcd *etcd, struct hf_feed *feed,
     copy->lacks_record = !is_known;
     feed->changes[feed->count++] = copy;
     if (!change->is_delete)
-        (void)hf_table_add(&feed->puts, hash, copy); /* or it is read later */
+        /* If this fails, a later delete of the key gets its record by a
+         * lookup. */
+        (void)hf_table_add(&feed->puts, hash, copy);
     return true;
 }
 
@@ -82,7 +88,7 @@ void hf_feed_forget(struct hf_etcd *etcd, struct hf_feed *feed, size_t count)
     for (size_t i = 0; i < count; i++)
         free_change(etcd, feed, feed->changes[i]);
     feed->forgotten += count;
-    feed->whole -= count;
+    feed->ready_count -= count;
     feed->known -= count;
     feed->complete -= count;
     feed->count -= count;
@@ -94,17 +100,21 @@ void hf_feed_forget(struct hf_etcd *etcd, struct hf_feed *feed, size_t count)
 
 void hf_feed_rewind(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    while (feed->count > feed->whole)
+    while (feed->count > feed->ready_count)
         free_change(etcd, feed, feed->changes[--feed->count]);
-    feed->known = feed->complete = feed->asked = feed->whole;
-    feed->heard = feed->told;
-    feed->id = 0; /* so the answers to its lookups are ignored */
+    feed->known = feed->complete = feed->asked = feed->ready_count;
+    feed->received_up_to = feed->ready_up_to;
+    /* Clearing the id makes watch.c ignore the answers to lookups in flight. */
+    feed->id = 0;
     feed->lookups = 0;
 }
 
 /* ---- lookups ------------------------------------------------------------- */
 
-/* The place of the next change that lacks its record, or `complete`. */
+/*
+ * Return the index of the first change from `at` on that lacks its record, or
+ * feed->complete if there is none.
+ */
 static size_t next_lacking(const struct hf_feed *feed, size_t at)
 {
     while (at < feed->complete && !feed->changes[at]->lacks_record)
@@ -124,7 +134,7 @@ static void send_lookup(struct hf_etcd *etcd, struct hf_feed *feed,
     task->lease = (uint64_t)feed->id;
     task->index = feed->forgotten + feed->asked;
     for (size_t at = feed->asked;
-         at < feed->complete && count < HF_ETCD_TOGETHER_MAX;
+         at < feed->complete && count < HF_ETCD_PAGE_OPS_MAX;
          at = next_lacking(feed, at + 1), count++)
         size += each + feed->changes[at]->of.record.key.size;
     if (hf_build_begin(etcd, &build, each + size))
@@ -138,7 +148,9 @@ static void send_lookup(struct hf_etcd *etcd, struct hf_feed *feed,
         op = hf_build_range(&build,
                             hf_build_key(&build, "kv/", change->record.key));
         op->range->revision = (int64_t)change->revision - 1;
-        op->range->serializable = true; /* this member has sent the delete */
+        /* A local read is enough, because the same member has reported the
+         * delete and so has reached this revision. */
+        op->range->serializable = true;
         txn->success[txn->n_success++] = op;
         task->branch_count++;
     }
@@ -163,8 +175,8 @@ void hf_feed_look_up(struct hf_etcd *etcd, struct hf_feed *feed)
     }
 }
 
-bool hf_feed_found(struct hf_etcd *etcd, struct hf_feed *feed,
-                   struct hf_task *task, uint64_t *compacted)
+bool hf_feed_lookup_answer(struct hf_etcd *etcd, struct hf_feed *feed,
+                           struct hf_task *task, uint64_t *compacted)
 {
     size_t at = task->index - feed->forgotten;
     const Hf__TxnResponse *answer = NULL;

@@ -1,60 +1,87 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A feed is one watch of etcd, with the last changes that it has reported.
- * watch.c opens feeds and answers requests from them; feed.c keeps the changes.
+ * A feed is one watch on etcd together with a buffer of the latest changes that
+ * the watch has reported. watch.c opens feeds and answers WATCH requests from
+ * them. This module keeps the changes. etcd reports only the key of a delete,
+ * so this module also finds the record that was deleted.
  */
 #ifndef HF_STORE_ETCD_FEED_H
 #define HF_STORE_ETCD_FEED_H
 
 #include "store/etcd/state.h"
 
-/* A change, with its key and value behind it. */
+/* A buffered change. `bytes` holds its key, followed by its value. */
 struct hf_feed_change {
     struct hf_change of;
-    bool lacks_record; /* a delete of which only the key is known so far */
+    /* This is a delete, and the deleted record has not been read yet. */
+    bool lacks_record;
     char bytes[];
 };
 
 struct hf_feed {
     struct hf_feed *next;
-    int64_t id;     /* of the watch; 0: etcd does not know of it */
-    uint64_t from;  /* it has all changes above this revision, */
-    uint64_t told;  /* up to this one; */
-    uint64_t heard; /* up to this one, some deletes may lack their records */
+    int64_t id; /* the id of etcd's watch, or 0 if none is open */
+    /* The feed has all changes above the revision `from` and up to the revision
+     * `ready_up_to`, so it can answer requests for those. */
+    uint64_t from;
+    uint64_t ready_up_to;
+    /* All changes up to this revision have arrived, but some deletes may still
+     * lack their records. */
+    uint64_t received_up_to;
     struct hf_feed_change **changes;
     size_t room;
-    /* How many changes: whole <= known <= complete <= count. */
-    size_t whole;    /* are of revisions up to `told` */
-    size_t known;    /* come before the first that lacks its record */
-    size_t complete; /* are of revisions up to `heard` */
+    /* The next four members are counts from the start of `changes`, with
+     * ready_count <= known <= complete <= count. */
+    size_t ready_count; /* the changes up to the revision `ready_up_to` */
+    size_t known;       /* the changes before the first that lacks its record */
+    size_t complete;    /* the changes up to the revision `received_up_to` */
     size_t count;
-    size_t asked;         /* need no further lookup */
-    size_t forgotten;     /* came before changes[0] */
-    unsigned int lookups; /* on the way */
-    struct hf_table puts; /* the last one of each key, by its hash */
+    size_t asked;         /* how many changes need no further lookup */
+    size_t forgotten;     /* how many changes were dropped before changes[0] */
+    unsigned int lookups; /* lookups in flight */
+    /* The last buffered put of each key, by the hash of the key. */
+    struct hf_table puts;
 
     struct hf_task_list waiting;
     struct hf_time used_at;
     bool is_catching_up;
-    uint64_t reported_from; /* earlier reports of progress are not about it */
-    /* A reader of the history needs the changes from this revision on; or 0. */
+    /* Progress notifications below this revision are ignored, because they may
+     * have been sent before the watch existed. */
+    uint64_t reported_from;
+    /* A client that reads the history still needs the changes from this
+     * revision on. 0 if there is no such client. */
     uint64_t needed;
-    bool is_paused; /* it is full of those, and nobody waits for more */
+    /* The watch was cancelled because the buffer is full of changes that are
+     * still needed, and no request waits for newer ones. */
+    bool is_paused;
 };
 
-/* Copy the change. A delete need only have its key. False: no memory. */
+/*
+ * Append a copy of the change to the feed. A delete needs only its key and its
+ * revision. Returns false if memory ran out.
+ */
 bool hf_feed_add(struct hf_etcd *etcd, struct hf_feed *feed,
                  const struct hf_change *change);
-/* Forget the `count` oldest changes, at most `whole`. */
+/*
+ * Drop the `count` oldest changes. `count` must not exceed feed->ready_count.
+ */
 void hf_feed_forget(struct hf_etcd *etcd, struct hf_feed *feed, size_t count);
-/* The watch has ended. Drop what came after `told`, since it comes again. */
+/*
+ * Reset the feed after its watch has ended. The changes after `ready_up_to` are
+ * dropped, because the next watch reports them again.
+ */
 void hf_feed_rewind(struct hf_etcd *etcd, struct hf_feed *feed);
-/* Ask etcd for records that deletes lack. The tasks have the kind LOOKUP, and
- * the id of the feed as `lease`. */
+/*
+ * Send reads for the records that deletes still lack. Their tasks have the kind
+ * HF_TASK_LOOKUP, and carry the id of the feed in their member `lease`.
+ */
 void hf_feed_look_up(struct hf_etcd *etcd, struct hf_feed *feed);
-/* Take the answer of such a task. False: it has failed. Then `*compacted` is 0,
- * or the revision of a delete whose record etcd does not have any more. */
-bool hf_feed_found(struct hf_etcd *etcd, struct hf_feed *feed,
-                   struct hf_task *task, uint64_t *compacted);
+/*
+ * Store the records from the answer to such a task. Returns false if the lookup
+ * has failed. `*compacted` is then the revision of a delete whose record etcd
+ * no longer has, or 0 after any other failure.
+ */
+bool hf_feed_lookup_answer(struct hf_etcd *etcd, struct hf_feed *feed,
+                           struct hf_task *task, uint64_t *compacted);
 
 #endif

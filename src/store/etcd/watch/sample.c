@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A sorted sample of the keys in etcd. Whatever the limit of a read, etcd
- * counts all keys up to the end of its range, and writes wait meanwhile: 75 ms
- * for 250,000 keys. So a page gets an end that is a little further than it
- * needs. A wrong guess costs a second read.
+ * A sorted sample of the keys in etcd; see sample.h. Whatever the limit of a
+ * read is, etcd counts all keys up to the end of its range, and writes wait
+ * meanwhile: 75 ms for 250,000 keys. So the range of a page is cut a little
+ * beyond the point where the page probably ends. A wrong estimate costs a
+ * second read.
  */
 #include "store/etcd/watch/sample.h"
 
@@ -16,7 +17,7 @@
 
 enum { ONE_IN = 128, SAMPLES_MAX = 32768 };
 
-/* The first one that is not less than the key. */
+/* Return the index of the first sampled key that is not less than `key`. */
 static size_t find(const struct hf_etcd *etcd, struct hf_bytes key)
 {
     size_t low = 0, high = etcd->sample_count;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A sample of the keys, which tells where a page of a list probably ends. Only
- * for src/store/etcd. */
+/*
+ * A sample of the keys in etcd, which is used to estimate where a page of a
+ * range read ends. Only for src/store/etcd.
+ */
 #ifndef HF_STORE_ETCD_WATCH_SAMPLE_H
 #define HF_STORE_ETCD_WATCH_SAMPLE_H
 
@@ -11,11 +13,19 @@ static inline struct hf_bytes hf_etcd_bytes(ProtobufCBinaryData data)
     return (struct hf_bytes){(const char *)data.data, data.len};
 }
 
-/* The watch or the sweep shows this key, or that it was deleted. */
+/*
+ * Update the sample with a key that the watch or the sweep has returned. `kv`
+ * may be the event of a delete.
+ */
 void hf_etcd_sample(struct hf_etcd *etcd, const Hf__KeyValue *kv);
-/* Move the end of a range with a limit closer, if many keys follow. True: then
- * an answer whose count is not above the limit may be incomplete. */
+/*
+ * Shorten a range that has a limit, if the sample shows that it contains far
+ * more keys than the limit. Returns true if the range was shortened. In that
+ * case an answer whose count is not above the limit may be incomplete. The new
+ * range_end is valid until the sample changes.
+ */
 bool hf_etcd_narrow(const struct hf_etcd *etcd, Hf__RangeRequest *range);
+/* Free the sample when the handle is closed. */
 void hf_etcd_samples_free(struct hf_etcd *etcd);
 
 #endif

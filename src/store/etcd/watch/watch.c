@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Watches. All of them share one stream from etcd, and nearly always one watch
- * of etcd, the live feed. It reports every change below the prefix, also to
- * cache.c, and keeps the last ones. It never falls behind or pauses: after an
- * interruption a new one begins near the newest revision. A request that begins
- * further back gets an older feed, until that has caught up.
+ * WATCH requests are answered from feeds. A feed is one watch on etcd with a
+ * buffer of its latest changes (feed.h). All feeds share one gRPC stream.
+ *
+ * Nearly always there is only one feed, the live feed. It receives every change
+ * below the store's prefix, and also passes the changes to cache.c. It never
+ * falls behind or pauses: after an interruption, a new live feed begins near
+ * the newest revision. A request that begins further back gets a separate feed,
+ * until that feed has caught up.
  */
 #include "store/etcd/watch/watch.h"
 
@@ -22,39 +25,49 @@
 #include "store/etcd/watch/feed.h"
 
 enum {
-    CHANGES_MAX = 20000,  /* that a feed keeps */
-    TOLD_TOGETHER = 1000, /* in one answer, or all of one revision */
-    FEEDS_MAX = 8,        /* etcd sends every change once for each */
-    BACKLOG_SMALL = 100,  /* revisions */
-    /* The cause of a delete is in an earlier revision (is_by_lease). So readers
-     * of the history begin this many revisions early. */
+    CHANGES_MAX = 20000, /* the most changes that a feed buffers */
+    /* The most changes in one answer. The changes of one revision are never
+     * split, so an answer can have more. */
+    ANSWER_CHANGES_MAX = 1000,
+    /* Feeds are limited because etcd sends every change once for each feed. */
+    FEEDS_MAX = 8,
+    /* A feed that is more than this many revisions behind counts as catching
+     * up. */
+    BACKLOG_SMALL = 100,
+    /* Whether a key was deleted with its lease shows in an earlier revision
+     * (see is_by_lease). So a feed that reads the history begins this many
+     * revisions early. */
     LOOK_BACK = 1000
 };
 
 #define IDLE_MAX hf_span_ms(30000)
 #define LAG_MAX hf_span_ms(100)
-#define TEND_EVERY hf_span_ms(1000)
+#define MAINTAIN_EVERY hf_span_ms(1000)
 #define FORGET_EVERY hf_span_ms(60000)
 
 struct hf_feeds {
     struct hf_feed *first;
-    struct hf_feed *live;   /* one of them, or NULL */
-    uint64_t live_told;     /* how far the one before it has got */
-    struct hf_time live_at; /* do not open another one before */
+    struct hf_feed *live; /* the live feed, which is in the list, or NULL */
+    /* The revision that the previous live feed had reached. */
+    uint64_t previous_live_end;
+    struct hf_time live_at; /* the earliest time to open another live feed */
     struct hf_task *stream;
-    struct hf_time stream_at; /* the same */
-    /*
-     * Let etcd cut long answers into pieces. It counts their bytes again after
-     * each change that it adds, which takes minutes for 200,000 of them; so
-     * only if an answer was too long as a whole.
-     */
-    bool is_heavy;
+    struct hf_time stream_at; /* the earliest time to open another stream */
+    /* Allow etcd to split long responses into fragments. This is set only after
+     * a response was too long, because it is slow: etcd computes the size of a
+     * fragment again after each event that it adds, which takes minutes for
+     * 200,000 events. */
+    bool allows_fragments;
     int64_t last_id;
-    struct hf_time ask_at; /* for progress; 0: no feed lags */
-    int64_t asked_id;      /* last_id when that was first done, plus 1; or 0 */
-    struct hf_time tend_at;
-    /* The revision at which the record of a lease was deleted, by its id: those
-     * of the last minute, and of the one before. */
+    /* When to request a progress notification, or 0 if no feed lags. */
+    struct hf_time ask_at;
+    /* The first watch id that was created after a progress notification had
+     * been requested on this stream, or 0. */
+    int64_t asked_id;
+    struct hf_time maintain_at;
+    /* The revisions at which lease records were deleted, by lease id. `ended`
+     * has those of the current minute, and `ended_before` those of the minute
+     * before. */
     struct hf_table ended;
     struct hf_table ended_before;
     struct hf_time forget_at;
@@ -75,8 +88,12 @@ static void feed_free(struct hf_feed *feed)
     free(feed);
 }
 
-/* The changes up to `compacted` are gone, or with 0 all are in doubt. Whoever
- * waits for those must read the keys again; the others get another feed. */
+/*
+ * Remove all waiting requests from a feed whose changes up to `compacted` are
+ * gone. With `compacted` 0, none of its changes can be trusted. A request that
+ * needs such changes is refused, so its caller reads the keys again. The other
+ * requests start again, and get another feed.
+ */
 static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
                         uint64_t compacted)
 {
@@ -86,7 +103,7 @@ static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
         if (!task->request ||
             (compacted && task->request->after >= compacted)) {
             task->since = etcd->now;
-            hf_task_again(etcd, task);
+            hf_task_retry(etcd, task);
         } else {
             task->request->compacted = compacted;
             hf_task_refuse(etcd, task, HF_REFUSED_COMPACTED);
@@ -94,7 +111,7 @@ static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
     }
 }
 
-static bool is_crowded(const struct hf_feeds *feeds)
+static bool has_max_feeds(const struct hf_feeds *feeds)
 {
     size_t count = 0;
 
@@ -103,13 +120,16 @@ static bool is_crowded(const struct hf_feeds *feeds)
     return count >= FEEDS_MAX;
 }
 
-/* etcd sends it nothing more. */
+/*
+ * Note that etcd sends this feed no more changes. If it was the live feed, the
+ * cache becomes invalid.
+ */
 static void feed_stop(struct hf_etcd *etcd, struct hf_feed *feed)
 {
     hf_feed_rewind(etcd, feed);
     if (feed == etcd->feeds->live) {
         etcd->feeds->live = NULL;
-        etcd->feeds->live_told = feed->told;
+        etcd->feeds->previous_live_end = feed->ready_up_to;
         hf_etcd_cache_reset(etcd);
     }
 }
@@ -124,9 +144,12 @@ static void send_message(struct hf_etcd *etcd, const Hf__WatchRequest *message)
     hf_grpc_send(etcd->grpc, call);
 }
 
-/* To catch up, etcd reads the whole backlog while it holds the lock of its
- * store. That has to wait while renewals are slow. */
-static bool must_yield(const struct hf_etcd *etcd, const struct hf_feed *feed)
+/*
+ * Returns whether the feed must pause because it is catching up while renewals
+ * are slow. To catch up, etcd reads the whole backlog while it holds the lock
+ * of its store, which would delay the renewals further.
+ */
+static bool must_pause(const struct hf_etcd *etcd, const struct hf_feed *feed)
 {
     return feed->is_catching_up &&
            !hf_time_reached(etcd->slow_until, etcd->now);
@@ -141,8 +164,8 @@ static void feed_open(struct hf_etcd *etcd, struct hf_feed *feed)
     void *memory = NULL;
 
     feed->is_catching_up = feed != etcd->feeds->live &&
-                           feed->told + BACKLOG_SMALL < etcd->revision;
-    if (feed->is_paused || must_yield(etcd, feed))
+                           feed->ready_up_to + BACKLOG_SMALL < etcd->revision;
+    if (feed->is_paused || must_pause(etcd, feed))
         return;
     build.at = hf_etcd_alloc(&memory, build.left);
     if (!build.at)
@@ -150,8 +173,8 @@ static void feed_open(struct hf_etcd *etcd, struct hf_feed *feed)
     hf__watch_create__init(&create);
     create.key = hf_build_key(&build, "", (struct hf_bytes){0});
     create.range_end = hf_build_end(&build, create.key);
-    create.start_revision = (int64_t)feed->told + 1;
-    create.fragment = etcd->feeds->is_heavy;
+    create.start_revision = (int64_t)feed->ready_up_to + 1;
+    create.fragment = etcd->feeds->allows_fragments;
     create.watch_id = feed->id = ++etcd->feeds->last_id;
     hf__watch_request__init(&message);
     message.is_case = HF__WATCH_REQUEST__IS_CREATE;
@@ -205,16 +228,18 @@ static void open_stream(struct hf_etcd *etcd)
     hf_task_send(etcd, feeds->stream);
 }
 
-/* ---- telling ------------------------------------------------------------- */
+/* ---- answering requests -------------------------------------------------- */
 
-static bool concerns(const struct hf_store_request *request,
-                     const struct hf_feed_change *change)
+static bool matches_request(const struct hf_store_request *request,
+                            const struct hf_feed_change *change)
 {
     return change->of.revision > request->after &&
            hf_bytes_has_prefix(change->of.record.key, request->prefix);
 }
 
-/* Copy a change to the memory of the answer. */
+/*
+ * Copy a change into the arena of an answer. Returns false if memory ran out.
+ */
 static bool copy_change(void **memory, const struct hf_feed_change *from,
                         struct hf_change *to)
 {
@@ -230,16 +255,21 @@ static bool copy_change(void **memory, const struct hf_feed_change *from,
     return true;
 }
 
-/* Answer if one of the changes from `start` on concerns the request. */
-static bool tell(struct hf_etcd *etcd, const struct hf_feed *feed, size_t start,
-                 struct hf_task *task)
+/*
+ * Answer the request if the feed has matching changes from the index `start`
+ * on, or has reached the revision `until` of the request. Returns whether the
+ * request was answered.
+ */
+static bool try_answer(struct hf_etcd *etcd, const struct hf_feed *feed,
+                       size_t start, struct hf_task *task)
 {
     struct hf_store_request *request = task->request;
     struct hf_change *changes;
     size_t count = 0;
-    size_t end = feed->whole;
+    size_t end = feed->ready_count;
 
-    while (start < end) { /* skip what the request knows */
+    while (start < end) {
+        /* Find the first change after request->after by binary search. */
         size_t middle = start + (end - start) / 2;
 
         if (feed->changes[middle]->of.revision > request->after)
@@ -247,17 +277,17 @@ static bool tell(struct hf_etcd *etcd, const struct hf_feed *feed, size_t start,
         else
             start = middle + 1;
     }
-    for (; end < feed->whole; end++) {
+    for (; end < feed->ready_count; end++) {
         const struct hf_feed_change *change = feed->changes[end];
 
-        if (count >= TOLD_TOGETHER &&
+        if (count >= ANSWER_CHANGES_MAX &&
             change->of.revision != feed->changes[end - 1]->of.revision)
             break;
-        count += concerns(request, change);
+        count += matches_request(request, change);
     }
-    if (!count && request->until && feed->told >= request->until) {
-        task->revision = feed->told;
-        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    if (!count && request->until && feed->ready_up_to >= request->until) {
+        task->revision = feed->ready_up_to;
+        hf_task_complete(etcd, task);
         return true;
     }
     if (!count)
@@ -265,7 +295,7 @@ static bool tell(struct hf_etcd *etcd, const struct hf_feed *feed, size_t start,
     changes = hf_etcd_alloc(&task->memory, count * sizeof(*changes));
     count = 0;
     for (size_t i = start; changes && i < end; i++) {
-        if (concerns(request, feed->changes[i]) &&
+        if (matches_request(request, feed->changes[i]) &&
             !copy_change(&task->memory, feed->changes[i], &changes[count++]))
             changes = NULL;
     }
@@ -275,15 +305,19 @@ static bool tell(struct hf_etcd *etcd, const struct hf_feed *feed, size_t start,
                                       .why = "no memory for changes"});
         return true;
     }
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    hf_task_complete(etcd, task);
     request->changes = changes;
     request->change_count = count;
     request->revision = changes[count - 1].revision;
     return true;
 }
 
-/* There are new changes from `start` on. */
-static void tell_all(struct hf_etcd *etcd, struct hf_feed *feed, size_t start)
+/*
+ * Answer the waiting requests that match the changes from the index `start` on,
+ * and free those that were cancelled.
+ */
+static void answer_waiting(struct hf_etcd *etcd, struct hf_feed *feed,
+                           size_t start)
 {
     struct hf_task_list left = {.end = &left.first};
     struct hf_task *task;
@@ -291,7 +325,7 @@ static void tell_all(struct hf_etcd *etcd, struct hf_feed *feed, size_t start)
     while ((task = hf_task_take(&feed->waiting))) {
         if (!task->request)
             hf_task_free(task);
-        else if (!tell(etcd, feed, start, task))
+        else if (!try_answer(etcd, feed, start, task))
             hf_task_append(&left, task);
     }
     while ((task = hf_task_take(&left)))
@@ -301,9 +335,10 @@ static void tell_all(struct hf_etcd *etcd, struct hf_feed *feed, size_t start)
 /* ---- events -------------------------------------------------------------- */
 
 /*
- * etcd does not say why a key was deleted. But a lease ends by the deletion of
- * its record, and then all keys of the backing lease go together. So a key
- * whose lease had no record any more was deleted with its lease.
+ * Returns whether a key was deleted because its lease ended. etcd does not say
+ * why a key was deleted. But a lease ends when its lease record is deleted, and
+ * its keys are deleted afterwards. So if the lease record was already gone, the
+ * key was deleted with its lease.
  */
 static bool is_by_lease(const struct hf_feeds *feeds,
                         const struct hf_change *change)
@@ -316,8 +351,11 @@ static bool is_by_lease(const struct hf_feeds *feeds,
     return lease && ended && ended < change->revision;
 }
 
-/* The record of a lease, or that of the store. */
-static void take_own(struct hf_etcd *etcd, const Hf__Event *event)
+/*
+ * Handle an event for one of the store's internal keys. Only the deletion of a
+ * lease record and a put of the store record matter here.
+ */
+static void take_internal_event(struct hf_etcd *etcd, const Hf__Event *event)
 {
     size_t skip = strlen(etcd->prefix);
     const Hf__KeyValue *kv = event->kv;
@@ -329,10 +367,11 @@ static void take_own(struct hf_etcd *etcd, const Hf__Event *event)
         hf_hex_u64(name + 6, &lease))
         (void)hf_table_add(&etcd->feeds->ended, lease,
                            (void *)(uintptr_t)kv->mod_revision);
-    /* Whoever reads the history comes across earlier records. */
+    /* Check the cluster again only if this store record is newer than the known
+     * one. A feed that reads the history also meets older versions. */
     if (!event->is_delete && size == 5 && memcmp(name, "store", 5) == 0 &&
         (uint64_t)kv->mod_revision > etcd->identity_revision)
-        (void)hf_etcd_identify(etcd, kv);
+        (void)hf_etcd_check_identity(etcd, kv);
 }
 
 static bool take_event(struct hf_etcd *etcd, struct hf_feed *feed,
@@ -344,26 +383,29 @@ static bool take_event(struct hf_etcd *etcd, struct hf_feed *feed,
     if (!kv || kv->key.len < strlen(etcd->prefix))
         return false;
     change.revision = (uint64_t)kv->mod_revision;
-    if (change.revision <= feed->heard)
+    if (change.revision <= feed->received_up_to)
         return true;
     if (feed == etcd->feeds->live && change.revision > feed->from)
         hf_etcd_cache_take(etcd, event);
     if (hf_etcd_record(etcd, kv, &change.record))
         return hf_feed_add(etcd, feed, &change);
-    take_own(etcd, event);
+    take_internal_event(etcd, event);
     return true;
 }
 
-/* Forget the older half of the changes if there are too many. */
-static void trim(struct hf_etcd *etcd, struct hf_feed *feed)
+/* While the feed has too many changes, drop the older half of them. */
+static void trim_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    while (feed->whole > CHANGES_MAX) {
-        size_t half = feed->whole / 2;
+    while (feed->ready_count > CHANGES_MAX) {
+        size_t half = feed->ready_count / 2;
         uint64_t last = feed->changes[half - 1]->of.revision;
 
-        while (half < feed->whole && feed->changes[half]->of.revision == last)
+        while (half < feed->ready_count &&
+               feed->changes[half]->of.revision == last)
             half++;
-        /* Otherwise each of its requests would read all the rest again. */
+        /* A reader of the history still needs these changes, so pause the feed
+         * instead. If they were dropped, each request of that reader would make
+         * etcd send all the later changes again. */
         if (feed->needed && !feed->waiting.first && last >= feed->needed) {
             feed_cancel(etcd, feed);
             feed->is_paused = true;
@@ -377,10 +419,13 @@ static void trim(struct hf_etcd *etcd, struct hf_feed *feed)
     }
 }
 
-/* Tell the revisions in which no delete lacks its record. */
-static void advance(struct hf_etcd *etcd, struct hf_feed *feed)
+/*
+ * Advance feed->ready_up_to over the revisions in which no delete lacks its
+ * record, and answer the requests that wait for them.
+ */
+static void advance_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    size_t start = feed->whole;
+    size_t start = feed->ready_count;
 
     for (; feed->known < feed->complete &&
            !feed->changes[feed->known]->lacks_record;
@@ -390,15 +435,15 @@ static void advance(struct hf_etcd *etcd, struct hf_feed *feed)
         change->by_lease =
             change->is_delete && is_by_lease(etcd->feeds, change);
     }
-    feed->told = feed->known < feed->complete
-                     ? feed->changes[feed->known]->of.revision - 1
-                     : feed->heard;
-    while (feed->whole < feed->known &&
-           feed->changes[feed->whole]->of.revision <= feed->told)
-        feed->whole++;
+    feed->ready_up_to = feed->known < feed->complete
+                            ? feed->changes[feed->known]->of.revision - 1
+                            : feed->received_up_to;
+    while (feed->ready_count < feed->known &&
+           feed->changes[feed->ready_count]->of.revision <= feed->ready_up_to)
+        feed->ready_count++;
     hf_feed_look_up(etcd, feed);
-    tell_all(etcd, feed, start);
-    trim(etcd, feed);
+    answer_waiting(etcd, feed, start);
+    trim_feed(etcd, feed);
 }
 
 static void take_events(struct hf_etcd *etcd, struct hf_feed *feed,
@@ -406,17 +451,18 @@ static void take_events(struct hf_etcd *etcd, struct hf_feed *feed,
 {
     for (size_t i = 0; i < answer->n_events; i++) {
         if (!take_event(etcd, feed, answer->events[i])) {
-            feed_cancel(etcd, feed); /* hf_etcd_watch_tend opens it again */
+            feed_cancel(etcd, feed); /* hf_etcd_watch_tick reopens it */
             return;
         }
     }
     if (answer->fragment || !answer->n_events)
         return;
-    feed->heard =
+    feed->received_up_to =
         (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
     feed->complete = feed->count;
-    feed->is_catching_up &= feed->heard + BACKLOG_SMALL < etcd->revision;
-    advance(etcd, feed);
+    feed->is_catching_up &=
+        feed->received_up_to + BACKLOG_SMALL < etcd->revision;
+    advance_feed(etcd, feed);
 }
 
 static struct hf_feed *feed_with(const struct hf_etcd *etcd, int64_t id)
@@ -433,8 +479,8 @@ void hf_etcd_lookup_answer(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_feed *feed = feed_with(etcd, (int64_t)task->lease);
     uint64_t compacted = 0;
 
-    if (feed && hf_feed_found(etcd, feed, task, &compacted)) {
-        advance(etcd, feed);
+    if (feed && hf_feed_lookup_answer(etcd, feed, task, &compacted)) {
+        advance_feed(etcd, feed);
     } else if (compacted) {
         feed_refuse(etcd, feed, compacted);
         feed_close(etcd, feed);
@@ -444,16 +490,19 @@ void hf_etcd_lookup_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
-/* etcd has sent all changes up to this revision to all watches it knew. */
+/*
+ * Handle a progress notification: etcd has sent all changes up to `revision` to
+ * all watches that existed at that time.
+ */
 static void take_progress(struct hf_etcd *etcd, uint64_t revision)
 {
     for (struct hf_feed *feed = etcd->feeds->first; feed; feed = feed->next) {
         if (!feed->id || revision < feed->reported_from ||
-            revision <= feed->heard || feed->complete < feed->count)
+            revision <= feed->received_up_to || feed->complete < feed->count)
             continue;
-        feed->heard = revision;
+        feed->received_up_to = revision;
         feed->is_catching_up = false;
-        advance(etcd, feed);
+        advance_feed(etcd, feed);
     }
 }
 
@@ -470,10 +519,11 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
         take_progress(etcd, revision);
     if (!feed)
         return;
-    if (compacted > feed->heard && compacted <= feed->from) {
-        /* Only what it wanted to look back at is gone. */
+    if (compacted > feed->received_up_to && compacted <= feed->from) {
+        /* Only the extra revisions of LOOK_BACK have been compacted, and no
+         * request needs those. Reopen the watch after them. */
         hf_table_clear(&feed->puts);
-        feed->told = compacted;
+        feed->ready_up_to = compacted;
         hf_feed_rewind(etcd, feed);
         feed_open(etcd, feed);
     } else if (answer->compact_revision > 0) {
@@ -481,11 +531,13 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
         feed_stop(etcd, feed);
         feed_close(etcd, feed);
     } else if (answer->canceled) {
-        feed_stop(etcd, feed); /* hf_etcd_watch_tend opens it again */
+        feed_stop(etcd, feed); /* hf_etcd_watch_tick reopens it */
     } else if (!answer->created) {
         take_events(etcd, feed, answer);
     } else if (revision) {
-        /* A report that was asked for before it began may be on its way. */
+        /* The watch has been created. A progress notification that was
+         * requested earlier may still arrive, and does not cover this watch. So
+         * if one was requested, accept only those with a later revision. */
         feed->reported_from =
             revision + (feeds->asked_id && feed->id >= feeds->asked_id);
     }
@@ -506,25 +558,32 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_etcd_free(&memory);
     if (task->call.end == HF_RPC_OPEN && !is_refused)
         return;
-    /* A stream keeps the login that it began with, and that expires. */
+    /* If etcd has refused a new watch, replace the stream. A stream keeps the
+     * login token with which it was opened, and that token may have expired. */
     if (is_refused) {
         hf_grpc_cancel(etcd->grpc, &task->call);
-        etcd->feeds->stream_at = hf_time_add(etcd->now, TEND_EVERY);
+        etcd->feeds->stream_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
     }
     etcd->feeds->stream = NULL;
     etcd->feeds->asked_id = 0;
     for (struct hf_feed *feed = etcd->feeds->first; feed; feed = feed->next)
         feed_stop(etcd, feed);
     if (task->call.is_broken) {
-        etcd->feeds->is_heavy = true;
-        etcd->feeds->live_told = UINT64_MAX; /* the next one skips that */
+        etcd->feeds->allows_fragments = true;
+        /* The next live feed must not look back, or it would get the oversized
+         * response again. */
+        etcd->feeds->previous_live_end = UINT64_MAX;
     }
     hf_task_free(task);
 }
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* It is not open yet, and looks back as far as `known`. NULL: no memory. */
+/*
+ * Create a feed for the changes above the revision `after`, without opening its
+ * watch. The feed begins earlier, at the revision `known` but by at most
+ * LOOK_BACK, to see which leases have ended. Returns NULL if memory ran out.
+ */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
                                 uint64_t known)
 {
@@ -532,10 +591,11 @@ static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
 
     if (!feed)
         return NULL;
-    feed->from = feed->told = after < etcd->revision ? after : etcd->revision;
+    feed->from = feed->ready_up_to =
+        after < etcd->revision ? after : etcd->revision;
     if (known < feed->from)
-        feed->told -= MIN(feed->from - known, LOOK_BACK);
-    feed->heard = feed->told;
+        feed->ready_up_to -= MIN(feed->from - known, LOOK_BACK);
+    feed->received_up_to = feed->ready_up_to;
     feed->used_at = etcd->now;
     feed->waiting.end = &feed->waiting.first;
     feed->next = etcd->feeds->first;
@@ -552,7 +612,10 @@ static void feed_start(struct hf_etcd *etcd, struct hf_feed *feed)
         open_stream(etcd);
 }
 
-/* False: no memory. */
+/*
+ * Create the live feed if there is none and it is time to try again. Returns
+ * false if there is no memory for etcd->feeds.
+ */
 static bool start_live(struct hf_etcd *etcd)
 {
     struct hf_feeds *feeds =
@@ -561,20 +624,24 @@ static bool start_live(struct hf_etcd *etcd)
     etcd->feeds = feeds;
     if (!feeds || feeds->live || !hf_time_reached(feeds->live_at, etcd->now))
         return feeds != NULL;
-    feeds->live_at = hf_time_add(etcd->now, TEND_EVERY);
-    /* A lease may have ended in the gap. And etcd reports no progress at all
-     * while one watch of the stream begins in the future. */
-    feeds->live =
-        feed_new(etcd, etcd->revision, feeds->first ? feeds->live_told : 0);
+    feeds->live_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
+    /* Look back to where the previous live feed stopped, because a lease may
+     * have ended in the gap. Looking back also keeps the watch from beginning
+     * at a future revision, during which etcd would send no progress
+     * notification on the whole stream. */
+    feeds->live = feed_new(etcd, etcd->revision,
+                           feeds->first ? feeds->previous_live_end : 0);
     if (!feeds->live)
         return true;
     feed_start(etcd, feeds->live);
     hf_etcd_cache_reset(etcd);
-    etcd->sweep.keys_at = etcd->now; /* read what has happened before */
+    /* Sweep now, to fill the cache with the keys that existed before this
+     * feed. */
+    etcd->sweep.keys_at = etcd->now;
     return true;
 }
 
-/* The feed that has the changes which the request asks for, or NULL. */
+/* Return a feed that begins early enough for the request, or NULL. */
 static struct hf_feed *feed_for(const struct hf_feeds *feeds,
                                 const struct hf_store_request *request)
 {
@@ -596,7 +663,7 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
     bool has_feeds = start_live(etcd);
     struct hf_feed *feed = has_feeds ? feed_for(etcd->feeds, request) : NULL;
 
-    if (has_feeds && !feed && is_crowded(etcd->feeds)) {
+    if (has_feeds && !feed && has_max_feeds(etcd->feeds)) {
         snprintf(failure.why, sizeof(failure.why),
                  "too many clients read old changes; try again later");
     } else if (has_feeds && !feed) {
@@ -611,7 +678,7 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
     feed->used_at = etcd->now;
     if (request->until && feed != etcd->feeds->live)
         feed->needed = request->after + 1;
-    if (tell(etcd, feed, 0, task))
+    if (try_answer(etcd, feed, 0, task))
         return;
     hf_task_append(&feed->waiting, task);
     if (feed->is_paused)
@@ -620,16 +687,18 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
 
 /* ---- time ---------------------------------------------------------------- */
 
-static void tend_feed(struct hf_etcd *etcd, struct hf_feed *feed)
+static void maintain_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    struct hf_span idle = is_crowded(etcd->feeds) ? TEND_EVERY : IDLE_MAX;
+    struct hf_span idle =
+        has_max_feeds(etcd->feeds) ? MAINTAIN_EVERY : IDLE_MAX;
     struct hf_feed *live = etcd->feeds->live;
     struct hf_task *task;
 
-    tell_all(etcd, feed, feed->whole); /* forget those that were cancelled */
-    while (live && feed != live && feed->told >= live->from &&
+    /* This call only frees the requests that were cancelled. */
+    answer_waiting(etcd, feed, feed->ready_count);
+    while (live && feed != live && feed->ready_up_to >= live->from &&
            (task = hf_task_take(&feed->waiting))) {
-        if (!tell(etcd, live, 0, task))
+        if (!try_answer(etcd, live, 0, task))
             hf_task_append(&live->waiting, task);
     }
     if (feed->waiting.first || feed == live)
@@ -638,16 +707,22 @@ static void tend_feed(struct hf_etcd *etcd, struct hf_feed *feed)
         feed_close(etcd, feed);
         return;
     }
-    if (must_yield(etcd, feed) && feed->count == feed->complete)
+    if (must_pause(etcd, feed) && feed->count == feed->complete)
         feed_cancel(etcd, feed);
     else if (feed->id)
-        hf_feed_look_up(etcd, feed); /* if memory had run out */
+        /* Retry lookups that could not be sent for lack of memory. */
+        hf_feed_look_up(etcd, feed);
     else if (etcd->feeds->stream)
         feed_open(etcd, feed);
 }
 
-/* What other programs write raises the revision, and no watch hears of it.
- * Old versions of etcd report progress ahead of the changes. */
+/*
+ * Request a progress notification if a feed with waiting requests lags behind
+ * the newest revision, and return when to check again. Writes of other programs
+ * outside our prefix raise the revision without any event for our watches.
+ * Unsafe versions of etcd are not asked, because they may report progress
+ * before they have sent the changes.
+ */
 static struct hf_time ask_for_progress(struct hf_etcd *etcd)
 {
     struct hf_feeds *feeds = etcd->feeds;
@@ -655,7 +730,8 @@ static struct hf_time ask_for_progress(struct hf_etcd *etcd)
     Hf__WatchProgress progress = HF__WATCH_PROGRESS__INIT;
     Hf__WatchRequest message = HF__WATCH_REQUEST__INIT;
 
-    while (feed && (!feed->waiting.first || feed->heard >= etcd->revision))
+    while (feed &&
+           (!feed->waiting.first || feed->received_up_to >= etcd->revision))
         feed = feed->next;
     if (!feed || !feeds->stream || etcd->allow_unsafe) {
         feeds->ask_at.ns = 0;
@@ -674,19 +750,19 @@ static struct hf_time ask_for_progress(struct hf_etcd *etcd)
     return feeds->ask_at;
 }
 
-struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
+struct hf_time hf_etcd_watch_tick(struct hf_etcd *etcd)
 {
     struct hf_feeds *feeds = start_live(etcd) ? etcd->feeds : NULL;
     struct hf_feed *next;
 
     if (!feeds)
-        return hf_time_add(etcd->now, TEND_EVERY);
+        return hf_time_add(etcd->now, MAINTAIN_EVERY);
     open_stream(etcd);
     if (!feeds->live)
-        feeds->tend_at = hf_time_min(feeds->tend_at, feeds->live_at);
-    if (!hf_time_reached(feeds->tend_at, etcd->now))
-        return hf_time_min(feeds->tend_at, ask_for_progress(etcd));
-    feeds->tend_at = hf_time_add(etcd->now, TEND_EVERY);
+        feeds->maintain_at = hf_time_min(feeds->maintain_at, feeds->live_at);
+    if (!hf_time_reached(feeds->maintain_at, etcd->now))
+        return hf_time_min(feeds->maintain_at, ask_for_progress(etcd));
+    feeds->maintain_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
     if (hf_time_reached(feeds->forget_at, etcd->now)) {
         feeds->forget_at = hf_time_add(etcd->now, FORGET_EVERY);
         hf_table_clear(&feeds->ended_before);
@@ -695,9 +771,9 @@ struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
     }
     for (struct hf_feed *feed = feeds->first; feed; feed = next) {
         next = feed->next;
-        tend_feed(etcd, feed);
+        maintain_feed(etcd, feed);
     }
-    return hf_time_min(feeds->tend_at, ask_for_progress(etcd));
+    return hf_time_min(feeds->maintain_at, ask_for_progress(etcd));
 }
 
 bool hf_etcd_watch_is_behind(const struct hf_etcd *etcd)

@@ -1,21 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers the requests of the kind WATCH, from one stream of etcd. Only for
- * src/store/etcd. */
+/*
+ * Answers WATCH requests from one gRPC watch stream to etcd. Only for
+ * src/store/etcd.
+ */
 #ifndef HF_STORE_ETCD_WATCH_WATCH_H
 #define HF_STORE_ETCD_WATCH_WATCH_H
 
 #include "store/etcd/task.h"
 
-/* Answer a WATCH, or keep it until there is something to tell. */
+/*
+ * Answer a WATCH request, or keep its task until there is a change to report.
+ */
 void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task);
+/*
+ * Handle new messages on the watch stream. If the stream has ended, this frees
+ * its task.
+ */
 void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task);
+/* Handle the answer to an HF_TASK_LOOKUP (see feed.h), and free the task. */
 void hf_etcd_lookup_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* Open the stream again, on a new connection, and end idle watches. */
-struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd);
-/* Are there watches that etcd does not tell anything at the moment? */
+/*
+ * Reopen the stream and its watches if they have ended, and close idle watches.
+ * Returns when to call this function again.
+ */
+struct hf_time hf_etcd_watch_tick(struct hf_etcd *etcd);
+/*
+ * Returns whether there are watches that receive nothing at the moment, because
+ * the stream is not open.
+ */
 bool hf_etcd_watch_is_behind(const struct hf_etcd *etcd);
-/* The store has lost data: what watches were told may not be true. */
+/*
+ * End all WATCH requests as REFUSED (COMPACTED). Call this when the store may
+ * have lost data, because the changes that were reported may no longer be true.
+ */
 void hf_etcd_watch_refuse_all(struct hf_etcd *etcd);
+/* Free all feeds and their waiting tasks when the handle is closed. */
 void hf_etcd_watch_free(struct hf_etcd *etcd);
 
 #endif
