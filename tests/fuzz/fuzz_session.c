@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "store/sqlite/key_cache.h"
 #include "store/sqlite/session.h"
 #include "store/sqlite/sqlite.h"
 #include "tests/fuzz/fuzz.h"

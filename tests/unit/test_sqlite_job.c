@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/sqlite/cgroup.h"
 #include "store/sqlite/session.h"
 #include "tests/unit/sqlite_lab.h"
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "store/sqlite/db.h"
+#include "store/sqlite/record.h"
 #include "tests/unit/sqlite_lab.h"
 
 enum { TTL_MS = 60000, ROUNDS = 120, ROWS_MAX = 6, BYTES_MAX = 6000 };

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/sqlite/shared.h"
+#include "store/sqlite/embedded.h"
 #include "tests/unit/sqlite_lab.h"
 
 enum { TTL_MS = 60000, SLOT_BYTES = 4096 };

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Outstanding requests and their answers, watches among them, and notices. */
+/*
+ * Lists of requests, the completion of answers, watches, and notices. See
+ * answer.h.
+ */
+#include "store/sqlite/answer.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/param.h>
@@ -7,9 +12,14 @@
 #include "base/buf.h"
 #include "store/check.h"
 #include "store/sqlite/db.h"
+#include "store/sqlite/record.h"
 #include "store/sqlite/sqlite.h"
+#include "store/sqlite/txn.h"
 
-/* The answer to a watch ends with the revision that reaches so many changes. */
+/*
+ * The answer to a watch stops after this many changes, but only at the end of a
+ * revision.
+ */
 enum { CHANGES_ENOUGH = 1000 };
 
 void hf_db_append(struct hf_db_list *list, struct hf_store_request *request)
@@ -106,7 +116,9 @@ static bool read_changes(struct hf_db *db, struct hf_store_request *watch,
     struct hf_buf changes = HF_BUF_INIT(SIZE_MAX / 4);
 
     while (hf_db_next_change(db, rows, &change)) {
-        /* Otherwise a reader who continues after the last change never ends. */
+        /* Revisions that are out of order mean a damaged table. Without this
+         * check, a reader that continues after the last change could loop for
+         * ever. */
         if (change.revision < last)
             hf_db_check(db, SQLITE_CORRUPT);
         if (watch->change_count >= CHANGES_ENOUGH && change.revision != last) {
@@ -144,7 +156,9 @@ static bool has_answer(struct hf_db *db, struct hf_store_request *watch)
     }
     if (watch->wake == HF_WAKE_NOT || !db->store.traits.local)
         return read_changes(db, watch, after);
-    /* In a crowd of processes, each would read what all the others did. */
+    /* A waiter that only wants to be woken checks its own key instead of the
+     * history. With many waiting processes, each would otherwise read the
+     * changes of all the others. */
     if (!hf_db_get(db, watch->prefix, &row) ||
         row.record.changed > watch->after)
         return true;

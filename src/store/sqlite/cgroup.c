@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cgroup of a lease's job: identify it, see whether it is empty, kill it.
- */
+/* The cgroup in which the job of a lease runs. See cgroup.h. */
+#include "store/sqlite/cgroup.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -12,11 +13,17 @@
 #define CGROUP2_MAGIC UINT64_C(0x63677270)
 /* The prefix of the cgroups that lockrun creates (job/cgroup.c). */
 #define PREFIX "/holdfast-"
-/* Killed processes exit within a moment unless they hang in the kernel. We hold
- * the store lock while we wait, so others wait too. */
+/*
+ * How long to wait for killed processes. They exit at once unless they hang in
+ * the kernel. The limit is short because the store lock is held meanwhile, so
+ * all other processes wait too.
+ */
 #define KILL_LIMIT hf_span_ms(1000)
 
-/* Path of the parent directory; false if there is none. */
+/*
+ * Write the path of the parent directory to `to`. Returns false if the parent
+ * is the root, or if its path does not fit.
+ */
 static bool parent_of(const char *path, char *to, size_t size)
 {
     const char *slash = strrchr(path, '/');
@@ -78,7 +85,8 @@ static bool says_empty(struct hf_sqlite *sq, int events)
     char text[256];
     ssize_t got = sq->sys->pread(sq->sys, events, text, sizeof(text) - 1, 0);
 
-    /* ENODEV: the cgroup has been removed, and only an empty one can be. */
+    /* ENODEV means that the cgroup has been removed, which is possible only if
+     * it was empty. */
     if (got < 0)
         return got == -ENODEV;
     text[got] = '\0';
@@ -148,7 +156,8 @@ bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,
     if (!may_be_killed(sq, path, job, file->st_uid))
         return true;
     events = open_file(sq, path, "cgroup.events", O_RDONLY);
-    /* Whoever can write the file could have named any job of its owner. */
+    /* Do not kill if other users can write the session file. They could have
+     * entered the cgroup of any job of the file's owner. */
     if (!(file->st_mode & (S_IWGRP | S_IWOTH)))
         fd = open_file(sq, path, "cgroup.kill", O_WRONLY);
     if (fd >= 0) {

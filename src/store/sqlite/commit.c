@@ -1,8 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A commit in shared mode. A process may be killed between any two steps. */
-#include "store/sqlite/session.h"
+/*
+ * The steps of a commit in embedded mode. The process may be killed between any
+ * two of them. "The order of a commit" in docs/internals/sqlite-store.md
+ * explains why that is safe.
+ */
+#include "store/sqlite/commit.h"
 
-/* Before the commit, because holders renew without the store lock. */
+#include "store/sqlite/key_cache.h"
+#include "store/sqlite/lease.h"
+#include "store/sqlite/session.h"
+#include "store/sqlite/store_lock.h"
+#include "store/sqlite/superblock.h"
+#include "store/sqlite/wake.h"
+
+/*
+ * Announce the changes of the open transaction: in the commit record, in the
+ * session files of the affected leases, and to watchers. This must happen
+ * before the commit, because holders renew without the store lock and rely on
+ * these announcements.
+ */
 static void announce(struct hf_sqlite *sq)
 {
     uint64_t revision = sq->db.meta.revision;
@@ -12,7 +28,7 @@ static void announce(struct hf_sqlite *sq)
     sq->commit.committing = 1;
     for (change = sq->db.changes; change; change = change->next) {
         if (change->existed && !change->old_lease)
-            sq->commit.plain = revision;
+            sq->commit.unleased = revision;
     }
     hf_sqlite_write_commit_record(sq);
     for (change = sq->db.changes; change; change = change->next) {
@@ -23,16 +39,20 @@ static void announce(struct hf_sqlite *sq)
                 hf_sqlite_session_announce(sq, leases[i], revision);
         }
     }
-    /* A claim must be committed before the liveness lock moves. */
+    /* Skip the update while this handle is claiming its keys after a recovery.
+     * The claim must be committed before our liveness lock moves to a new
+     * revision, which tells others that we have claimed. */
     if (sq->reclaimed == sq->recovery)
         hf_sqlite_cache_update(sq);
     hf_sqlite_wake(sq);
 }
 
-/* The commit has failed. See what the file says and, if it is unchanged,
- * restore the key caches and the commit record. The revision is never used
- * again. */
-static void undo(struct hf_sqlite *sq, bool was_begun)
+/*
+ * Handle a failed commit. Read the database again and, if it is unchanged,
+ * restore the key caches and the commit record. The revision of the failed
+ * commit is never used again.
+ */
+static void handle_failed_commit(struct hf_sqlite *sq, bool was_begun)
 {
     struct hf_db *db = &sq->db;
     struct hf_error error = db->error;
@@ -44,7 +64,8 @@ static void undo(struct hf_sqlite *sq, bool was_begun)
     is_unchanged = hf_db_begin(db) && hf_db_read_meta(db) && db->has_tables &&
                    db->meta.revision == sq->commit.revision;
     if (is_unchanged) {
-        /* After a claim that failed, the key caches are all that we have. */
+        /* If the failed commit was a claim, keep the key caches: they are the
+         * only record of our keys. */
         if (sq->reclaimed == sq->recovery)
             hf_sqlite_cache_update(sq);
         hf_sqlite_record_commit(sq);
@@ -69,14 +90,16 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
         announce(sq);
     was_begun = hf_db_ok(db);
     if (!hf_db_commit(db))
-        undo(sq, was_begun);
+        handle_failed_commit(sq, was_begun);
     if (!hf_db_ok(db) || !hf_sqlite_check_in_place(sq, true)) {
         for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next)
             own->has_keys |= own->cache.size != 0;
         return false;
     }
-    /* If this fails, the next process sees that the commit is complete. But an
-     * older copy would pass too, so the session files stay. */
+    /* If this write fails, the next process can still see that the commit is
+     * complete. But an older copy of the database would then pass its checks
+     * too, so the session files of ended leases are not deleted in that
+     * case. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;
@@ -85,7 +108,8 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
             if (own->id == change->old_lease || own->id == change->new_lease)
                 own->may_claim = own->has_keys = own->cache.size != 0;
         }
-        /* Once for each lease: its keys follow each other. */
+        /* Handle each ended lease only once, at its last key. The keys of one
+         * lease are adjacent in the list. */
         if (change->kind != HF_DB_LEASE_ENDED ||
             (change->next && change->next->old_lease == change->old_lease))
             continue;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The schema, prepared statements, errors and SQLite transactions. See db.h. */
 #include "store/sqlite/db.h"
 
 #include <errno.h>
@@ -8,8 +9,10 @@
 
 enum {
     FORMAT = 3,
-    PRUNE_ROWS = 1000, /* old changes are deleted by this many at least */
-    /* The integers of struct hf_db_meta, and their first column. */
+    /* Old changes are deleted in batches of at least this many rows. */
+    PRUNE_ROWS = 1000,
+    /* Where the integer members of struct hf_db_meta begin, how many there are,
+     * and which column of the table `store` has the first of them. */
     INTEGERS_AT = offsetof(struct hf_db_meta, epoch_min),
     INTEGERS = (sizeof(struct hf_db_meta) - INTEGERS_AT) / sizeof(uint64_t),
     INTEGERS_COLUMN = 4
@@ -18,7 +21,10 @@ enum {
 #define CLOCK_ORIGIN_S INT64_C(1767225600) /* 2026-01-01T00:00:00Z */
 #define NS_PER_S INT64_C(1000000000)
 
-/* The history begins with the same columns as the records. */
+/*
+ * The table `history` begins with the same columns as `record`, so that one
+ * function can parse the rows of both.
+ */
 static const char schema[] =
     "CREATE TABLE record(key BLOB PRIMARY KEY, value, created, changed,"
     " lease, ttl_ms, checksum, queue) WITHOUT ROWID;"
@@ -42,7 +48,8 @@ uint64_t hf_db_checksum(const void *bytes, size_t size, uint64_t seed)
     for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
         uint64_t word = 0;
 
-        if (size - at >= sizeof(word)) /* one instruction */
+        /* a copy of constant size is one instruction */
+        if (size - at >= sizeof(word))
             memcpy(&word, next + at, sizeof(word));
         else
             memcpy(&word, next + at, size - at);
@@ -105,7 +112,9 @@ bool hf_db_check(struct hf_db *db, int rc)
 
     if (!rc || !hf_db_ok(db))
         return hf_db_ok(db);
-    /* Both keep the number of the last call that failed, however old. */
+    /* Use the saved errno only for I/O errors. Both our VFS and SQLite keep the
+     * errno of the last failed call, which may be unrelated to any other
+     * error. */
     if (rc == SQLITE_IOERR || rc == SQLITE_CANTOPEN)
         errnum = db->io_errno ? db->io_errno : sqlite3_system_errno(db->sqlite);
     if (rc == SQLITE_READONLY && db->read_only)
@@ -119,7 +128,7 @@ bool hf_db_check(struct hf_db *db, int rc)
     case SQLITE_SCHEMA:
     case SQLITE_MISMATCH:
     case SQLITE_CONSTRAINT:
-    case SQLITE_READONLY: /* the header tells SQLite not to write */
+    case SQLITE_READONLY: /* the file's header tells SQLite not to write */
     case SQLITE_ERROR:    /* a table is missing or has other columns */
         db->is_damaged = true;
         return hf_db_fail(db, HF_ERR_DAMAGED, "%s is damaged (%s)", path, why);
@@ -145,7 +154,8 @@ bool hf_db_check(struct hf_db *db, int rc)
 static int bind(sqlite3_stmt *statement, int at,
                 const struct hf_db_value *value)
 {
-    /* An empty value must not become NULL. */
+    /* SQLite would bind a null pointer as NULL, so give an empty value a real
+     * pointer. */
     const char *data = value->bytes.size ? value->bytes.data : "";
     size_t size = value->bytes.size;
     char end[HF_STORE_KEY_BYTES_MAX + 1];
@@ -238,7 +248,8 @@ bool hf_db_connect(struct hf_db *db, const char *vfs)
     }
     sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
     sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, NULL);
-    /* Never prepare a statement again because its parameters have changed. */
+    /* Keep SQLite from preparing a statement again when its parameters
+     * change. */
     sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_ENABLE_QPSG, 1, NULL);
     return true;
 }
@@ -282,7 +293,8 @@ bool hf_db_read_meta(struct hf_db *db)
     db->meta = db->committed = meta;
     if (db->has_tables || (!hf_db_ok(db) && !db->is_damaged))
         return hf_db_ok(db);
-    /* Is the file new, of a newer version, or damaged? */
+    /* There is no valid row in `store`. Find out whether the file is new, was
+     * written by a newer version, or is damaged. */
     db->error.code = HF_ERR_OK;
     db->is_damaged = false;
     format = hf_db_number(db, hf_db_query(db, "PRAGMA user_version", NULL));
@@ -320,13 +332,17 @@ bool hf_db_begin(struct hf_db *db)
     hf_db_rollback(db);
     db->now = db->sys->steady(db->sys);
     db->wall_ms = db->sys->wall(db->sys).ns / 1000000;
-    /* Only lack of memory keeps SQLite from ending a transaction. */
+    /* If a transaction is still open, the rollback has failed, which happens
+     * only for lack of memory. */
     if (!sqlite3_get_autocommit(db->sqlite))
         return hf_db_check(db, SQLITE_NOMEM);
     return hf_db_exec(db, db->read_only ? "BEGIN" : "BEGIN IMMEDIATE");
 }
 
-/* Delete the oldest changes: whole revisions, and many at a time. */
+/*
+ * Delete the oldest rows of the history, down to history_max. Revisions are
+ * always deleted whole.
+ */
 static void prune(struct hf_db *db)
 {
     static const char nth[] =
@@ -350,10 +366,12 @@ bool hf_db_commit(struct hf_db *db)
         write_meta(db);
     if (!hf_db_ok(db))
         return false;
-    /* A statement that has not returned all its rows would keep the lock. */
+    /* Reset all statements, because one that has not returned all its rows
+     * would keep SQLite's lock. */
     for_all_statements(db, sqlite3_reset);
     rc = sqlite3_exec(db->sqlite, "COMMIT", NULL, NULL, NULL);
-    /* Without space, nothing was written completely. */
+    /* A commit that ran out of space has certainly not taken effect. After any
+     * other failure it may have. */
     db->is_unknown = writes && rc && rc != SQLITE_FULL;
     if (!rc)
         db->committed = db->meta;
@@ -363,7 +381,7 @@ bool hf_db_commit(struct hf_db *db)
 void hf_db_rollback(struct hf_db *db)
 {
     for_all_statements(db, sqlite3_reset);
-    /* After some errors SQLite has already done so. */
+    /* After some errors SQLite has already rolled back by itself. */
     if (db->sqlite && !sqlite3_get_autocommit(db->sqlite))
         (void)sqlite3_exec(db->sqlite, "ROLLBACK", NULL, NULL, NULL);
     db->meta = db->committed;

@@ -1,16 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opening and creating the files of a shared store, and whom to trust. Nothing
- * is ever deleted to get past a refusal. */
+/*
+ * Opening and creating the files of an embedded store, with checks of their
+ * owners and modes; see files.h. A file that fails a check is never deleted to
+ * get past it.
+ */
+#include "store/sqlite/files.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "store/sqlite/shared.h"
+#include "store/sqlite/answer.h"
+#include "store/sqlite/embedded.h"
+#include "store/sqlite/journal.h"
 #include "store/sqlite/sqlite.h"
+#include "store/sqlite/store_lock.h"
 
-/* If the user named a store of somebody else, it may be in use. */
+/*
+ * Fail because a file belongs to another user. If the user has named this store
+ * explicitly, it may be in use by its owner, so the message does not advise
+ * removing it.
+ */
 static bool refuse_owner(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)
 {
@@ -22,7 +34,10 @@ static bool refuse_owner(struct hf_sqlite *sq, const char *path,
                                        : NULL);
 }
 
-/* Every member of the group must be able to use it, whatever the umask. */
+/*
+ * Set the mode explicitly, because every member of the group must be able to
+ * use the file, whatever the umask of its creator is.
+ */
 int hf_sqlite_set_mode(struct hf_sqlite *sq, int fd, struct stat *about)
 {
     mode_t mode = sq->group ? 0660 : 0600;
@@ -48,9 +63,10 @@ static bool is_for_group(const struct stat *about)
 }
 
 /*
- * A directory of a group may belong to any member, because only members can
- * create a directory with that group. The exception is a parent directory that
- * everybody may write to and that passes its own group on (setgid).
+ * Returns whether the directory was created by a member of a group that we are
+ * in. Normally only members can create a directory with that group. The
+ * exception is a parent directory that everybody may write to and that passes
+ * its own group on (setgid).
  */
 static bool is_of_member(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)
@@ -68,7 +84,9 @@ static bool is_of_member(struct hf_sqlite *sq, const char *path,
              above.st_gid == gid);
 }
 
-/* Returns -1 if it does not exist, or after an error. With a `mode`, create it.
+/*
+ * Open a directory and check its owner and mode. If it is missing and `mode` is
+ * not 0, create it. Returns -1 if it does not exist, or after an error.
  */
 static int open_directory(struct hf_sqlite *sq, const char *path, int flags,
                           mode_t mode, struct stat *about)
@@ -89,7 +107,7 @@ static int open_directory(struct hf_sqlite *sq, const char *path, int flags,
         fd = -ELOOP;
     if (hf_sqlite_check_call(db, fd, "open", path) &&
         hf_sqlite_check_call(db, sys->fstat(sys, fd, about), "examine", path) &&
-        !sq->trusts) {
+        !sq->skips_owner_checks) {
         if ((about->st_mode & S_IWOTH) && !(about->st_mode & S_ISVTX))
             hf_sqlite_distrust(db, path, about, "is writable by everybody",
                                "use a directory of mode 0700 inside it");
@@ -102,9 +120,10 @@ static int open_directory(struct hf_sqlite *sq, const char *path, int flags,
 }
 
 /*
- * Is this the default store of the directory's owner, whatever path led here?
- * Naming it must not change where its sessions are looked for: living holders
- * would look dead, and dead ones alive.
+ * Returns whether this is the default store of the directory's owner, even if
+ * it was reached by another path. The path must not change where the session
+ * files are looked for. Otherwise living holders would look dead, and dead ones
+ * alive.
  */
 static bool is_default_store(struct hf_sqlite *sq)
 {
@@ -122,10 +141,11 @@ static bool is_default_store(struct hf_sqlite *sq)
 }
 
 /*
- * Sessions of a user's default store are kept in memory, for speed; those of
- * any other store beside it, so that everybody who can use the store can use
- * them, too: the members of its group, and containers that share the volume.
- * /dev/shm exists for every user and survives a logout; /run/user does not.
+ * Choose the session directory, RUN. For a user's default store it is on a file
+ * system in memory, for speed. For any other store it is next to the database,
+ * so that everybody who can use the store can use it too: the members of its
+ * group, and containers that share the volume. /dev/shm is used because it
+ * exists for every user and usually survives a logout, unlike /run/user.
  */
 static void find_run(struct hf_sqlite *sq)
 {
@@ -146,7 +166,7 @@ bool hf_sqlite_open_folder(struct hf_sqlite *sq)
 
     if (sq->paths.is_default)
         sq->folder_fd = open_directory(sq, path, O_NOFOLLOW, 0700, &sq->folder);
-    else if (hf_sqlite_check_path(&sq->db, sq->trusts))
+    else if (hf_sqlite_check_path(&sq->db, sq->skips_owner_checks))
         sq->folder_fd = open_directory(sq, path, 0, 0, &sq->folder);
     if (sq->folder_fd < 0)
         return !sq->db.read_only &&
@@ -181,12 +201,13 @@ static bool check_file(struct hf_sqlite *sq, const char *path,
 {
     const char *why = NULL;
 
-    /* Opening it for writing would have failed with the same error. */
+    /* A read-only open of a directory succeeds. Report the error that an open
+     * for writing would have given. */
     if (S_ISDIR(about->st_mode))
         return hf_sqlite_check_call(&sq->db, -EISDIR, "open", path);
     if (!S_ISREG(about->st_mode))
         why = "is not a regular file";
-    else if (sq->trusts)
+    else if (sq->skips_owner_checks)
         return true;
     else if (about->st_nlink > 1)
         why = "has more than one hard link";
@@ -198,8 +219,10 @@ static bool check_file(struct hf_sqlite *sq, const char *path,
     return !why || hf_sqlite_distrust(&sq->db, path, about, why, NULL);
 }
 
-/* Try without O_CREAT first: in a sticky directory the kernel
- * (protected_regular) does not even let root open another user's file with it.
+/*
+ * Try to open the file without O_CREAT first. In a sticky directory the
+ * kernel's protected_regular setting refuses O_CREAT on another user's file,
+ * even for root.
  */
 int hf_sqlite_open_file(struct hf_sqlite *sq, int dir, const char *name,
                         enum hf_sqlite_how how, struct stat *about)
@@ -222,7 +245,8 @@ int hf_sqlite_open_file(struct hf_sqlite *sq, int dir, const char *name,
         fd = sys->open(sys, dir, name, flags | O_CREAT | O_EXCL,
                        sq->group ? 0660 : 0600);
         is_new = fd >= 0;
-        if (fd == -EEXIST && how != HF_SQLITE_NEW) /* somebody was faster */
+        /* another process has just created it */
+        if (fd == -EEXIST && how != HF_SQLITE_NEW)
             fd = sys->open(sys, dir, name, flags, 0);
     }
     if (fd == -ENOENT && !creates)
@@ -242,9 +266,11 @@ int hf_sqlite_open_file(struct hf_sqlite *sq, int dir, const char *name,
 
 /* ---- quarantine ---- */
 
-/* Copy the file and empty it, rather than rename it: the store lock stays
- * valid, and it works in a sticky directory even if another member owns the
- * file. */
+/*
+ * Copy the database to the file `name`, and empty the original. Unlike a
+ * rename, this keeps the store lock valid, and works in a sticky directory even
+ * if another group member owns the file.
+ */
 static bool move_contents(struct hf_sqlite *sq, const char *name)
 {
     int fd = hf_sqlite_open_file(sq, sq->folder_fd, name, HF_SQLITE_NEW, NULL);
@@ -286,7 +312,7 @@ void hf_sqlite_quarantine(struct hf_sqlite *sq, const char *why,
     for (int i = 1; !sys->lstat(sys, sq->folder_fd, name, &about); i++)
         snprintf(name + size, sizeof(name) - size, "-%d", i);
     is_copied = move_contents(sq, name);
-    if (!is_copied) /* there may be no room for a copy */
+    if (!is_copied) /* there may have been no space for a copy */
         got = sys->rename(sys, sq->folder_fd, sq->paths.name, sq->folder_fd,
                           name);
     if (got) {
@@ -301,7 +327,7 @@ void hf_sqlite_quarantine(struct hf_sqlite *sq, const char *why,
                  sq->db.path, what, sq->paths.folder, name);
     sq->has_quarantined = true;
     (void)hf_sqlite_invalidate_journal(sq);
-    /* Our lock is on the renamed file now. */
+    /* After a rename our lock is on the quarantined file, so start again. */
     if (!is_copied)
         hf_sqlite_detach(sq);
 }

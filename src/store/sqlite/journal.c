@@ -1,19 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "store/sqlite/journal.h"
+
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/sqlite/shared.h"
+#include "store/sqlite/embedded.h"
+#include "store/sqlite/files.h"
 
 /*
- * SQLite's rollback journal, as described in its file format documentation: a
- * header, padded to a sector, then for each page its number, its old contents
- * and a checksum. Numbers are big-endian.
+ * Checks SQLite's rollback journal before SQLite uses it; see journal.h. The
+ * format is in SQLite's documentation: a header, padded to a sector, and then
+ * for each page its number, its old contents and a checksum. Numbers are
+ * big-endian.
  */
 enum {
     HEADER_BYTES = 28,
     PAGE_MAX = 65536,
-    JOURNAL_ROOM = 98304, /* for two dozen pages */
-    COUNTER_AT = 24       /* in the first page; each commit increments it */
+    JOURNAL_ROOM = 98304, /* bytes reserved, enough for two dozen pages */
+    /* The offset of the change counter in the database's first page. Each
+     * commit increments that counter. */
+    COUNTER_AT = 24
 };
 
 static const uint8_t magic[8] = {0xd9, 0xd5, 0x05, 0xf9,
@@ -21,12 +27,12 @@ static const uint8_t magic[8] = {0xd9, 0xd5, 0x05, 0xf9,
 
 struct header {
     uint32_t nonce;
-    uint32_t pages; /* size of the database before the transaction */
+    uint32_t pages; /* the database's size in pages before the transaction */
     uint32_t sector;
     uint32_t page_size;
 };
 
-static uint32_t number(const uint8_t *bytes)
+static uint32_t read_be32(const uint8_t *bytes)
 {
     return (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 |
            (uint32_t)bytes[2] << 8 | bytes[3];
@@ -35,10 +41,10 @@ static uint32_t number(const uint8_t *bytes)
 static bool parse_header(const uint8_t bytes[HEADER_BYTES],
                          struct header *header)
 {
-    header->nonce = number(bytes + 12);
-    header->pages = number(bytes + 16);
-    header->sector = number(bytes + 20);
-    header->page_size = number(bytes + 24);
+    header->nonce = read_be32(bytes + 12);
+    header->pages = read_be32(bytes + 16);
+    header->sector = read_be32(bytes + 20);
+    header->page_size = read_be32(bytes + 24);
     return !memcmp(bytes, magic, sizeof(magic)) && header->sector >= 32 &&
            header->sector <= PAGE_MAX && header->page_size >= 512 &&
            header->page_size <= PAGE_MAX;
@@ -54,9 +60,10 @@ static uint32_t page_sum(const struct header *header, const uint8_t *page)
 }
 
 /*
- * Find the database's change counter from before the transaction, in the copy
- * of its first page. False if the journal does not have that page; then nothing
- * of the transaction can have reached the database.
+ * Find the database's change counter from before the transaction, in the
+ * journal's copy of the first page. Returns false if the journal does not have
+ * that page. Nothing of the transaction can have reached the database in that
+ * case.
  */
 static bool find_counter(struct hf_sqlite *sq, int fd,
                          const struct header *header, uint32_t *counter)
@@ -70,37 +77,45 @@ static bool find_counter(struct hf_sqlite *sq, int fd,
         ssize_t got = sq->sys->pread(sq->sys, fd, record, size, at);
 
         if (got < (ssize_t)size ||
-            number(record + size - 4) != page_sum(header, record + 4))
+            read_be32(record + size - 4) != page_sum(header, record + 4))
             break;
-        found = number(record) == 1;
+        found = read_be32(record) == 1;
         at += (off_t)size;
     }
     if (found)
-        *counter = number(record + 4 + COUNTER_AT);
+        *counter = read_be32(record + 4 + COUNTER_AT);
     free(record);
     return found;
 }
 
-/* Does the journal belong to the last transaction of this database file? */
-static bool belongs(struct hf_sqlite *sq, int fd, const struct header *header)
+/*
+ * Returns whether the journal belongs to the last transaction of this database
+ * file.
+ */
+static bool belongs_to_database(struct hf_sqlite *sq, int fd,
+                                const struct header *header)
 {
     uint8_t bytes[4];
     uint32_t before = 0;
     uint32_t present;
 
-    /* The transaction created the database: rolling back empties it again. */
+    /* The transaction created the database, so rolling it back just empties the
+     * file again. */
     if (header->pages == 0)
         return true;
     if (!find_counter(sq, fd, header, &before) ||
         sq->sys->pread(sq->sys, sq->db_file.fd, bytes, sizeof(bytes),
                        COUNTER_AT) != (ssize_t)sizeof(bytes))
         return false;
-    present = number(bytes);
+    present = read_be32(bytes);
     return present == before || present == before + 1;
 }
 
-/* Reserve space, so that a release works when the disk is full. If that fails
- * now, the journal grows when it must. */
+/*
+ * Open the journal. If it is new, reserve space in it, so that a lock can still
+ * be released when the disk is full. If the reservation fails, the journal
+ * simply grows when it has to.
+ */
 static void open_journal(struct hf_sqlite *sq)
 {
     static const uint8_t zeros[JOURNAL_ROOM];
@@ -135,8 +150,8 @@ bool hf_sqlite_check_journal(struct hf_sqlite *sq)
         open_journal(sq);
     if (sq->journal_fd >= 0)
         got = sq->sys->pread(sq->sys, sq->journal_fd, bytes, sizeof(bytes), 0);
-    sq->journal_is_hot =
-        parse_header(bytes, &header) && belongs(sq, sq->journal_fd, &header);
+    sq->journal_is_hot = parse_header(bytes, &header) &&
+                         belongs_to_database(sq, sq->journal_fd, &header);
     if (bytes[0] && !sq->journal_is_hot && !sq->db.read_only)
         got = hf_sqlite_invalidate_journal(sq);
     return hf_sqlite_check_call(&sq->db, got, "use the journal of",

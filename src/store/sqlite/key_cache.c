@@ -1,11 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A renewal reads from the key cache, and after a loss keys are claimed from
- * it. */
+/*
+ * Key caches; see key_cache.h. A renewal reads its keys from the cache, and
+ * after a loss of data the keys are written back to the database from the
+ * cache.
+ */
+#include "store/sqlite/key_cache.h"
+
 #include <sys/param.h>
 
+#include "store/sqlite/answer.h"
+#include "store/sqlite/liveness_lock.h"
+#include "store/sqlite/record.h"
 #include "store/sqlite/session.h"
+#include "store/sqlite/store_lock.h"
+#include "store/sqlite/txn.h"
 
-/* The key and the value follow. */
+/* The header of one record in a cache. The key and the value follow it. */
 struct entry {
     uint64_t created;
     uint64_t changed;
@@ -59,7 +69,7 @@ bool hf_sqlite_cache_find(const struct hf_buf *cache, struct hf_bytes key,
 
 /* ---- filling ---- */
 
-static void update(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
+static void update_cache_of(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
 {
     sqlite3_stmt *rows = hf_db_keys_of(&sq->db, own->id);
     struct hf_bytes old = {own->cache.data, own->cache.size};
@@ -85,7 +95,7 @@ bool hf_sqlite_cache_update(struct hf_sqlite *sq)
 
     sq->cached = 0;
     for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
-        update(sq, own);
+        update_cache_of(sq, own);
         if (own->cache.size)
             ttl_ms = MAX(ttl_ms, own->ttl_ms);
     }
@@ -105,18 +115,22 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
 {
     uint64_t before = sq->liveness;
 
-    /* Without keys our leases are known to nobody else. But a commit that has
-     * failed may have emptied the cache, and left the keys. */
+    /* Nothing has to be refreshed if the caches are current, or if our leases
+     * have no keys, because other processes then do not know them. But after a
+     * failed commit (`cached` is 0) the caches may be empty although the keys
+     * still exist. */
     if ((!before && (sq->cached || !sq->leases)) ||
         sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);
-    /* Whoever recovers the store meanwhile may miss the new liveness lock. */
+    /* If our liveness lock has changed, check that the database file was not
+     * replaced. A process that recovers the store at this moment may have
+     * missed the new lock. */
     return hf_sqlite_cache_update(sq) &&
            (sq->liveness == before || hf_sqlite_check_in_place(sq, false));
 }
 
-void hf_sqlite_cache_plain(struct hf_sqlite *sq,
-                           const struct hf_store_request *request)
+void hf_sqlite_cache_unleased(struct hf_sqlite *sq,
+                              const struct hf_store_request *request)
 {
     for (size_t i = 0; i < request->branch_count; i++) {
         const struct hf_branch *branch = &request->branches[i];
@@ -127,9 +141,9 @@ void hf_sqlite_cache_plain(struct hf_sqlite *sq,
             const struct hf_record *record = branch->results[j].records;
 
             if (side[j].kind == HF_DO_GET && record && !record->lease) {
-                hf_buf_reset(&sq->plain);
-                hf_sqlite_cache_add(&sq->plain, record);
-                sq->plain_at = sq->commit.plain;
+                hf_buf_reset(&sq->unleased);
+                hf_sqlite_cache_add(&sq->unleased, record);
+                sq->unleased_at = sq->commit.unleased;
             }
         }
     }
@@ -147,8 +161,8 @@ bool hf_sqlite_cache_is_valid(struct hf_sqlite *sq,
            session.changed <= sq->cached;
 }
 
-static bool look_up(struct hf_sqlite *sq, struct hf_bytes key,
-                    struct hf_record *record)
+static bool find_cached(struct hf_sqlite *sq, struct hf_bytes key,
+                        struct hf_record *record)
 {
     for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
         if (hf_sqlite_cache_find(&own->cache, key, record)) {
@@ -156,12 +170,14 @@ static bool look_up(struct hf_sqlite *sq, struct hf_bytes key,
             return hf_sqlite_cache_is_valid(sq, own);
         }
     }
-    return sq->plain_at == sq->commit.plain &&
-           hf_sqlite_cache_find(&sq->plain, key, record);
+    return sq->unleased_at == sq->commit.unleased &&
+           hf_sqlite_cache_find(&sq->unleased, key, record);
 }
 
-/* After a renewal the core reads the epoch and the keys of the lease, and that
- * must not wait for the store lock either. */
+/*
+ * After a renewal the core reads the epoch and the keys of the lease. Like the
+ * renewal itself, that read must not wait for the store lock.
+ */
 bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
                              struct hf_store_request *request)
 {
@@ -176,7 +192,7 @@ bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
     results = hf_store_alloc(request, branch->then_count * sizeof(*results));
     for (size_t i = 0; i < branch->then_count; i++) {
         if (!results || branch->then[i].kind != HF_DO_GET ||
-            !look_up(sq, branch->then[i].key, &record))
+            !find_cached(sq, branch->then[i].key, &record))
             return false;
         hf_db_result(&sq->db, request, &record, &results[i]);
     }
@@ -185,8 +201,11 @@ bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
     return true;
 }
 
-/* Nobody claims after his expiry, for others may have been granted what
- * conflicts with his keys. Of two claims to a key the later revision wins. */
+/*
+ * An expired lease claims nothing, because other processes may have been
+ * granted locks that conflict with its keys. If two leases claim the same key,
+ * the record with the later revision wins.
+ */
 void hf_sqlite_claim(struct hf_sqlite *sq, const struct hf_sqlite_lease *lease)
 {
     struct hf_db *db = &sq->db;

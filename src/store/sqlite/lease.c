@@ -1,11 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases in shared mode. Their keys are in the database, and their expiry is in
- * their session file, so that granting and renewing cost no commit. */
+/*
+ * Leases in embedded mode; see lease.h. The keys of a lease are in the
+ * database, but its expiry is in its session file. So granting and renewing a
+ * lease cost no commit.
+ */
+#include "store/sqlite/lease.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/sqlite/answer.h"
+#include "store/sqlite/commit.h"
+#include "store/sqlite/files.h"
+#include "store/sqlite/key_cache.h"
+#include "store/sqlite/liveness_lock.h"
+#include "store/sqlite/record.h"
 #include "store/sqlite/session.h"
+#include "store/sqlite/store_lock.h"
+#include "store/sqlite/superblock.h"
+#include "store/sqlite/txn.h"
 
 static struct hf_time from_now(struct hf_sqlite *sq, int64_t ttl_ms)
 {
@@ -22,7 +36,7 @@ struct hf_sqlite_lease *hf_sqlite_own_lease(struct hf_sqlite *sq,
     return own;
 }
 
-void hf_sqlite_forget(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
+void hf_sqlite_forget_lease(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
 {
     struct hf_sqlite_lease **link = &sq->leases;
 
@@ -38,7 +52,10 @@ void hf_sqlite_forget(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
         hf_sqlite_liveness_unlock(sq);
 }
 
-/* Our lease has no keys any more. Was it removed, or were they only deleted? */
+/*
+ * For a lease of ours that no longer has keys: returns whether the lease itself
+ * was removed, rather than just its keys deleted.
+ */
 static bool was_ended(struct hf_sqlite *sq, const struct hf_sqlite_lease *own)
 {
     static const char sql[] =
@@ -46,7 +63,8 @@ static bool was_ended(struct hf_sqlite *sq, const struct hf_sqlite_lease *own)
     struct hf_sqlite_session session;
 
     (void)hf_sqlite_session_read(sq->sys, own->fd, &session);
-    /* The file may have been deleted before that. */
+    /* Also search the history, because our session file may have been deleted
+     * before it could be marked as ended. */
     return session.changed == HF_SQLITE_ENDED ||
            hf_db_number(&sq->db, HF_QUERY(&sq->db, sql, HF_INT(own->id),
                                           HF_INT(HF_DB_LEASE_ENDED)));
@@ -65,8 +83,12 @@ int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id)
 
 /* ---- without the store lock ---- */
 
-/* Take the lock once, which recovers whatever needs it. The superblock has the
- * longest TTL, rounded up, because each write is synced. */
+/*
+ * Prepare the store for a grant. Taking the store lock once performs any
+ * recovery that is needed. If `ttl_ms` exceeds the longest TTL in the
+ * superblock, raise that value. It rises in large steps, because each write of
+ * the superblock is synced.
+ */
 static bool prepare_grant(struct hf_sqlite *sq, int64_t ttl_ms)
 {
     if (hf_sqlite_lock(sq) && ttl_ms > sq->super.ttl_max_ms) {
@@ -93,7 +115,8 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
                                     .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
-    /* With the first lease, there is nothing to claim. */
+    /* This is the first lease of the handle, so there are no keys to claim. The
+     * call only marks the last recovery as handled. */
     if (!sq->leases && sq->reclaimed != sq->recovery)
         hf_sqlite_reclaim(sq);
     sq->leases = own;
@@ -104,7 +127,7 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
         hf_db_check(&sq->db, SQLITE_NOMEM);
     }
     if (!hf_sqlite_session_create(sq, own)) {
-        hf_sqlite_forget(sq, own);
+        hf_sqlite_forget_lease(sq, own);
         return false;
     }
     request->lease = own->id;
@@ -113,12 +136,13 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
     return true;
 }
 
-static void grant(struct hf_sqlite *sq, struct hf_store_request *request)
+static void grant_lease(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     if (sq->is_attached && request->ttl_ms <= sq->super.ttl_max_ms &&
         add_lease(sq, request))
         return;
-    /* The session directory may have been removed. */
+    /* Try again after taking the store lock, which repairs the store. For
+     * example, the session directory may have been removed. */
     hf_db_clear_error(&sq->db);
     if (prepare_grant(sq, request->ttl_ms))
         add_lease(sq, request);
@@ -141,7 +165,10 @@ static void set_phase(struct hf_sqlite *sq,
     hf_sqlite_session_phase(sq, own);
 }
 
-/* Once an hour, so that no cleaner of old files removes them. */
+/*
+ * Update the timestamps of the store's files once an hour, so that cleaners
+ * such as systemd-tmpfiles do not remove them.
+ */
 static void touch_files(struct hf_sqlite *sq)
 {
     if (sq->written_s > sq->sys->wall(sq->sys).ns / 1000000000 - 3600)
@@ -154,9 +181,11 @@ static void touch_files(struct hf_sqlite *sq)
 }
 
 /*
- * We write the expiry and then read the clock; whoever wants our keys reads the
- * clock and then the expiry. So if the old expiry has not passed yet, nobody
- * can act on it any more.
+ * Renew a lease of ours without the store lock. Returns false if the lock is
+ * needed. We write the new expiry and then read the clock, while a process that
+ * wants our keys reads the clock and then the expiry. So if the old expiry has
+ * not passed after our write, no process can take the keys because of the old
+ * expiry.
  */
 static bool renew_unlocked(struct hf_sqlite *sq,
                            struct hf_store_request *request,
@@ -191,12 +220,13 @@ bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
         if (!own || own->has_keys || !sq->is_attached ||
             !hf_db_is_expected(&sq->db, request))
             return false;
-        /* A lease without keys is known to nobody else. */
+        /* A lease without keys needs no lock, because no other process knows
+         * it. */
         hf_sqlite_session_unlink(sq, own->id);
-        hf_sqlite_forget(sq, own);
+        hf_sqlite_forget_lease(sq, own);
     } else if (!sq->is_attached || hf_db_is_expected(&sq->db, request)) {
         if (request->kind == HF_STORE_LEASE_GRANT)
-            grant(sq, request);
+            grant_lease(sq, request);
         else if (own)
             set_phase(sq, request, own);
         else
@@ -207,9 +237,11 @@ bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
 
 /* ---- with the store lock ---- */
 
-/* Our lease exists. Note whether it has keys, and replace a file that was lost.
+/*
+ * For a lease of ours that still exists: note whether it has keys, and create
+ * its session file again if the file was lost.
  */
-static void restore(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
+static void restore_own_lease(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
 {
     bool has_keys = hf_db_stored_ttl_ms(&sq->db, own->id) != 0;
     struct hf_sqlite_session session;
@@ -218,19 +250,21 @@ static void restore(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
         return;
     own->may_claim = own->has_keys = has_keys;
     if (!hf_sqlite_session_is_intact(sq, own, &session)) {
-        sq->cached = 0; /* nobody could tell us about changes */
+        /* Without the file we may have missed announcements of changes. */
+        sq->cached = 0;
         hf_sqlite_session_create(sq, own);
     }
 }
 
-static void renew(struct hf_sqlite *sq, const struct hf_store_request *request,
-                  struct hf_sqlite_lease *own)
+static void renew_locked(struct hf_sqlite *sq,
+                         const struct hf_store_request *request,
+                         struct hf_sqlite_lease *own)
 {
     struct hf_time expires = from_now(sq, request->ttl_ms);
     int fd;
 
     if (own) {
-        restore(sq, own);
+        restore_own_lease(sq, own);
         if (hf_sqlite_cache_refresh(sq) &&
             hf_sqlite_session_renew(sq, own->fd, own->ttl_ms, expires) &&
             hf_sqlite_check_in_place(sq, true))
@@ -238,23 +272,27 @@ static void renew(struct hf_sqlite *sq, const struct hf_store_request *request,
         touch_files(sq);
         return;
     }
-    /* Without a file, the TTL counts from when somebody wants the keys. */
+    /* The lease belongs to another handle. If its session file is missing,
+     * there is nothing to write: the TTL then counts from the moment when a
+     * process wants its keys. */
     fd = hf_sqlite_session_open(sq, request->lease, HF_SQLITE_IF_THERE);
     if (fd >= 0)
         hf_sqlite_session_renew(sq, fd, request->ttl_ms, expires);
     hf_sqlite_close_fd(sq->sys, &fd);
 }
 
-static void show(struct hf_sqlite *sq, struct hf_store_request *request)
+static void show_lease(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     struct hf_sqlite_evidence found;
 
-    hf_sqlite_session_prove(sq, request->lease, &found);
+    hf_sqlite_session_examine_lease(sq, request->lease, &found);
     request->remaining_ms =
         found.expires.ns
             ? hf_span_to_ms_up(hf_time_since(found.expires, from_now(sq, 0)))
             : request->ttl_ms;
-    /* A reader cannot remove the leases of an earlier boot. */
+    /* After a reboot, report a lease without a session file as dead. A
+     * read-only handle still sees such leases, because it cannot remove
+     * them. */
     request->proof = !found.exists && hf_sqlite_was_rebooted(sq) ? HF_PROOF_DEAD
                                                                  : found.proof;
     if (found.is_valid) {
@@ -283,15 +321,18 @@ void hf_sqlite_lease_locked(struct hf_sqlite *sq,
             hf_sqlite_session_unlink(sq, own->id);
         }
         if (own && hf_db_ok(&sq->db))
-            hf_sqlite_forget(sq, own);
+            hf_sqlite_forget_lease(sq, own);
     } else if (ttl_ms && request->kind == HF_STORE_LEASE_RENEW) {
-        renew(sq, request, own);
+        renew_locked(sq, request, own);
     } else if (ttl_ms) {
-        show(sq, request);
+        show_lease(sq, request);
     }
 }
 
-/* The file of a lease is lost, and with it the last renewal: wait a whole TTL.
+/*
+ * Create a placeholder for the lost session file of another process. The time
+ * of its last renewal was lost with the file, so the placeholder expires a
+ * whole TTL from now.
  */
 static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
 {
@@ -306,8 +347,11 @@ static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
     hf_sqlite_close_fd(sq->sys, &lease.fd);
 }
 
-/* Stop at the first key that stays: a prefix is not absent then, whatever
- * follows. With a thousand waiters this saves a thousand checks. */
+/*
+ * The loop stops at the first key that stays. The prefix is then not absent,
+ * whatever the other keys are. With a thousand waiters this saves a thousand
+ * checks.
+ */
 hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
                                    const struct hf_condition *condition)
 {
@@ -317,19 +361,20 @@ hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
 
     while (hf_db_find(db, condition, &row) && row.record.lease &&
            !hf_sqlite_own_lease(sq, row.record.lease)) {
-        hf_sqlite_session_prove(sq, row.record.lease, &found);
+        hf_sqlite_session_examine_lease(sq, row.record.lease, &found);
         if (!found.expires.ns) {
             add_placeholder(sq, &row);
             break;
         }
-        /* `now` was read before the expiry, see renew_unlocked. */
+        /* db->now was read before the expiry, which is the order that
+         * renew_unlocked relies on. */
         if (found.proof != HF_PROOF_DEAD &&
             !hf_time_reached(found.expires, db->now))
             break;
         if (!hf_sqlite_session_stop(sq, &found))
             return row.record.lease;
         hf_db_remove_lease(db, row.record.lease);
-        if (!db->revision) /* the index does not have this key */
+        if (!db->revision) /* nothing was deleted, so the index is damaged */
             hf_db_check(db, SQLITE_CORRUPT);
     }
     return 0;
@@ -339,16 +384,18 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
 {
     struct hf_db *db = &sq->db;
 
-    hf_buf_reset(&sq->plain);
+    hf_buf_reset(&sq->unleased);
     sq->liveness_is_old = true;
     for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
-        /* In a grace period its keys may come from an older session file. */
+        /* Claim our keys if the database lacks them. During a grace period
+         * claim them in any case, because the keys in the database may come
+         * from an outdated session file. */
         if (hf_db_stored_ttl_ms(db, own->id) ? db->meta.grace_until > db->now.ns
                                              : own->may_claim)
             hf_sqlite_claim(sq, own);
-        restore(sq, own);
+        restore_own_lease(sq, own);
     }
     db->skips_history = false;
     if (db->changes && hf_sqlite_commit(sq))

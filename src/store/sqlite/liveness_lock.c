@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A handle whose leases have keys locks two bytes of the store's directory, and
- * of the directory above. Their offsets are the revision that the handle relies
- * on and its longest TTL. All users and containers see them, whatever happens
- * to the files.
+ * Liveness locks; see liveness_lock.h. A handle whose leases have keys holds
+ * read locks on two bytes of the store's directory, and on two bytes of its
+ * parent. One offset encodes the revision that the handle relies on, and the
+ * other its longest TTL. All users and containers see these locks, whatever
+ * happens to the files.
  */
+#include "store/sqlite/liveness_lock.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,13 +17,16 @@
 #include <unistd.h>
 
 #include "base/proc.h"
-#include "store/sqlite/shared.h"
+#include "store/sqlite/embedded.h"
 
 enum level { FOLDER, PARENT };
 
-/* TTLs have the offsets that revisions never reach. */
+/* The offsets for TTLs begin above the highest possible revision. */
 #define TTL_AT HF_DB_REVISION_END
-/* Usually everybody can lock the parent, so less is believed there. */
+/*
+ * The longest TTL that a lock can show. The limit is lower for the parent
+ * directory, because usually every user can lock it.
+ */
 static const uint64_t ttl_max_ms[] = {[FOLDER] = 86400000, [PARENT] = 3600000};
 
 static int open_level(struct hf_sqlite *sq, enum level level)
@@ -29,7 +35,10 @@ static int open_level(struct hf_sqlite *sq, enum level level)
                          O_RDONLY | O_DIRECTORY, 0);
 }
 
-/* Stores may share a directory: the name selects one of 32768 ranges. */
+/*
+ * Return the first offset of this store's locks. Several stores may share a
+ * directory, so a hash of the store's name selects one of 32768 ranges.
+ */
 static uint64_t base_of(const struct hf_sqlite *sq, enum level level)
 {
     const char *name = sq->paths.name;
@@ -47,7 +56,10 @@ static int lock_byte(int fd, uint64_t at)
     return fcntl(fd, F_OFD_SETLK, &lock) ? -errno : 0;
 }
 
-/* Returns the descriptor that has the locks, or -errno. */
+/*
+ * Lock both bytes in one directory. Returns the descriptor that holds the
+ * locks, or -errno.
+ */
 static int lock_level(struct hf_sqlite *sq, enum level level, uint64_t revision,
                       uint64_t ttl_ms)
 {
@@ -75,7 +87,8 @@ bool hf_sqlite_liveness_lock(struct hf_sqlite *sq, uint64_t revision,
 
     if (folder < 0)
         return hf_sqlite_check_call(&sq->db, folder, "lock", sq->paths.folder);
-    /* We may not be allowed to read it. */
+    /* A failure here is ignored, because we may not be allowed to read the
+     * parent. */
     parent = lock_level(sq, PARENT, revision, (uint64_t)ttl_ms);
     hf_sqlite_liveness_unlock(sq);
     sq->liveness_fds[FOLDER] = folder;
@@ -93,11 +106,14 @@ void hf_sqlite_liveness_unlock(struct hf_sqlite *sq)
     sq->liveness = 0;
 }
 
-/* The highest n, 0 < n < end, for which byte at + n is locked; 0: none. The
- * kernel only tells whether a range has any lock, so bisect. What it does not
- * answer counts as locked. */
-static uint64_t highest(struct hf_sqlite *sq, enum level level, uint64_t at,
-                        uint64_t end)
+/*
+ * Return the highest n, with 0 < n < end, for which the byte at + n is locked,
+ * or 0 if there is none. The kernel only tells whether a range contains any
+ * lock, so this is a binary search. If a query fails, its range counts as
+ * locked.
+ */
+static uint64_t highest_locked(struct hf_sqlite *sq, enum level level,
+                               uint64_t at, uint64_t end)
 {
     int fd = level == PARENT ? open_level(sq, PARENT) : sq->folder_fd;
     uint64_t low = 0;
@@ -121,33 +137,37 @@ static uint64_t highest(struct hf_sqlite *sq, enum level level, uint64_t at,
 
 uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above, uint64_t end)
 {
-    uint64_t folder = highest(sq, FOLDER, 0, end);
-    uint64_t parent = above ? highest(sq, PARENT, 0, end) : 0;
+    uint64_t folder = highest_locked(sq, FOLDER, 0, end);
+    uint64_t parent = above ? highest_locked(sq, PARENT, 0, end) : 0;
 
     return folder > parent ? folder : parent;
 }
 
-/* ---- liveness locks of strangers ---- */
+/* ---- ignoring the locks of other users ---- */
 
 /* The inode number of the PID namespace in which all processes are visible. */
 #define INITIAL_PID_NAMESPACE 0xeffffffcU
 
-/* A search for the highest n < end for which our user locks byte at + n. */
+/*
+ * The state of a search in /proc for the highest n < end for which a process of
+ * our user has locked the byte at + n.
+ */
 struct search {
     uint64_t at;
     uint64_t end;
-    uint64_t most; /* the highest that anybody locks */
-    ino_t ino;     /* of the directory */
+    uint64_t most; /* the highest n that any process has locked */
+    ino_t ino;     /* the inode number of the locked directory */
     uint64_t found;
-    long pid; /* that is being examined; 0: none yet */
+    long pid; /* the process being examined, or 0 before the first */
 };
 
 /*
- * What we cannot examine may have the liveness lock, unless it is gone. But
- * most machines have processes that are closed even to their user (ssh-agent,
- * or init), so those are judged by their name.
+ * Handle an error while examining a process. Unless the process is gone, it may
+ * hold the highest lock, so that lock is believed. But most machines have
+ * processes that even their own user cannot examine, such as ssh-agent. So
+ * after EACCES a process counts only if its name contains "lockrun".
  */
-static void not_examined(struct search *search, int errnum)
+static void handle_search_error(struct search *search, int errnum)
 {
     struct hf_proc_about about;
 
@@ -158,7 +178,10 @@ static void not_examined(struct search *search, int errnum)
         search->found = search->most;
 }
 
-/* The next entry of a directory in /proc that is a number; -1: stop. */
+/*
+ * Return the next numeric entry of a directory in /proc, or -1 if there is none
+ * or the search is finished.
+ */
 static long next_number(struct search *search, DIR *folder)
 {
     while (search->found < search->most) {
@@ -167,7 +190,7 @@ static long next_number(struct search *search, DIR *folder)
         errno = 0;
         entry = readdir(folder);
         if (!entry) {
-            not_examined(search, errno);
+            handle_search_error(search, errno);
             break;
         }
         if (entry->d_name[0] >= '0' && entry->d_name[0] <= '9')
@@ -195,15 +218,18 @@ static void search_descriptor(struct search *search, long pid, long fd)
     snprintf(path, sizeof(path), "/proc/%ld/fdinfo/%ld", pid, fd);
     got = hf_proc_read(path, text, sizeof(text));
     if (got < 0) {
-        not_examined(search, (int)-got);
+        handle_search_error(search, (int)-got);
         return;
     }
-    /* A stranger can let a setuid program inherit a descriptor. */
+    /* Ignore descriptors without O_CLOEXEC, which ours always have. Another
+     * user could let a setuid program of our user inherit a locked
+     * descriptor. */
     next = strstr(text, "flags:");
     if (!next || !(strtoul(next + strlen("flags:"), NULL, 8) & O_CLOEXEC))
         return;
-    /* "lock: N: OFDLCK ADVISORY READ -1 MAJOR:MINOR:INODE START END". On
-     * overlayfs INODE may differ from what stat(2) says. */
+    /* The lines have the form "lock: N: OFDLCK ADVISORY READ -1
+     * MAJOR:MINOR:INODE START END". INODE is not used, because on overlayfs it
+     * may differ from what stat(2) reports. */
     while ((next = strstr(next + 1, "OFDLCK "))) {
         const char *last = memrchr(next, ' ', strcspn(next, "\n"));
         uint64_t n = last ? strtoull(last, NULL, 10) - search->at : 0;
@@ -228,7 +254,7 @@ static void search_process(struct search *search, long pid)
     snprintf(path, sizeof(path), "/proc/%ld/fdinfo", pid);
     folder = opendir(path);
     if (!folder) {
-        not_examined(search, errno);
+        handle_search_error(search, errno);
         return;
     }
     while ((fd = next_number(search, folder)) >= 0)
@@ -237,16 +263,17 @@ static void search_process(struct search *search, long pid)
 }
 
 /*
- * Whoever can read a directory can lock it, and a lock does not tell whose it
- * is. But a private store has one user. So a liveness lock is a stranger's if
- * we can see all processes of that user, and none has it.
+ * Like highest_locked, but ignore locks that are known to belong to other
+ * users. Anybody who can read a directory can lock it, and a lock does not show
+ * its owner. But a private store has only one user. So if we can see all
+ * processes of that user and none of them holds a lock, the lock is not ours.
  */
 static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
                                 uint64_t at, uint64_t end)
 {
     struct search search = {.at = base_of(sq, level) + at,
                             .end = end,
-                            .most = highest(sq, level, at, end)};
+                            .most = highest_locked(sq, level, at, end)};
     struct stat about;
     DIR *folder;
 
@@ -260,8 +287,8 @@ static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
     folder = opendir("/proc");
     if (!folder)
         return search.most;
-    /* Twice, because a liveness lock may move to another descriptor meanwhile.
-     */
+    /* Search twice, because a liveness lock may move to another descriptor
+     * during the search. */
     for (int round = 0; round < 2; round++) {
         long pid;
 

@@ -1,16 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Owner mode: leases in memory, and one commit for all requests of a turn. */
+/*
+ * The functions of store.h in owner mode. Leases are timed in memory, and all
+ * requests that arrive in one turn of the event loop share one commit.
+ */
 #include "store/sqlite/owner.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "store/check.h"
+#include "store/sqlite/answer.h"
+#include "store/sqlite/owner_files.h"
+#include "store/sqlite/record.h"
+#include "store/sqlite/txn.h"
 
 enum {
-    TICK_MS = 250, /* how often to look whether the process was stopped */
+    /* How often the store asks to be called, so that it can notice when the
+     * process has stalled. */
+    TICK_MS = 250,
     STALL_MS = 1000,
-    /* So that a disk that is always slow cannot keep a dead holder's keys. */
+    /* A lease is extended at most this often because of stalls. Otherwise a
+     * disk that is always slow could keep a dead holder's keys for ever. */
     EXTENSIONS_MAX = 3
 };
 
@@ -23,7 +33,7 @@ static struct hf_owner_lease *find_lease(struct hf_owner *owner, hf_lease_id id)
     return lease && !lease->is_ending ? lease : NULL;
 }
 
-static void extend(struct hf_owner *owner, struct hf_owner_lease *lease)
+static void extend_lease(struct hf_owner *owner, struct hf_owner_lease *lease)
 {
     lease->expires = hf_time_add(owner->turn, hf_span_ms(lease->ttl_ms));
     hf_timers_set(&owner->expiries, &lease->expiry, lease->expires);
@@ -42,7 +52,7 @@ void hf_owner_add_lease(struct hf_owner *owner, hf_lease_id id, int64_t ttl_ms)
     }
     lease->id = id;
     lease->ttl_ms = ttl_ms;
-    extend(owner, lease);
+    extend_lease(owner, lease);
 }
 
 static void end_lease(struct hf_owner *owner, struct hf_owner_lease *lease)
@@ -53,7 +63,9 @@ static void end_lease(struct hf_owner *owner, struct hf_owner_lease *lease)
     owner->ending = lease;
 }
 
-/* Forget the leases that the transaction has ended or, if it failed, keep them.
+/*
+ * Free the leases that the transaction has ended. If the transaction has
+ * failed, keep them and restart their timers instead.
  */
 static void settle_leases(struct hf_owner *owner, bool is_committed)
 {
@@ -69,8 +81,11 @@ static void settle_leases(struct hf_owner *owner, bool is_committed)
     }
 }
 
-/* Every call begins here. After a start, and when the process was stopped,
- * renewals may be waiting in sockets that nobody has read yet. */
+/*
+ * Called at the start of `submit` and `next`. If the process has just started
+ * or has stalled, give the leases their full TTL again, because their renewals
+ * may be waiting unread in sockets.
+ */
 static void begin_turn(struct hf_owner *owner, struct hf_time now)
 {
     int64_t gap_ms = owner->turn.ns
@@ -84,14 +99,18 @@ static void begin_turn(struct hf_owner *owner, struct hf_time now)
     for (size_t at = 0; (lease = hf_table_next(&owner->leases, &at));) {
         if (gap_ms > MIN(lease->ttl_ms / 2, STALL_MS) &&
             lease->extensions < EXTENSIONS_MAX) {
-            extend(owner, lease);
+            extend_lease(owner, lease);
             lease->extensions++;
         }
     }
 }
 
-/* Only TXN and LEASE_REVOKE need a transaction. Phases are ignored. */
-static void execute(struct hf_owner *owner, struct hf_store_request *request)
+/*
+ * Execute one request. Only TXN and LEASE_REVOKE need an open transaction. This
+ * mode ignores LEASE_PHASE.
+ */
+static void execute_request(struct hf_owner *owner,
+                            struct hf_store_request *request)
 {
     struct hf_owner_lease *lease = find_lease(owner, request->lease);
 
@@ -109,7 +128,7 @@ static void execute(struct hf_owner *owner, struct hf_store_request *request)
         end_lease(owner, lease);
     } else {
         if (request->kind == HF_STORE_LEASE_RENEW) {
-            extend(owner, lease);
+            extend_lease(owner, lease);
             lease->extensions = 0;
         }
         request->ttl_ms = lease->ttl_ms;
@@ -120,7 +139,10 @@ static void execute(struct hf_owner *owner, struct hf_store_request *request)
 
 /* ---- commits ---- */
 
-/* When the store has something to do by itself. */
+/*
+ * Return when to check next for expired leases and for the end of the grace
+ * period.
+ */
 static struct hf_time sweep_at(const struct hf_owner *owner)
 {
     struct hf_time at = hf_timers_next(&owner->expiries);
@@ -130,7 +152,10 @@ static struct hf_time sweep_at(const struct hf_owner *owner)
                : at;
 }
 
-/* End what has run out. Only a few times a second, also if the commit fails. */
+/*
+ * Remove the expired leases, and end the grace period if it is over. This runs
+ * at most once in TICK_MS, even if its commit fails.
+ */
 static void sweep(struct hf_owner *owner)
 {
     struct hf_db *db = &owner->db;
@@ -156,9 +181,12 @@ static void find_due_watches(struct hf_db *db)
     }
 }
 
-/* Execute a list of requests in one transaction: all or none. The `tag` of each
- * says whether it has written something. */
-static bool attempt(struct hf_owner *owner, struct hf_store_request *request)
+/*
+ * Execute a list of requests in one SQLite transaction, so that either all or
+ * none take effect. Sets the `tag` of each request to whether it has written
+ * something.
+ */
+static bool try_commit(struct hf_owner *owner, struct hf_store_request *request)
 {
     struct hf_db *db = &owner->db;
 
@@ -171,7 +199,7 @@ static bool attempt(struct hf_owner *owner, struct hf_store_request *request)
         uint64_t before = db->meta.revision;
 
         hf_db_start(db, request);
-        execute(owner, request);
+        execute_request(owner, request);
         hf_db_finish(db, request);
         request->tag = db->meta.revision != before;
         request->link = next;
@@ -182,24 +210,31 @@ static bool attempt(struct hf_owner *owner, struct hf_store_request *request)
     return hf_db_ok(db);
 }
 
-/* After a failure for lack of space, empty the log, which gives some. */
-static bool commit(struct hf_owner *owner, struct hf_store_request *first)
+/*
+ * Execute and commit a list of requests. If the disk is full, checkpoint the
+ * write-ahead log, which frees some space, and try once more.
+ */
+static bool commit_requests(struct hf_owner *owner,
+                            struct hf_store_request *first)
 {
     struct hf_db *db = &owner->db;
 
-    if (attempt(owner, first) || db->is_unknown ||
+    if (try_commit(owner, first) || db->is_unknown ||
         db->error.code != HF_ERR_NOSPACE)
         return hf_db_ok(db);
     hf_owner_reserve(owner, true);
-    return attempt(owner, first);
+    return try_commit(owner, first);
 }
 
-/* If the commit of all requests fails, each is executed alone, so that it fails
- * only for reasons of its own. But what may be on disk is not repeated. */
+/*
+ * Execute all queued requests in one commit. If that fails, execute each
+ * request alone, so that it can fail only for reasons of its own. A write whose
+ * commit may have taken effect is not repeated; its outcome is UNKNOWN.
+ */
 static void run_queue(struct hf_owner *owner)
 {
     struct hf_db *db = &owner->db;
-    bool is_committed = commit(owner, owner->queue.first);
+    bool is_committed = commit_requests(owner, owner->queue.first);
     bool is_unknown = db->is_unknown;
     struct hf_error error = db->error;
     struct hf_store_request *request;
@@ -209,7 +244,7 @@ static void run_queue(struct hf_owner *owner)
             db->error = error;
             db->is_unknown = true;
             hf_db_finish(db, request);
-        } else if (!is_committed && !commit(owner, request)) {
+        } else if (!is_committed && !commit_requests(owner, request)) {
             hf_db_finish(db, request);
         }
         hf_db_append(&db->ready, request);
@@ -239,7 +274,7 @@ static void owner_submit(struct hf_store *store,
         list = &db->watches;
         owner->has_new_watch = true;
     } else {
-        execute(owner, request);
+        execute_request(owner, request);
         hf_db_finish(db, request);
     }
     hf_db_append(list, request);
@@ -304,7 +339,10 @@ static int64_t lease_ttl_ms(struct hf_db *db, hf_lease_id id)
     return lease ? lease->ttl_ms : 0;
 }
 
-/* An arbiter needs keys without a lease to start at all. */
+/*
+ * During a grace period, allow only keys without a lease. They grant no lock,
+ * and the arbiter cannot start without writing some.
+ */
 static bool admits(struct hf_db *db, const struct hf_action *put)
 {
     (void)db;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Owner mode: one process has the database, syncs each commit, and keeps the
- * times of leases in memory. Only for owner*.c; errors stick as in db.h. */
+/*
+ * The handle of the SQLite store in owner mode. One process owns the database,
+ * syncs each commit, and keeps the expiry times of leases in memory. Only for
+ * owner.c and owner_files.c. Errors are sticky, as db.h describes.
+ */
 #ifndef HF_STORE_SQLITE_OWNER_H
 #define HF_STORE_SQLITE_OWNER_H
 
@@ -12,45 +15,43 @@
 #include "store/sqlite/sqlite.h"
 
 struct hf_owner_lease {
-    struct hf_timer expiry; /* first */
+    struct hf_timer expiry; /* must be the first member */
     hf_lease_id id;
     int64_t ttl_ms;
     struct hf_time expires;
-    unsigned int extensions; /* because of stalls, since its last renewal */
-    bool is_ending;          /* removed by the open transaction */
+    /* How often the lease was extended since its last renewal because this
+     * process had stalled. */
+    unsigned int extensions;
+    bool is_ending; /* the open transaction removes this lease */
     struct hf_owner_lease *next_ending;
 };
 
 struct hf_owner {
-    struct hf_db db; /* first */
+    struct hf_db db; /* must be the first member */
     struct hf_store_status status;
     struct hf_sqlite_paths paths;
     int folder_fd;
     int lock_fd;
-    char commit_record[NAME_MAX + 1]; /* its current name */
-    uint64_t commits;                 /* that have written something */
-    int log_pages;                    /* in the write-ahead log */
-    int64_t space;                    /* bytes reserved for the database */
+    /* The current name of the commit record, a file that is renamed after each
+     * commit. */
+    char commit_record[NAME_MAX + 1];
+    uint64_t commits; /* how many commits have changed something */
+    int log_pages;    /* the number of pages in the write-ahead log */
+    int64_t space;    /* the bytes reserved for the database file */
 
     struct hf_table leases;
     struct hf_timers expiries;
     struct hf_owner_lease *ending;
-    struct hf_time turn;       /* `now` of the last call; 0: there was none */
-    struct hf_time next_sweep; /* no lease is removed before this */
-    struct hf_db_list queue;   /* for the next commit */
+    /* The `now` of the last call of `submit` or `next`, or 0 before the
+     * first. */
+    struct hf_time turn;
+    /* expired leases are not removed before this time */
+    struct hf_time next_sweep;
+    struct hf_db_list queue; /* the requests that wait for the next commit */
     bool has_new_watch;
 };
 
-/* Lock, open or create, check and recover the database. */
-bool hf_owner_attach(struct hf_owner *owner,
-                     const struct hf_owner_options *options);
-/* Commit, and update the commit record and the status. */
-bool hf_owner_commit(struct hf_owner *owner);
-/* Reserve space for deletes. `checkpoint`: first empty the log. Clears errors.
- */
-void hf_owner_reserve(struct hf_owner *owner, bool checkpoint);
-/* Has an operator asked to end the grace period? Each request counts once. */
-bool hf_owner_is_resumed(struct hf_owner *owner);
+/* Add a lease that expires one TTL after owner->turn. Errors: NOMEM. */
 void hf_owner_add_lease(struct hf_owner *owner, hf_lease_id id, int64_t ttl_ms);
 
 #endif

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Owner mode: its files, and the proof that the database has every commit.
+ * The files of owner mode, and the proof that the database has every commit.
+ * See owner_files.h.
  *
- * The commit record is an empty file, .NAME.commit-REVISION-EPOCH, which is
- * renamed after each commit. The database knows its inode number and time of
- * birth. chown, chmod and backups change none of this. But a copy has another
- * identity, and a copy that is written over the files leaves the newer name.
+ * The commit record is an empty file named .NAME.commit-REVISION-EPOCH, which
+ * is renamed after each commit. The database stores a hash of that file's inode
+ * number and birth time. chown, chmod and backups change none of this. But in a
+ * copy of the directory, the commit record has another inode number or birth
+ * time. And if an older copy is written over the files, the record with the
+ * newer name remains. Both reveal that the database may lack commits.
  */
+#include "store/sqlite/owner_files.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,26 +19,33 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "store/sqlite/answer.h"
 #include "store/sqlite/owner.h"
+#include "store/sqlite/record.h"
 
 enum {
-    FIRST_EPOCH = 100, /* above those of stores without an arbiter */
-    /* A copy cannot know how often the epoch was advanced after it was made. */
+    FIRST_EPOCH = 100, /* higher than the epochs of embedded stores */
+    /* How far the epoch is raised if the original commit record is lost. A copy
+     * of the database cannot know how often the epoch was advanced after the
+     * copy was made. */
     EPOCH_MARGIN = 20,
     PAGE_BYTES = 4096,
-    SPACE_MIN = 128 * PAGE_BYTES, /* free pages of the database file */
-    SPACE_STEP = 1 << 20,         /* files grow by this */
-    LOG_PAGES_MAX = 1000          /* in the log before a checkpoint */
+    SPACE_MIN = 128 * PAGE_BYTES, /* free space kept in the database file */
+    SPACE_STEP = 1 << 20,         /* files grow in steps of this size */
+    LOG_PAGES_MAX = 1000          /* a log of this many pages is checkpointed */
 };
 
-/* What the commit records in the directory say. */
+/*
+ * The revision and the epoch in the name of the newest commit record, and the
+ * identity of that file.
+ */
 struct last_commit {
     uint64_t revision;
     uint64_t epoch;
     uint64_t file_id;
 };
 
-static bool check(struct hf_owner *owner, ssize_t got)
+static bool check_call(struct hf_owner *owner, ssize_t got)
 {
     return hf_sqlite_check_call(&owner->db, got, "open the files of",
                                 owner->db.path);
@@ -46,14 +58,18 @@ static int open_file(struct hf_owner *owner, const char *name)
     int fd = sys->open(sys, owner->folder_fd, name,
                        O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
 
-    check(owner, fd);
+    check_call(owner, fd);
     return fd;
 }
 
 /* ---- the commit record ---- */
 
-/* Where a file system has no time of birth, the change time of the lock file
- * takes its place. There chown and chmod look like a copy. */
+/*
+ * Return the identity of the commit record: a hash of its inode number and
+ * birth time. If the file system has no birth times, the ctime of the lock file
+ * is used instead. On such a file system, chown and chmod make the store look
+ * like a copy.
+ */
 static uint64_t identify_record(struct hf_owner *owner)
 {
     struct statx about = {.stx_mask = 0};
@@ -63,7 +79,7 @@ static uint64_t identify_record(struct hf_owner *owner)
     if (fd >= 0 &&
         (statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &about) ||
          statx(owner->lock_fd, "", AT_EMPTY_PATH, STATX_CTIME, &lock)))
-        check(owner, -errno);
+        check_call(owner, -errno);
     hf_sqlite_close_fd(owner->db.sys, &fd);
     if (!(about.stx_mask & STATX_BTIME) || !about.stx_btime.tv_sec)
         about.stx_btime = lock.stx_ctime;
@@ -71,7 +87,10 @@ static uint64_t identify_record(struct hf_owner *owner)
                           about.stx_ino);
 }
 
-/* Find the newest commit record and delete the others, or create one. */
+/*
+ * Find the newest commit record and delete all others. If there is none, create
+ * one.
+ */
 static bool read_record(struct hf_owner *owner, struct last_commit *last)
 {
     struct hf_sys *sys = owner->db.sys;
@@ -82,7 +101,7 @@ static bool read_record(struct hf_owner *owner, struct last_commit *last)
     const struct dirent *entry;
 
     if (!folder)
-        return check(owner, -errno);
+        return check_call(owner, -errno);
     for (errno = 0; (entry = readdir(folder)); errno = 0) {
         const char *name = entry->d_name;
         uint64_t revision;
@@ -99,14 +118,17 @@ static bool read_record(struct hf_owner *owner, struct last_commit *last)
             snprintf(newest, sizeof(owner->commit_record), "%s", name);
         }
     }
-    if (check(owner, -errno))
+    if (check_call(owner, -errno))
         last->file_id = identify_record(owner);
     closedir(folder);
     return hf_db_ok(&owner->db);
 }
 
-/* Not synced. After a power cut or an error the record is older than the
- * database, which does no harm. */
+/*
+ * Rename the commit record after a commit. The rename is not synced. After a
+ * power cut or an error the record may be older than the database, which does
+ * no harm.
+ */
 static void write_record(struct hf_owner *owner)
 {
     struct hf_db *db = &owner->db;
@@ -122,8 +144,11 @@ static void write_record(struct hf_owner *owner)
 
 /* ---- commits ---- */
 
-/* On a full disk locks can still be released: the log keeps its first megabyte,
- * and the database file has free pages, so that the log can be emptied. */
+/*
+ * This lets locks be released on a full disk. The write-ahead log keeps its
+ * first megabyte, and the database file has spare pages, so the log can always
+ * be checkpointed.
+ */
 void hf_owner_reserve(struct hf_owner *owner, bool checkpoint)
 {
     struct hf_db *db = &owner->db;
@@ -175,7 +200,7 @@ bool hf_owner_is_resumed(struct hf_owner *owner)
 
 /* ---- opening ---- */
 
-static bool lock(struct hf_owner *owner)
+static bool lock_files(struct hf_owner *owner)
 {
     struct hf_db *db = &owner->db;
     struct hf_sys *sys = db->sys;
@@ -185,7 +210,7 @@ static bool lock(struct hf_owner *owner)
 
     owner->folder_fd = sys->open(sys, AT_FDCWD, owner->paths.folder,
                                  O_RDONLY | O_DIRECTORY, 0);
-    if (!check(owner, owner->folder_fd) ||
+    if (!check_call(owner, owner->folder_fd) ||
         !hf_sqlite_check_fs(db, owner->folder_fd, db->path))
         return false;
     owner->lock_fd = open_file(owner, name);
@@ -193,13 +218,16 @@ static bool lock(struct hf_owner *owner)
         return false;
     got = sys->try_lock(sys, owner->lock_fd, HF_LOCK_EXCLUSIVE);
     if (got != -EWOULDBLOCK)
-        return check(owner, got);
+        return check_call(owner, got);
     return hf_db_fail(db, HF_ERR_BUSY, "%s is in use by another arbiter, %s",
                       db->path,
                       hf_sqlite_lock_holder(sys, owner->lock_fd, who));
 }
 
-/* Whose database is it? Read the header before SQLite changes anything. */
+/*
+ * Check that the file is the database of an arbiter. The header is read
+ * directly, before SQLite can change anything.
+ */
 static bool check_header(struct hf_owner *owner)
 {
     struct hf_db *db = &owner->db;
@@ -224,7 +252,7 @@ static bool check_header(struct hf_owner *owner)
               "it was not changed";
     if (why)
         hf_db_fail(db, HF_ERR_UNAVAILABLE, "%s %s", db->path, why);
-    return check(owner, got);
+    return check_call(owner, got);
 }
 
 static int count_log(void *owner, sqlite3 *sqlite, const char *name, int pages)
@@ -235,7 +263,7 @@ static int count_log(void *owner, sqlite3 *sqlite, const char *name, int pages)
     return SQLITE_OK;
 }
 
-static bool connect(struct hf_owner *owner)
+static bool connect_database(struct hf_owner *owner)
 {
     struct hf_db *db = &owner->db;
     sqlite3_int64 size = SPACE_STEP;
@@ -244,7 +272,8 @@ static bool connect(struct hf_owner *owner)
 
     if (!hf_db_connect(db, NULL))
         return false;
-    /* A database that is refused stays as it is. */
+    /* No checkpoint on close yet, so that a database that we refuse stays
+     * unchanged. */
     sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     sqlite3_wal_hook(db->sqlite, count_log, owner);
     hf_db_exec(db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;"
@@ -264,10 +293,12 @@ static bool connect(struct hf_owner *owner)
     return true;
 }
 
-/* Check all pages and records, and load the leases. Returns false if the
- * records are not those of the last commit, as with a log beside an older
- * database. */
-static bool load(struct hf_owner *owner, int64_t *longest_ms)
+/*
+ * Check all pages and records, and load the leases. Returns false if the
+ * records are not those of the last commit, which happens if a write-ahead log
+ * is combined with an older database.
+ */
+static bool load_database(struct hf_owner *owner, int64_t *longest_ms)
 {
     static const char sql[] =
         "SELECT integrity_check = 'ok' FROM pragma_integrity_check";
@@ -289,7 +320,11 @@ static bool load(struct hf_owner *owner, int64_t *longest_ms)
     return db->meta.digest == db->committed.digest;
 }
 
-/* `is_new` false: it was interrupted by a restart, and takes its time again. */
+/*
+ * Begin a grace period, in which no new lock is granted. `is_new` is false if a
+ * restart has interrupted an earlier grace period. That one then begins again
+ * in full, but the epoch is not raised again.
+ */
 static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
                         bool is_new)
 {
@@ -302,9 +337,11 @@ static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
     if (is_new) {
         meta->epoch_min = MAX(meta->epoch_min, last->epoch) +
                           (knows_epoch ? 1 : EPOCH_MARGIN);
-        (void)hf_owner_is_resumed(owner); /* it was not meant for this loss */
+        /* Delete any old PATH.resume, because the operator did not create it
+         * for this loss. */
+        (void)hf_owner_is_resumed(owner);
     }
-    meta->grace_until = 0; /* it may be a time of another boot */
+    meta->grace_until = 0; /* the old value may be from another boot */
     hf_db_recover(db, MAX(known + 1, clock), meta->ttl_max_ms);
     hf_db_notify(db,
                  "%s is a copy or has lost data. Jobs that it does not know "
@@ -329,12 +366,12 @@ bool hf_owner_attach(struct hf_owner *owner,
     int64_t longest_ms = 0;
     bool is_complete;
 
-    if (!lock(owner) || !check_header(owner) || !connect(owner) ||
-        !read_record(owner, &last) ||
-        !check(owner, db->sys->fsync(db->sys, owner->folder_fd)))
+    if (!lock_files(owner) || !check_header(owner) ||
+        !connect_database(owner) || !read_record(owner, &last) ||
+        !check_call(owner, db->sys->fsync(db->sys, owner->folder_fd)))
         return false;
     if (db->has_tables) {
-        is_complete = load(owner, &longest_ms) &&
+        is_complete = load_database(owner, &longest_ms) &&
                       meta->file_id == last.file_id &&
                       meta->revision >= last.revision;
     } else {
@@ -344,8 +381,8 @@ bool hf_owner_attach(struct hf_owner *owner,
         meta->epoch_min = FIRST_EPOCH;
     }
     db->issued = meta->revision;
-    /* An earlier, longer limit counts as long as a lease may have made use of
-     * it. */
+    /* Keep an earlier, higher TTL limit for as long as a lease may still be
+     * using it. */
     if (is_complete && !meta->grace_until)
         meta->ttl_max_ms = MIN(meta->ttl_max_ms, longest_ms);
     meta->ttl_max_ms = MAX(meta->ttl_max_ms, ttl_max_ms);

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The paths of a store, and the checks of its directories and its file system.
+ * See path.h.
+ */
 #include "store/sqlite/path.h"
 
 #include <errno.h>
@@ -14,8 +18,9 @@
 
 enum hf_err hf_sqlite_default_path(uid_t uid, char *to, size_t size)
 {
-    /* Use the user id alone: HOME, TMPDIR and so on differ between a login,
-     * cron and sudo, and two paths would be two locks with the same name. */
+    /* Derive the path from the user id alone. HOME, TMPDIR and the like differ
+     * between a login, cron and sudo, and jobs with different paths would not
+     * exclude each other. */
     int length = uid ? snprintf(to, size, "/var/tmp/holdfast-%u/lock.db", uid)
                      : snprintf(to, size, "/var/lib/holdfast/lock.db");
 
@@ -72,8 +77,10 @@ void hf_sqlite_close_fd(struct hf_sys *sys, int *fd)
 
 /* ---- messages ---- */
 
-/* Do not advise a user to name another path for one job: it would then have a
- * lock that excludes nobody. */
+/*
+ * The hints must not advise another path for just one job, because that job
+ * would then have a lock that excludes nobody.
+ */
 bool hf_sqlite_check_call(struct hf_db *db, ssize_t got, const char *what,
                           const char *path)
 {
@@ -114,7 +121,10 @@ bool hf_sqlite_distrust(struct hf_db *db, const char *path,
                       remedy ? remedy : "fix or remove it");
 }
 
-/* On btrfs it is never known, because stat(2) reports another device there. */
+/*
+ * On btrfs the process is never found, because stat(2) reports another device
+ * number there than /proc/locks does.
+ */
 const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
                                   char who[HF_SQLITE_HOLDER_SIZE])
 {
@@ -127,7 +137,8 @@ const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
 
     snprintf(file, sizeof(file), " %02x:%02x:%llu ", major(about.st_dev),
              minor(about.st_dev), (unsigned long long)about.st_ino);
-    /* If other locks end between two reads, the kernel skips lines. */
+    /* Try several times, because the kernel skips lines if other locks are
+     * released between two reads. */
     for (int tries = 0; locks && !pid && tries < 3; tries++) {
         rewind(locks);
         while (!pid && fgets(line, sizeof(line), locks)) {
@@ -140,7 +151,7 @@ const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
     }
     if (locks)
         fclose(locks);
-    /* The process that took it may have exited and left it to a child. */
+    /* The process that took the lock may have exited and left it to a child. */
     if (pid <= 0 || (kill((pid_t)pid, 0) && errno == ESRCH))
         return "another process";
     snprintf(who, HF_SQLITE_HOLDER_SIZE, "process %ld", pid);
@@ -191,7 +202,10 @@ bool hf_sqlite_check_fs(struct hf_db *db, int fd, const char *path)
     return refuse_fs(db, path, unknown);
 }
 
-/* By name, before any file is touched. Later mounts cover earlier ones. */
+/*
+ * Refuse a remote file system by its type in the mount table, before any file
+ * on it is touched. Of two mounts at the same place, the later one counts.
+ */
 static bool check_mounts(struct hf_db *db)
 {
     FILE *mounts = setmntent("/proc/self/mounts", "re");
@@ -228,8 +242,10 @@ bool hf_sqlite_is_ours(uid_t uid)
     return uid == 0 || uid == geteuid();
 }
 
-/* lstat(2) may wait for a file server that does not answer. This asks only for
- * what the kernel already knows. Returns 0 or -errno. */
+/*
+ * Like lstat(2), but use only what the kernel has cached, because lstat(2) may
+ * wait for a file server that does not answer. Returns 0 or -errno.
+ */
 static int cached_stat(const char *path, struct stat *about)
 {
     struct statx found;
@@ -246,9 +262,11 @@ static int cached_stat(const char *path, struct stat *about)
 }
 
 /*
- * Could another user put something else in the place of this part of the path?
- * Where everybody may rename it (an emptyDir of Kubernetes), it must be a
- * private directory of ours, which nobody else can make.
+ * Check a path component whose parent is writable by everybody, and fail if
+ * another user could replace it. If the parent is not sticky (as with an
+ * emptyDir of Kubernetes), anybody may rename the component. It must then be a
+ * directory of ours with mode 0700, because no other user can create such a
+ * directory in its place.
  */
 static void check_component(struct hf_db *db, const char *path,
                             const struct stat *about, mode_t above)
@@ -265,7 +283,7 @@ static void check_component(struct hf_db *db, const char *path,
                            NULL);
 }
 
-bool hf_sqlite_check_path(struct hf_db *db, bool trusts)
+bool hf_sqlite_check_path(struct hf_db *db, bool skips_owner_checks)
 {
     char path[HF_SQLITE_PATH_MAX] = "/";
     struct stat about = {.st_mode = 0};
@@ -280,14 +298,15 @@ bool hf_sqlite_check_path(struct hf_db *db, bool trusts)
         got = cached_stat(path, &about);
         if (got)
             break;
-        /* Block devices and the root file system are local. For all others look
-         * in the table of mounts, which takes longer. */
+        /* Block devices and the root file system count as local. For any other
+         * file system consult the mount table, which takes longer. */
         if (!is_local && !major(about.st_dev) && about.st_dev != root)
             is_local = check_mounts(db);
-        if (!trusts && db->path[size] && (above & S_IWOTH))
+        if (!skips_owner_checks && db->path[size] && (above & S_IWOTH))
             check_component(db, path, &about, above);
         above = S_ISLNK(about.st_mode) ? 0 : about.st_mode;
     }
-    /* If it does not exist, the open that follows reports that. */
+    /* A missing component is no error here, because the open that follows
+     * reports it. */
     return hf_sqlite_check_call(db, got == -ENOENT ? 0 : got, "examine", path);
 }

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Where a store is, and whether its file system can be trusted. Only for
- * src/store/sqlite; errors stick as in db.h, and false means an error. */
+/*
+ * The paths of a store, and the checks of its directories and its file system.
+ * Only for src/store/sqlite. Errors are sticky, as db.h describes, and a result
+ * of false means an error unless a comment says otherwise.
+ */
 #ifndef HF_STORE_SQLITE_PATH_H
 #define HF_STORE_SQLITE_PATH_H
 
@@ -9,10 +12,10 @@
 enum { HF_SQLITE_PATH_MAX = 3584, HF_SQLITE_HOLDER_SIZE = 32 };
 
 struct hf_sqlite_paths {
-    bool is_default; /* derived from the user id, not named by the caller */
+    bool is_default; /* this is the default path of the current user */
     char *database;
-    char *folder;     /* its directory */
-    const char *name; /* its last component */
+    char *folder;     /* the directory that contains the database */
+    const char *name; /* the file name of the database */
     char sibling[256];
 };
 
@@ -21,30 +24,49 @@ struct hf_sqlite_paths {
 bool hf_sqlite_paths_find(struct hf_db *db, struct hf_sqlite_paths *paths,
                           const char *path);
 void hf_sqlite_paths_clear(struct hf_sqlite_paths *paths);
-/* The name of the database with a suffix; valid until the next call. */
+/*
+ * Return the file name of the database followed by `suffix`. The result is
+ * valid until the next call.
+ */
 const char *hf_sqlite_name(struct hf_sqlite_paths *paths, const char *suffix);
 /*
- * Check every directory on the path without waiting for any file server. Refuse
- * remote file systems (UNAVAILABLE) and, unless the caller `trusts`,
- * directories in which others could replace the store (DENIED).
+ * Check every directory on the path of the database, without waiting for any
+ * file server. Remote file systems are refused with UNAVAILABLE. Unless
+ * `skips_owner_checks` is set, directories in which other users could replace
+ * the store are refused with DENIED.
  */
-bool hf_sqlite_check_path(struct hf_db *db, bool trusts);
-/* Refuse a file system whose locks are not known to work. UNAVAILABLE. */
+bool hf_sqlite_check_path(struct hf_db *db, bool skips_owner_checks);
+/*
+ * Fail with UNAVAILABLE unless `fd` is on a file system whose locks are known
+ * to work.
+ */
 bool hf_sqlite_check_fs(struct hf_db *db, int fd, const char *path);
-/* Can a file be trusted because of its owner alone? */
+/*
+ * Returns whether `uid` is root or our own user, whose files are trusted. False
+ * is not an error.
+ */
 bool hf_sqlite_is_ours(uid_t uid);
-/* DENIED, with owner and mode. `remedy` may be NULL. */
+/*
+ * Fail with DENIED, and a message that gives `why` and the owner and mode of
+ * the file. With a NULL `remedy` the message advises fixing or removing the
+ * file.
+ */
 bool hf_sqlite_distrust(struct hf_db *db, const char *path,
                         const struct stat *about, const char *why,
                         const char *remedy);
-/* If `got` is -errno, fail with "cannot WHAT PATH: reason". */
+/*
+ * Check the result of a system call. If `got` is -errno, fail with the message
+ * "cannot WHAT PATH: reason".
+ */
 bool hf_sqlite_check_call(struct hf_db *db, ssize_t got, const char *what,
                           const char *path);
-/* Who has a flock on this file: "process N" or "another process". Slow: to list
- * its locks, the kernel stops everybody who wants to take one. */
+/*
+ * Return who holds a flock on this file, as "process N" or "another process".
+ * This is expensive: while the kernel lists its locks, no process can take one.
+ */
 const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
                                   char who[HF_SQLITE_HOLDER_SIZE]);
-/* Close it, if it is open, and set it to -1. */
+/* Close *fd if it is open, and set it to -1. */
 void hf_sqlite_close_fd(struct hf_sys *sys, int *fd);
 
 #endif

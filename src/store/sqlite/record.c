@@ -1,11 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reading and writing records, with their checksums, queues and history. */
+/*
+ * Reading and writing records, together with their checksums, queues and
+ * history. See record.h.
+ */
+#include "store/sqlite/record.h"
+
 #include <sys/param.h>
 
 #include "store/sqlite/db.h"
+#include "store/sqlite/txn.h"
 
-/* Keys that are equal up to their first "//" form a queue (see `wake` in
- * store.h). That part is its name; it is empty for other keys. */
+/*
+ * Return the name of the key's queue: the key up to and including its first
+ * "//". The name is empty if the key has no "//".
+ */
 static struct hf_bytes queue_of(struct hf_bytes key)
 {
     const char *end = key.size ? memmem(key.data, key.size, "//", 2) : NULL;
@@ -19,7 +27,10 @@ static bool is_queue(struct hf_bytes prefix)
     return prefix.size && queue_of(prefix).size == prefix.size;
 }
 
-/* It finds a flipped bit even if SQLite's own structure is intact. */
+/*
+ * Return the checksum of a row. It detects a flipped bit in the data even if
+ * SQLite's own structures are intact.
+ */
 static uint64_t checksum(const struct hf_record *record, int64_t ms,
                          uint64_t seed)
 {
@@ -33,8 +44,11 @@ static uint64_t checksum(const struct hf_record *record, int64_t ms,
 
 /* ---- reading ---- */
 
-/* Anybody can compute a checksum, so the sizes are checked, too. */
-static bool parse(sqlite3_stmt *rows, uint64_t seed, struct hf_db_row *row)
+/*
+ * Parse the current row, and return whether it is valid. The sizes are checked
+ * as well as the checksum, because an attacker can compute a valid checksum.
+ */
+static bool parse_row(sqlite3_stmt *rows, uint64_t seed, struct hf_db_row *row)
 {
     struct hf_record *record = &row->record;
 
@@ -54,7 +68,7 @@ bool hf_db_next(struct hf_db *db, sqlite3_stmt *rows, struct hf_db_row *row)
 {
     if (!hf_db_step(db, rows))
         return false;
-    if (!parse(rows, 0, row) || row->ttl_ms > HF_DB_TTL_MAX_MS ||
+    if (!parse_row(rows, 0, row) || row->ttl_ms > HF_DB_TTL_MAX_MS ||
         (row->record.lease && row->ttl_ms <= 0))
         return hf_db_check(db, SQLITE_CORRUPT);
     return true;
@@ -70,7 +84,7 @@ bool hf_db_next_change(struct hf_db *db, sqlite3_stmt *rows,
         return false;
     change->revision = (uint64_t)sqlite3_column_int64(rows, 7);
     kind = (uint64_t)sqlite3_column_int64(rows, 8);
-    if (!parse(rows, change->revision << 2 ^ kind, &row))
+    if (!parse_row(rows, change->revision << 2 ^ kind, &row))
         hf_db_check(db, SQLITE_CORRUPT);
     change->is_delete = kind != HF_DB_PUT;
     change->by_lease = kind == HF_DB_LEASE_ENDED;
@@ -140,7 +154,10 @@ int64_t hf_db_stored_ttl_ms(struct hf_db *db, hf_lease_id lease)
 
 /* ---- writing ---- */
 
-/* Revisions follow the clock, so they keep rising even if all files are lost.
+/*
+ * Return the revision for the current change, and issue a new one if it has
+ * none yet. Revisions follow the wall clock, so they keep rising even if all
+ * files are lost.
  */
 static uint64_t revision_of_change(struct hf_db *db)
 {
@@ -162,7 +179,10 @@ static uint64_t revision_of_change(struct hf_db *db)
     return next;
 }
 
-/* Add to `changes` and to the history. `old` is NULL for a new key. */
+/*
+ * Add a change to db->changes and to the table `history`. `old` is the previous
+ * record, or NULL for a new key.
+ */
 static void log_change(struct hf_db *db, enum hf_db_kind kind,
                        const struct hf_record *record,
                        const struct hf_record *old)
@@ -196,7 +216,10 @@ static void log_change(struct hf_db *db, enum hf_db_kind kind,
     db->meta.changes++;
 }
 
-/* Each waiter asks for the length, and must not have to count the others. */
+/*
+ * Update the stored length of a queue. It is stored because each waiter asks
+ * for it, and counting the rows each time would be slow.
+ */
 static void resize_queue(struct hf_db *db, struct hf_bytes queue, int64_t by)
 {
     uint64_t length;
@@ -210,8 +233,8 @@ static void resize_queue(struct hf_db *db, struct hf_bytes queue, int64_t by)
                HF_BLOB(queue), HF_INT(length));
 }
 
-/* A row was deleted or overwritten. */
-static void subtract(struct hf_db *db, const struct hf_db_row *old)
+/* Remove a deleted or overwritten row from the sums in db->meta. */
+static void subtract_from_sums(struct hf_db *db, const struct hf_db_row *old)
 {
     db->meta.digest -= old->checksum;
     if (old->record.lease && !hf_db_stored_ttl_ms(db, old->record.lease))
@@ -243,7 +266,7 @@ void hf_db_put(struct hf_db *db, struct hf_record record, int64_t ttl_ms)
                HF_INT(record.lease), HF_INT(ttl_ms), HF_INT(sum),
                queue.size ? HF_BLOB(queue) : null);
     if (exists)
-        subtract(db, &old);
+        subtract_from_sums(db, &old);
     else
         resize_queue(db, queue, 1);
 }
@@ -256,10 +279,11 @@ void hf_db_delete(struct hf_db *db, const struct hf_db_row *row,
     log_change(db, kind, &row->record, &row->record);
     resize_queue(db, queue_of(key), -1);
     HF_EXECUTE(db, "DELETE FROM record WHERE key = ?", HF_BLOB(key));
-    /* Otherwise a loop that deletes what it finds would never end. */
+    /* If the row was not deleted, the database is damaged. Without this check,
+     * a loop that deletes each row that it finds would never end. */
     if (sqlite3_changes(db->sqlite) != 1)
         hf_db_check(db, SQLITE_CORRUPT);
-    subtract(db, row);
+    subtract_from_sums(db, row);
 }
 
 void hf_db_remove_lease(struct hf_db *db, hf_lease_id lease)

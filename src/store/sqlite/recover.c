@@ -1,45 +1,70 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Recovery in shared mode: find out whether the database has every commit, and
- * where revisions continue. If it may not, apply hf_db_recover.
+ * Recovery in embedded mode; see recover.h. It compares the database, the
+ * superblock, the commit record and the liveness locks. From these it finds out
+ * whether the database has every commit, and at which revision to continue. If
+ * commits may be missing, it restores the keys of running holders and may begin
+ * a grace period.
  */
+#include "store/sqlite/recover.h"
+
 #include <string.h>
 #include <sys/param.h>
 
+#include "store/sqlite/answer.h"
+#include "store/sqlite/files.h"
+#include "store/sqlite/key_cache.h"
+#include "store/sqlite/liveness_lock.h"
+#include "store/sqlite/record.h"
 #include "store/sqlite/session.h"
+#include "store/sqlite/store_lock.h"
+#include "store/sqlite/superblock.h"
+#include "store/sqlite/wake.h"
 
 enum {
-    /* Assumed if the superblock, which has the longest TTL, is lost. */
+    /* The longest TTL to assume if the superblock, which records it, is lost.
+     * TTL_FIRST_MS is the value for a new store. */
     TTL_UNKNOWN_MS = 600000,
     TTL_FIRST_MS = 60000
 };
 
-/* What the superblock, the commit record and the database say, and what follows
- * from it. */
+/*
+ * What the superblock, the commit record and the database say, and the
+ * decisions that follow from it.
+ */
 struct plan {
     bool super_ok;
-    bool commit_ok;  /* undamaged, of whatever boot */
-    bool commit_now; /* and of this boot and store: it knows all that was issued
-                      */
+    bool commit_ok; /* the commit record is undamaged, of whichever boot */
+    /* The commit record is also from this boot and this store, so it knows
+     * every revision that was issued. */
+    bool commit_now;
     bool db_ok;
     bool is_current;   /* the database has everything that was committed */
-    bool is_this_boot; /* something was issued since the machine was booted */
+    bool is_this_boot; /* the store was already used since the last boot */
     bool is_first;     /* the store is new: nothing existed before */
-    bool jumps;     /* the commit record cannot say where revisions continue */
-    bool raises;    /* the epoch is raised */
-    bool is_before; /* because the store is from before a raise */
+    /* The commit record cannot be relied on for the next revision, so revisions
+     * jump ahead to the clock or to the superblock's bound. */
+    bool jumps;
+    bool raises_epoch; /* the epoch must be raised */
+    /* The reason for that raise is that the files are from before an earlier
+     * raise. */
+    bool is_epoch_outdated;
     uint8_t id[16];
     uint8_t generation[16];
-    uint64_t known; /* the highest revision that we know of */
-    uint64_t floor; /* the next revisions are above it */
+    uint64_t known; /* the highest revision that is known to be issued */
+    uint64_t floor; /* new revisions must be above this one */
     uint64_t epoch_min;
-    uint64_t live;  /* the highest revision that a running process relies on */
-    bool is_blind;  /* their liveness locks may be on directories that we cannot
-                       reach */
-    bool is_twin;   /* the commit record was last used with another directory */
-    uint64_t files; /* sum of the ids of the session files that list keys */
-    uint64_t living;      /* the same without those that are proved dead */
-    unsigned int claimed; /* how many of them have got their keys back */
+    uint64_t live; /* the highest revision in any liveness lock */
+    /* The store's directory and its parent were both replaced, so running
+     * holders may have liveness locks that we cannot see. */
+    bool has_hidden_holders;
+    /* The commit record was last used with a database in another directory, as
+     * with a unit that has PrivateTmp. */
+    bool has_other_folder;
+    uint64_t files;  /* the sum of the lease ids of session files with keys */
+    uint64_t living; /* the same sum without leases that are proved dead */
+    /* how many of those leases have got their keys back */
+    unsigned int claimed;
 };
 
 #define HOUR (UINT64_C(3600) << 14)
@@ -50,7 +75,10 @@ static uint64_t folder_of(const struct hf_sqlite *sq)
                           sq->folder.st_dev);
 }
 
-/* Is it one store, of this boot and epoch, that knows all that we have seen? */
+/*
+ * Returns whether all three files belong to the same store, boot and epoch, and
+ * cover every revision and epoch that this handle has seen.
+ */
 static bool files_agree(const struct hf_sqlite *sq)
 {
     const struct hf_db_meta *meta = &sq->db.meta;
@@ -68,8 +96,11 @@ bool hf_sqlite_is_in_order(const struct hf_sqlite *sq)
            !sq->commit.committing && sq->commit.file_id == sq->file_id;
 }
 
-/* Everything agrees, except that a process was killed during a commit, or
- * somebody has touched the database. Not during a repair: see file_id there. */
+/*
+ * Returns whether everything agrees, except that a process was killed during a
+ * commit or the ctime of the database has changed. An interrupted repair does
+ * not qualify, because `repair` first sets file_id to 0.
+ */
 static bool was_only_interrupted(const struct hf_sqlite *sq)
 {
     uint64_t revision = sq->db.meta.revision;
@@ -82,8 +113,10 @@ static bool was_only_interrupted(const struct hf_sqlite *sq)
 
 /* ---- what we know ---- */
 
-/* Which store is this? If two of the three files agree, the third
- * was replaced. */
+/*
+ * Decide the id of the store. If two of the three files agree on an id, the
+ * third was replaced.
+ */
 static void find_id(struct hf_sqlite *sq, struct plan *plan)
 {
     const uint8_t *super = sq->super.id;
@@ -117,7 +150,8 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 {
     plan->known = sq->seen;
     plan->epoch_min = 1;
-    /* Strangers may be able to set liveness locks, and must not use up the
+    /* Ignore a liveness lock that is more than a day ahead of the clock. Other
+     * users may be able to set such locks, and must not be able to use up the
      * revisions. */
     if (plan->live < hf_db_clock(&sq->db) + 24 * HOUR)
         plan->known = MAX(plan->known, plan->live);
@@ -131,36 +165,42 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
     }
     if (plan->super_ok)
         plan->epoch_min = MAX(plan->epoch_min, sq->super.epoch_min);
-    plan->is_before = sq->seen_epoch > plan->epoch_min;
+    plan->is_epoch_outdated = sq->seen_epoch > plan->epoch_min;
     plan->epoch_min = MAX(plan->epoch_min, sq->seen_epoch);
 }
 
-/* A liveness lock keeps its directory open, so no new one gets that inode
- * number. */
+/*
+ * Find the highest revision that a running holder relies on. A changed inode
+ * number reliably shows that the directory was replaced: a liveness lock keeps
+ * the old directory open, so no new directory can get its number.
+ */
 static void find_live(struct hf_sqlite *sq, struct plan *plan)
 {
     bool has_moved =
         !plan->super_ok || sq->super.folder_ino != sq->folder.st_ino;
 
     plan->live = hf_sqlite_live_revision(sq, has_moved, HF_DB_REVISION_END);
-    /* Ask whose they are only if they tell us something new. */
+    /* Search /proc for the owners of the locks only if the locks show something
+     * that the database does not know. */
     if (plan->live &&
         !(plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
           plan->live <= sq->db.meta.revision))
         plan->live = hf_sqlite_trusted_revision(sq, has_moved);
-    /* Our own liveness lock of a commit that failed: we rely on `seen` alone.
-     */
+    /* The highest lock is our own, left by a commit that failed. We rely only
+     * on the revision `seen`, so look at the locks below ours. */
     if (!sq->cached && plan->live == sq->liveness && sq->liveness > sq->seen)
         plan->live = hf_sqlite_live_revision(sq, has_moved, sq->liveness);
-    plan->is_blind = has_moved && plan->super_ok &&
-                     hf_sqlite_is_same(sq->super.boot, sq->boot) &&
-                     (!sq->super.parent_ino ||
-                      sq->super.parent_ino != hf_sqlite_parent_ino(sq));
-    plan->is_twin = plan->commit_now && sq->commit.folder != folder_of(sq) &&
-                    !(has_moved && plan->super_ok);
+    plan->has_hidden_holders =
+        has_moved && plan->super_ok &&
+        hf_sqlite_is_same(sq->super.boot, sq->boot) &&
+        (!sq->super.parent_ino ||
+         sq->super.parent_ino != hf_sqlite_parent_ino(sq));
+    plan->has_other_folder = plan->commit_now &&
+                             sq->commit.folder != folder_of(sq) &&
+                             !(has_moved && plan->super_ok);
 }
 
-static void look(struct hf_sqlite *sq, struct plan *plan)
+static void examine_store(struct hf_sqlite *sq, struct plan *plan)
 {
     *plan = (struct plan){
         .super_ok = sq->super_state == HF_SQLITE_VALID,
@@ -181,27 +221,30 @@ static void look(struct hf_sqlite *sq, struct plan *plan)
         (plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot));
     plan->is_current =
         plan->db_ok && sq->db.meta.revision >= sq->seen &&
-        sq->db.meta.revision >= plan->live && !plan->is_blind &&
+        sq->db.meta.revision >= plan->live && !plan->has_hidden_holders &&
         (!plan->commit_now || sq->db.meta.revision >= sq->commit.revision);
-    /* There may be remains of a creation that was interrupted before its last
-     * step, which writes the superblock. */
+    /* The store counts as new even if some files exist. They may remain from a
+     * creation that was interrupted before its last step, which writes the
+     * superblock. */
     plan->is_first = sq->super_state == HF_SQLITE_MISSING && !plan->known &&
                      !plan->live && !sq->has_quarantined;
 }
 
 /*
- * Where do revisions continue? The commit record of this boot knows everything
- * that was issued, whatever happened to the database. Without it, the bound in
- * the superblock says what cannot have been issued. Without both, the clock
- * must certainly be ahead, or the epoch is raised.
+ * Decide where revisions continue, and whether to raise the epoch.
  *
- * A jump to the bound takes revisions ahead of the clock, where a copy from
- * before the jump would not follow. So it is made only if the clock is in
- * doubt.
+ * The commit record of this boot knows every revision that was issued, whatever
+ * happened to the database. Without it, the bound in the superblock is above
+ * every issued revision. Without either, the clock must certainly be ahead of
+ * all issued revisions, or else the epoch is raised.
  *
- * A database from before a raise of the epoch causes another raise: its
- * contents at some revision may differ from what was issued under that number
- * later. So does a store that was created again after everything was deleted,
+ * A jump to the bound puts revisions ahead of the clock. If a copy from before
+ * the jump were restored later, it would continue below them. So that jump is
+ * made only if the clock is in doubt.
+ *
+ * A database from before a raise of the epoch causes another raise, because its
+ * contents at some revision may differ from what was later issued under that
+ * number. So does a store that was created again after everything was deleted,
  * as soon as a process that knows the last epoch uses it.
  */
 static void find_floor(struct hf_sqlite *sq, struct plan *plan)
@@ -216,20 +259,22 @@ static void find_floor(struct hf_sqlite *sq, struct plan *plan)
                     hf_sqlite_is_same(sq->super.boot, sq->boot));
     if (plan->jumps || !plan->is_current)
         plan->floor = MAX(plan->floor, clock);
-    /* Above everything that was ever answered, so that all watches end. */
+    /* Continue above every revision that was ever returned, so that all watches
+     * end. */
     if (!plan->is_current && !plan->is_first)
         plan->floor = MAX(plan->floor, plan->known + 1);
     if (plan->jumps && plan->super_ok &&
         !(is_clock_good && !sq->super.jumped_to &&
           clock + HOUR > sq->super.bound))
         plan->floor = MAX(plan->floor, sq->super.bound);
-    plan->raises = !plan->super_ok && !plan->is_first && !plan->commit_now &&
-                   !is_clock_good;
-    plan->is_before = plan->is_before ||
-                      (plan->db_ok && sq->db.meta.epoch_min < plan->epoch_min &&
-                       !(plan->commit_now && plan->is_current));
-    plan->raises = plan->raises || plan->is_before;
-    if (plan->raises)
+    plan->raises_epoch = !plan->super_ok && !plan->is_first &&
+                         !plan->commit_now && !is_clock_good;
+    plan->is_epoch_outdated =
+        plan->is_epoch_outdated ||
+        (plan->db_ok && sq->db.meta.epoch_min < plan->epoch_min &&
+         !(plan->commit_now && plan->is_current));
+    plan->raises_epoch = plan->raises_epoch || plan->is_epoch_outdated;
+    if (plan->raises_epoch)
         plan->epoch_min++;
     if (plan->epoch_min > HF_DB_EPOCH_MAX)
         hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE, "%s has used up its epochs",
@@ -238,7 +283,10 @@ static void find_floor(struct hf_sqlite *sq, struct plan *plan)
 
 /* ---- making the files agree ---- */
 
-/* The superblock must be durable before anything is issued under it. */
+/*
+ * Write the superblock if the plan changes it. It must be on disk before any
+ * revision or epoch that depends on it is issued.
+ */
 static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
 {
     struct hf_sqlite_superblock super = {.epoch_min = plan->epoch_min,
@@ -282,24 +330,31 @@ static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
     hf_sqlite_write_superblock(sq, super);
 }
 
-/* Delete the file of a session from another boot. Placeholders go, too, if
- * their holders may have renewed in another session directory. */
-static void tidy(struct hf_sqlite *sq, hf_lease_id lease, void *argument)
+/*
+ * Delete a session file that is from another boot. If the commit record was
+ * lost, also delete placeholders, because their holders may have renewed in
+ * another session directory.
+ */
+static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
+                         void *argument)
 {
     const struct plan *plan = argument;
     struct hf_sqlite_evidence found;
 
-    hf_sqlite_session_prove(sq, lease, &found);
+    hf_sqlite_session_examine_lease(sq, lease, &found);
     if (found.exists && found.proof != HF_PROOF_LIVES &&
         (!hf_sqlite_session_is_of_this_boot(sq, &found.session) ||
          (!plan->commit_now && found.session.term.is_placeholder)))
         hf_sqlite_session_unlink(sq, lease);
 }
 
-/* Claim keys for a holder, as it would itself. A unit with PrivateTmp needs
- * this: it shares the session files, but other holders cannot reach its
- * database. */
-static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
+/*
+ * Claim the keys of another holder from its session file, as the holder would
+ * itself. A unit with PrivateTmp needs this: it shares the session files with
+ * other jobs, but they cannot reach its database.
+ */
+static void claim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
+                             void *argument)
 {
     int fd = hf_sqlite_session_open(sq, id, HF_SQLITE_IF_THERE);
     struct hf_sqlite_lease lease = {.id = id};
@@ -321,7 +376,7 @@ static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
             (void)hf_sqlite_session_stop(sq, &found);
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->claimed++;
-        else /* the next recovery must not count it for a missing file */
+        else /* or the next recovery would think that a file is missing */
             hf_sqlite_session_end(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
         hf_sqlite_session_end(sq, id);
@@ -330,36 +385,43 @@ static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
     hf_sqlite_close_fd(sq->sys, &fd);
 }
 
-/* Only when the repair is complete: without its file, the keys of a dead holder
- * would stay for a whole TTL. */
+/*
+ * Delete a session file that is marked as ended. This is done only when the
+ * repair is complete. If the repair had to be repeated without the file, the
+ * keys of a dead holder would stay for a whole TTL.
+ */
 static void unlink_ended(struct hf_sqlite *sq, hf_lease_id lease, void *unused)
 {
     struct hf_sqlite_evidence found;
 
     (void)unused;
-    hf_sqlite_session_prove(sq, lease, &found);
+    hf_sqlite_session_examine_lease(sq, lease, &found);
     if (found.session.changed == HF_SQLITE_ENDED)
         hf_sqlite_session_unlink(sq, lease);
 }
 
-/* How long holders may need to claim their keys; 0: all of them have. */
+/*
+ * Return the length of the grace period, which is how long holders may need to
+ * claim their keys. Returns 0 if all keys have already been claimed.
+ */
 static int64_t find_grace_ms(struct hf_sqlite *sq, const struct plan *plan)
 {
     struct hf_db_meta *meta = &sq->db.meta;
-    bool is_blind = plan->is_blind || plan->is_twin;
-    /* Not by their number: a killed process may have left one too many. */
+    bool waits_in_full = plan->has_hidden_holders || plan->has_other_folder;
+    /* Compare sums of lease ids, not numbers of files. A killed process may
+     * have left an extra file, which would hide a missing one. */
     bool has_all =
         plan->files == sq->commit.leases || plan->living == sq->commit.leases;
     int64_t ttl_ms;
 
-    if (plan->commit_now && !plan->is_blind &&
+    if (plan->commit_now && !plan->has_hidden_holders &&
         plan->live <= sq->commit.highest && has_all)
         return 0;
     ttl_ms = hf_sqlite_trusted_ttl_ms(sq);
-    if (is_blind && sq->super.ttl_max_ms > ttl_ms)
+    if (waits_in_full && sq->super.ttl_max_ms > ttl_ms)
         ttl_ms = sq->super.ttl_max_ms;
-    is_blind |= meta->grace_until > sq->db.now.ns && !meta->grace_from;
-    meta->grace_from = is_blind ? 0 : plan->floor;
+    waits_in_full |= meta->grace_until > sq->db.now.ns && !meta->grace_from;
+    meta->grace_from = waits_in_full ? 0 : plan->floor;
     return ttl_ms;
 }
 
@@ -377,7 +439,10 @@ bool hf_sqlite_admits(struct hf_db *db, const struct hf_action *put)
     return true;
 }
 
-/* `at_once`: all in the current revision. */
+/*
+ * Delete the keys of all leases. Each lease gets a revision of its own, unless
+ * `at_once` is set; all keys are then deleted in the current revision.
+ */
 static void remove_leases(struct hf_db *db, bool at_once)
 {
     static const char sql[] =
@@ -404,21 +469,23 @@ static void update_database(struct hf_sqlite *sq, struct plan *plan)
     }
     if (!hf_sqlite_is_same(meta->boot, sq->boot) && !plan->live)
         meta->grace_until = 0;
-    /* A grace period outlasts a second loss. */
+    /* The commit record keeps a running grace period, so that it continues if
+     * the database is lost again. */
     if (plan->commit_now && sq->commit.grace_until > meta->grace_until) {
         meta->grace_until = sq->commit.grace_until;
         meta->grace_from = sq->commit.grace_from;
     }
-    /* Everybody registers again. */
+    /* Close our FIFO. After a recovery every watcher registers again. */
     hf_sqlite_close_fifo(sq);
     db->issued = db->revision = plan->floor;
     if (!plan->is_first)
         meta->revision = plan->floor;
     if (!plan->is_current && !plan->is_first) {
-        /* Nobody knows what became of the leases that it has. */
+        /* The leases in this database may have ended or changed since. Delete
+         * them all, and restore the living ones from their session files. */
         db->skips_history = true;
         remove_leases(db, true);
-        hf_sqlite_sessions(sq, claim_for, plan);
+        hf_sqlite_sessions(sq, claim_for_holder, plan);
         hf_db_recover(db, plan->floor, find_grace_ms(sq, plan));
     } else if (hf_sqlite_was_rebooted(sq)) {
         remove_leases(db, false);
@@ -432,7 +499,7 @@ static void update_commit_record(struct hf_sqlite *sq, const struct plan *plan)
 {
     struct hf_sqlite_commit_record *commit = &sq->commit;
 
-    /* A number that no earlier commit record had. */
+    /* Give this recovery a number that no earlier commit record had. */
     commit->recovery =
         MAX(plan->commit_ok ? commit->recovery : 0, plan->floor) + 1;
     memcpy(commit->id, plan->id, sizeof(commit->id));
@@ -447,10 +514,11 @@ static void update_commit_record(struct hf_sqlite *sq, const struct plan *plan)
     hf_sqlite_record_commit(sq);
 }
 
-static void notify(struct hf_sqlite *sq, const struct plan *plan)
+static void report_recovery(struct hf_sqlite *sq, const struct plan *plan)
 {
     struct hf_db *db = &sq->db;
-    bool is_loss = !plan->is_current && !plan->is_first && !plan->is_twin &&
+    bool is_loss = !plan->is_current && !plan->is_first &&
+                   !plan->has_other_folder &&
                    (plan->db_ok || plan->is_this_boot);
 
     if (is_loss && !sq->has_quarantined)
@@ -460,9 +528,9 @@ static void notify(struct hf_sqlite *sq, const struct plan *plan)
     if (is_loss || sq->has_quarantined)
         hf_db_notify(db, "recovered %u running session%s", plan->claimed,
                      plan->claimed == 1 ? "" : "s");
-    if (plan->raises)
+    if (plan->raises_epoch)
         hf_db_notify(db, "%s%s; raised the epoch to %u", db->path,
-                     plan->is_before
+                     plan->is_epoch_outdated
                          ? " had an outdated epoch"
                          : ".mark was lost and the clock cannot be trusted",
                      (unsigned int)plan->epoch_min);
@@ -474,24 +542,25 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     struct hf_sqlite_superblock super;
 
     find_floor(sq, plan);
-    /* From here on no renewal succeeds without the store lock, so none outlasts
-     * the grace period. No file has identity 0: if we die, the next one
-     * repairs. */
+    /* Changing `recovery` forces every renewal to take the store lock, so no
+     * renewal can outlast the grace period. No file has the identity 0, so if
+     * this process dies now, the next one repeats the repair. */
     if (plan->commit_ok) {
         sq->commit.recovery++;
         sq->commit.file_id = 0;
         hf_sqlite_write_commit_record(sq);
     }
-    hf_sqlite_sessions(sq, tidy, plan);
+    hf_sqlite_sessions(sq, unlink_stale, plan);
     if (!plan->is_first)
         update_superblock(sq, plan);
     update_database(sq, plan);
     if (!hf_db_commit(&sq->db))
         return;
     update_commit_record(sq, plan);
-    /* A store that was only partly created has no superblock, and is not
-     * mistaken for one that was lost. A new directory is recorded last, too:
-     * until then liveness locks on its parent count. */
+    /* A new store gets its superblock last. So a partly created store has none,
+     * and is not mistaken for a store that has lost data. A new directory is
+     * also recorded last, because the liveness locks on the parent count only
+     * until then. */
     super = sq->super;
     if (plan->is_first) {
         update_superblock(sq, plan);
@@ -502,7 +571,7 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     }
     if (!hf_sqlite_write_commit_record(sq))
         return;
-    notify(sq, plan);
+    report_recovery(sq, plan);
     if (!plan->is_current && !plan->is_first)
         hf_sqlite_sessions(sq, unlink_ended, NULL);
 }
@@ -513,9 +582,10 @@ void hf_sqlite_recover(struct hf_sqlite *sq)
 
     if (!hf_sqlite_read_superblock(sq))
         return;
-    look(sq, &plan);
+    examine_store(sq, &plan);
     if (plan.is_current && was_only_interrupted(sq)) {
-        /* If the commit was ours, our session files may list what it put. */
+        /* If the interrupted commit was ours, our session files may list keys
+         * that it did not write. So update them first. */
         if (sq->reclaimed != sq->recovery || hf_sqlite_cache_update(sq))
             hf_sqlite_record_commit(sq);
     } else if (plan.db_ok && !hf_sqlite_is_same(plan.id, sq->db.meta.id)) {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reading, examining and writing session files. See session.h. */
 #include "store/sqlite/session.h"
 
 #include <dirent.h>
@@ -9,10 +10,15 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "store/sqlite/answer.h"
+#include "store/sqlite/cgroup.h"
+#include "store/sqlite/files.h"
+#include "store/sqlite/key_cache.h"
 #include "store/sqlite/sqlite.h"
+#include "store/sqlite/txn.h"
 
 #define MAGIC UINT64_C(0x4846534553530001)
-/* The offset of a part in the file. */
+/* The offset in the file of a member of struct hf_sqlite_session. */
 #define AT(part)                                                               \
     (HF_STORE_STATE_BYTES + (off_t)offsetof(struct hf_sqlite_session, part))
 
@@ -91,21 +97,25 @@ bool hf_sqlite_session_is_intact(struct hf_sqlite *sq,
            about.st_ino == own->ino;
 }
 
-/* When the steady clock was 0. This changes only with a reboot, a suspension
- * or a step of the wall clock. */
+/*
+ * Return the wall-clock time at which the steady clock was 0. This value
+ * changes only with a reboot, a suspension or a step of the wall clock.
+ */
 static int64_t booted_wall_ns(struct hf_sys *sys)
 {
     return hf_sum_ns(sys->wall(sys).ns, -sys->steady(sys).ns);
 }
 
 /*
- * A container may have a boot id of its own, but it has the kernel's clocks. So
- * another boot id means a reboot only if the steady clock has begun anew.
+ * A container may have a boot id of its own, but it shares the kernel's clocks.
+ * So a different boot id means a reboot only if the steady clock has restarted
+ * too.
  */
 bool hf_sqlite_session_is_of_this_boot(struct hf_sqlite *sq,
                                        const struct hf_sqlite_session *session)
 {
-    /* Less than any reboot takes, and more than lies between two readings. */
+    /* This is shorter than any reboot, and longer than the delay between
+     * reading the two clocks. */
     const int64_t tolerance_ns = hf_span_ms(5000).ns;
     struct hf_time renewed_at =
         hf_time_sub((struct hf_time){session->term.expires},
@@ -128,8 +138,11 @@ static bool may_have_job(struct hf_sqlite *sq,
            hf_sqlite_session_is_of_this_boot(sq, session);
 }
 
-/* A free lock alone proves nothing: programs close descriptors that they
- * inherit. */
+/*
+ * A free file lock alone does not prove that the job is dead, because programs
+ * may close the descriptors that they inherit. So the phase or the cgroup must
+ * confirm it.
+ */
 void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
                                struct hf_sqlite_evidence *found)
 {
@@ -140,7 +153,8 @@ void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
     *found = (struct hf_sqlite_evidence){.exists = fd >= 0};
     if (fd < 0)
         return;
-    /* Read after locking: whoever held the lock no longer writes. */
+    /* Try the lock before reading. If we get it, the processes that held it can
+     * no longer write, so the contents are final. */
     locked = sq->sys->try_lock(sq->sys, fd, HF_LOCK_SHARED);
     found->is_valid = read_ours(sq, fd, session) &&
                       !sq->sys->fstat(sq->sys, fd, &found->about) &&
@@ -159,8 +173,8 @@ void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
     }
 }
 
-void hf_sqlite_session_prove(struct hf_sqlite *sq, hf_lease_id lease,
-                             struct hf_sqlite_evidence *found)
+void hf_sqlite_session_examine_lease(struct hf_sqlite *sq, hf_lease_id lease,
+                                     struct hf_sqlite_evidence *found)
 {
     int fd = hf_sqlite_session_open(sq, lease, HF_SQLITE_IF_USABLE);
 
@@ -197,8 +211,8 @@ static void find_of_this_boot(struct hf_sqlite *sq, hf_lease_id lease,
 {
     struct hf_sqlite_evidence found;
 
-    hf_sqlite_session_prove(sq, lease, &found);
-    /* A reboot frees all locks on files. */
+    hf_sqlite_session_examine_lease(sq, lease, &found);
+    /* A reboot releases all file locks, so a locked file is from this boot. */
     *(bool *)exists |= found.is_valid &&
                        (found.proof == HF_PROOF_LIVES ||
                         hf_sqlite_session_is_of_this_boot(sq, &found.session));
@@ -216,7 +230,7 @@ bool hf_sqlite_was_rebooted(struct hf_sqlite *sq)
 
 /* ---- writing ---- */
 
-static bool check(struct hf_sqlite *sq, ssize_t got)
+static bool check_write(struct hf_sqlite *sq, ssize_t got)
 {
     return hf_sqlite_check_call(&sq->db, got, "write a session file in",
                                 sq->run);
@@ -226,7 +240,7 @@ static bool write_at(struct hf_sqlite *sq, int fd, const void *bytes,
                      size_t size, off_t at)
 {
     return hf_db_ok(&sq->db) &&
-           check(sq, sq->sys->pwrite(sq->sys, fd, bytes, size, at));
+           check_write(sq, sq->sys->pwrite(sq->sys, fd, bytes, size, at));
 }
 
 static void describe_job(struct hf_sqlite *sq,
@@ -246,7 +260,8 @@ static void describe_job(struct hf_sqlite *sq,
                                   .left_status = lease->left.status};
     memcpy(job->id, sq->super.id, sizeof(job->id));
     memcpy(job->boot, sq->boot, sizeof(job->boot));
-    /* A path that is too long is left out, and then proves nothing. */
+    /* A cgroup path that is too long is left out. The cgroup then cannot prove
+     * that the job is dead. */
     if (size && size < HF_SQLITE_CGROUP_MAX) {
         job->cgroup_size = (uint32_t)size;
         hf_sqlite_cgroup_identify(sq, lease->cgroup, job);
@@ -261,15 +276,19 @@ bool hf_sqlite_session_phase(struct hf_sqlite *sq,
     struct hf_sqlite_session session = {.changed = 0};
 
     describe_job(sq, own, &session);
-    /* The path first: it means nothing without the rest. */
+    /* Write the path first. It is ignored until `job` gives its size, so a
+     * reader never sees a size without the path. */
     if (session.job.cgroup_size)
         write_at(sq, own->fd, session.cgroup, session.job.cgroup_size,
                  AT(cgroup));
     return write_at(sq, own->fd, &session.job, sizeof(session.job), AT(job));
 }
 
-/* The expiry is also the length of a lock on the file. That cannot be read half
- * written, and stays if an older copy is written over the file. */
+/*
+ * The expiry is also stored as the length of a byte-range lock on the file.
+ * Unlike the file's contents, a lock cannot be read half written, and it
+ * remains if an older copy is written over the file.
+ */
 bool hf_sqlite_session_renew(struct hf_sqlite *sq, int fd, int64_t ttl_ms,
                              struct hf_time expires)
 {
@@ -277,7 +296,7 @@ bool hf_sqlite_session_renew(struct hf_sqlite *sq, int fd, int64_t ttl_ms,
     struct flock lock = {.l_type = F_RDLCK, .l_len = expires.ns};
     struct stat about;
 
-    if (!check(sq, sq->sys->fstat(sq->sys, fd, &about)))
+    if (!check_write(sq, sq->sys->fstat(sq->sys, fd, &about)))
         return false;
     (void)fcntl(fd, F_OFD_SETLK, &lock);
     term.ino = about.st_ino;
@@ -290,7 +309,8 @@ void hf_sqlite_session_announce(struct hf_sqlite *sq, hf_lease_id lease,
 {
     int fd = hf_sqlite_session_open(sq, lease, HF_SQLITE_IF_THERE);
 
-    /* The holder notices by itself that its file is gone. */
+    /* A missing file is no error, because its holder notices the loss by
+     * itself. */
     if (fd >= 0)
         write_at(sq, fd, &revision, sizeof(revision), AT(changed));
     hf_sqlite_close_fd(sq->sys, &fd);
@@ -314,7 +334,7 @@ bool hf_sqlite_session_create(struct hf_sqlite *sq,
                              hf_sqlite_run_name('s', lease->id).text,
                              HF_SQLITE_NEW, &about);
     if (fd < 0)
-        return check(sq, -ENOENT);
+        return check_write(sq, -ENOENT);
     if (lease->fd >= 0)
         (void)sys->pread(sys, lease->fd, file.client, sizeof(file.client), 0);
     describe_job(sq, lease, &file.session);
@@ -322,14 +342,15 @@ bool hf_sqlite_session_create(struct hf_sqlite *sq,
         (struct hf_sqlite_term){lease->ttl_ms, lease->expires.ns, about.st_ino,
                                 .is_placeholder = !lease->path};
     term->sum = term_sum(term);
-    check(sq, sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE));
+    check_write(sq, sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE));
     write_at(sq, fd, &file, sizeof(file), 0);
     if (lease->cache.size)
         hf_sqlite_session_write_cache(sq, fd, &lease->cache);
-    /* Keep the number of the descriptor, because the client uses it. */
+    /* Move the new file to the old descriptor number, because the client uses
+     * that number. */
     if (hf_db_ok(&sq->db) && lease->fd >= 0 &&
         TEMP_FAILURE_RETRY(dup3(fd, lease->fd, O_CLOEXEC)) < 0)
-        check(sq, -errno);
+        check_write(sq, -errno);
     if (hf_db_ok(&sq->db)) {
         lease->fd = lease->fd < 0 ? fd : lease->fd;
         lease->ino = about.st_ino;
@@ -348,7 +369,10 @@ struct cache_header {
     uint64_t sum;
 };
 
-/* In one call, because the process may be killed. */
+/*
+ * The header and the cache are written with one system call, so that a process
+ * that is killed cannot leave only one of them.
+ */
 bool hf_sqlite_session_write_cache(struct hf_sqlite *sq, int fd,
                                    const struct hf_buf *cache)
 {
@@ -385,9 +409,12 @@ struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd)
 
 /* ---- the end of a lease ---- */
 
-/* Write one word of the file, if that is possible. Never an error. */
-static void tell(struct hf_sqlite *sq, hf_lease_id lease, uint64_t word,
-                 off_t at)
+/*
+ * Write one 64-bit word to the session file of a lease, if possible. This never
+ * records an error.
+ */
+static void write_word(struct hf_sqlite *sq, hf_lease_id lease, uint64_t word,
+                       off_t at)
 {
     int fd = hf_db_ok(&sq->db)
                  ? hf_sqlite_session_open(sq, lease, HF_SQLITE_IF_USABLE)
@@ -398,8 +425,10 @@ static void tell(struct hf_sqlite *sq, hf_lease_id lease, uint64_t word,
     hf_sqlite_close_fd(sq->sys, &fd);
 }
 
-/* Normally the job is dead by now. It may still be running if the processes
- * that should have killed it are late, stopped or dead. */
+/*
+ * Normally the job is already dead. It may still be running if the processes
+ * that should have killed it are late, stopped or dead.
+ */
 bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found)
 {
@@ -409,14 +438,16 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
 
     if (!found->is_valid || !may_have_job(sq, session))
         return true;
-    /* This may take a second, so not at each try. */
+    /* Killing may take a second, so do not repeat it on each try while we wait
+     * for the same job. */
     is_empty = (sq->waits_for_jobs && sq->late_job == job->lease) ||
                hf_sqlite_cgroup_kill(sq, session->cgroup, job, &found->about);
     if (sq->waits_for_jobs && found->proof == HF_PROOF_LIVES &&
         !job->is_fixed &&
         !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
-        /* The guardian then stops waiting for a renewal. */
-        tell(sq, job->lease, (uint64_t)session->term.expires, AT(wanted));
+        /* Note in the file that the keys are wanted. The job's guardian then
+         * stops waiting for a renewal, and kills the job. */
+        write_word(sq, job->lease, (uint64_t)session->term.expires, AT(wanted));
         return false;
     }
     if (!is_empty)
@@ -430,7 +461,7 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
 
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
-    tell(sq, lease, HF_SQLITE_ENDED, AT(changed));
+    write_word(sq, lease, HF_SQLITE_ENDED, AT(changed));
 }
 
 /* ---- functions that need no handle ---- */

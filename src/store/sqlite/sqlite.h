@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The SQLite store, see docs/internals/sqlite-store.md. In shared mode many
- * processes of one kernel use it without a daemon. In owner mode one arbiter
- * has it and serves everybody else.
+ * The implementation of store.h on SQLite; see docs/internals/sqlite-store.md.
+ * It has two modes. In embedded mode, many processes of one kernel use the
+ * database directly, without a daemon. In owner mode, one arbiter owns the
+ * database and serves all clients.
  */
 #ifndef HF_STORE_SQLITE_SQLITE_H
 #define HF_STORE_SQLITE_SQLITE_H
@@ -11,23 +12,28 @@
 #include "store/store.h"
 
 struct hf_sqlite_options {
-    /* Absolute path of the database; NULL: the default path of this user. */
+    /* The absolute path of the database, or NULL for this user's default
+     * path. */
     const char *path;
-    /* How long to wait for transactions of other processes (the store lock). */
+    /* How long to wait for the store lock, which other processes hold during
+     * their transactions. */
     struct hf_span lock_limit;
     /* Open what exists and change nothing: do not create or repair anything. A
      * store that does not exist then looks like an empty one. */
     bool read_only;
-    /* With read_only: refuse the same paths and modes as a writer would. */
+    /* With `read_only`, refuse the same paths and file modes that a writing
+     * handle would refuse. */
     bool is_strict;
 };
 
 /*
- * Open a store in shared mode, and create it if it does not exist (unless
- * read_only). The caller owns *store and closes it with ops->close. Blocks for
- * up to lock_limit. Errors: UNAVAILABLE (the path cannot be used, its locks do
- * not work, another process held the store lock too long), DENIED (owner,
- * mode), NOSPACE, DAMAGED, NOMEM, USAGE (invalid path).
+ * Open a store in embedded mode. Unless `read_only` is set, the store is
+ * created if it does not exist. The caller owns *store and closes it with
+ * ops->close. Blocks for up to `lock_limit`.
+ *
+ * Errors: UNAVAILABLE (the path cannot be used, its locks do not work, or
+ * another process held the store lock too long), DENIED (owner or mode),
+ * NOSPACE, DAMAGED, NOMEM, USAGE (invalid path).
  */
 enum hf_err hf_sqlite_open(struct hf_sys *sys,
                            const struct hf_sqlite_options *options,
@@ -36,22 +42,27 @@ enum hf_err hf_sqlite_open(struct hf_sys *sys,
 struct hf_owner_options {
     /* Absolute path of the database. Its directory must exist. */
     const char *path;
-    /* The longest TTL that a job may have; 0: 24 hours. After a loss of data no
-     * lease gets a new key for this long. */
+    /* The longest TTL that a job may have; 0 means 24 hours. After a loss of
+     * data, no lease gets a new key for this long. */
     int64_t ttl_max_ms;
-    /* The caller knows that there was a store. A missing one is then a loss. */
+    /* The caller knows that a store has existed at this path. A missing
+     * database then counts as a loss of data. */
     bool was_used;
 };
 
 /*
- * The same in owner mode; also BUSY if another process has it open. `error`
- * must not be NULL. `next` commits everything that was submitted since its last
- * call at once. So submit all requests of a turn of the loop first.
+ * Open a store in owner mode. The errors are those of hf_sqlite_open, and BUSY
+ * if another process has the store open. `error` must not be NULL. Each call of
+ * `next` commits everything that was submitted since the previous call. So
+ * submit all requests of one turn of the event loop before calling `next`.
  */
 enum hf_err hf_owner_open(struct hf_sys *sys,
                           const struct hf_owner_options *options,
                           struct hf_store **store, struct hf_error *error);
-/* How many commits have written something since it was opened. */
+/*
+ * Return how many commits have changed something since this store was opened in
+ * owner mode.
+ */
 uint64_t hf_owner_commits(const struct hf_store *store);
 
 /*
@@ -61,32 +72,39 @@ uint64_t hf_owner_commits(const struct hf_store *store);
 enum hf_err hf_sqlite_default_path(uid_t uid, char *to, size_t size);
 
 /*
- * Return a sentence for the user about what was found and repaired (a damaged
- * file that was quarantined, an older copy, a lost superblock) when the store
- * was opened or since then, or NULL. Each notice is returned once.
+ * Return a message for the user about what was found and repaired since the
+ * store was opened, or NULL. Examples are a damaged database that was moved
+ * aside, and a database that was replaced by an older copy. Each message is
+ * returned once.
  */
 const char *hf_sqlite_notice(struct hf_store *store);
 
 /*
- * Open PATH with a suffix, with the checks and the mode of the store's own
- * files. It is created unless the store is read-only; *fd is -1 if it does not
- * exist. The caller closes it. Errors: DENIED, NOSPACE, UNAVAILABLE, NOMEM.
+ * Open the file whose path is that of the database followed by `suffix`, with
+ * the same checks and mode as the store's own files. Only for embedded mode.
+ * The file is created unless the store is read-only; *fd is -1 if it does not
+ * exist. The caller closes *fd. Errors: DENIED, NOSPACE, UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
                                   int *fd, struct hf_error *error);
 
 /*
- * Functions for an open session file (state_fd of a granted lease). Any process
- * of this kernel may call them; they use neither the store lock nor the
- * database. Both return 0 or -errno: -EBADMSG if the file is damaged, -ESTALE
- * if it was deleted but not marked as ended, so that it proves nothing.
+ * The last two functions work on an open session file, the `state_fd` of a
+ * granted lease. Any process of this kernel may call them, and they use neither
+ * the store lock nor the database. Both return 0 or -errno. -EBADMSG means that
+ * the file is damaged. -ESTALE means that the file was deleted without being
+ * marked as ended, so that it proves nothing.
  *
- * Has somebody revoked the lease, or asked for its keys since it lapsed?
+ * hf_sqlite_lease_has_ended sets *has_ended if the lease was revoked, or if
+ * another process has asked for its keys since it lapsed.
  */
 int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd,
                               bool *has_ended);
-/* Write a phase in place of the process that granted the lease, which must not
- * do so at the same time. The recorded cgroup stays. */
+/*
+ * Write a new phase of the lease on behalf of the process that granted it. That
+ * process must not write a phase at the same time. The recorded cgroup is not
+ * changed.
+ */
 int hf_sqlite_job_phase(struct hf_sys *sys, int state_fd,
                         enum hf_lease_phase phase);
 

@@ -1,24 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The store lock: a flock on the database, and then one on the commit record.
- * One would not do. Somebody may replace the database while a process still
- * writes the old one; two processes would then write the commit record, and the
- * slower one would win. Whoever takes the lock checks the store.
+ * The store lock is a flock on the database, followed by a flock on the commit
+ * record; see store_lock.h. The first alone would not be enough. Somebody may
+ * replace the database while a process still writes the old file. Two processes
+ * would then write the commit record, and the slower one would overwrite the
+ * newer contents. Each process that takes the store lock checks the store.
  */
+#include "store/sqlite/store_lock.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/param.h>
 
 #include "base/duration.h"
-#include "store/sqlite/shared.h"
+#include "store/sqlite/embedded.h"
+#include "store/sqlite/files.h"
+#include "store/sqlite/journal.h"
+#include "store/sqlite/lease.h"
+#include "store/sqlite/recover.h"
+#include "store/sqlite/superblock.h"
+#include "store/sqlite/vfs.h"
+#include "store/sqlite/wake.h"
 
 enum {
-    TRIES_MAX = 12, /* how often the store may change before we give up */
-    BUSY_MS = 2000, /* for which other programs may hold SQLite's own locks */
+    /* How often to start again because the files have changed, before giving
+     * up. */
+    TRIES_MAX = 12,
+    /* How long to wait for other programs that hold SQLite's own locks. */
+    BUSY_MS = 2000,
     NEW_BYTES_MAX = 65536
 };
 
-/* How long to wait for other processes from now on, at most. */
+/* Return how long the current request may still wait for other processes. */
 static int64_t wait_limit_ms(const struct hf_sqlite *sq)
 {
     struct hf_span left = sq->lock_limit;
@@ -29,7 +42,10 @@ static int64_t wait_limit_ms(const struct hf_sqlite *sq)
     return hf_span_to_ms_up(left);
 }
 
-/* `errnum` 0: the lock was granted twice. */
+/*
+ * Fail because file locks do not work here. An `errnum` of 0 means that an
+ * exclusive lock was granted twice.
+ */
 static bool fail_locks(struct hf_sqlite *sq, const char *path, int errnum)
 {
     static const char remedy[] =
@@ -57,7 +73,9 @@ static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
     file->is_locked = !got;
     if (got != -ETIMEDOUT)
         return !got || fail_locks(sq, path, -got);
-    /* After a short wait, looking for the holder would slow everybody down. */
+    /* Name the process that holds the lock only if the request had no time
+     * limit of its own. Finding it slows down all processes, which would happen
+     * too often with short waits. */
     return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
                       "%s could not be locked within %s: %s holds the lock; if "
                       "it is stopped, resume or kill it",
@@ -67,8 +85,11 @@ static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
                           : hf_sqlite_lock_holder(sq->sys, file->fd, who));
 }
 
-/* A process that is stopped with the lock keeps everybody out. So ^Z takes
- * effect afterwards. SIGSTOP cannot be blocked. */
+/*
+ * Block or unblock the stop signals of job control. A process that is stopped
+ * while it holds the store lock blocks all others, so Ctrl-Z takes effect only
+ * after the lock is released. SIGSTOP cannot be blocked.
+ */
 static void block_stops(struct hf_sqlite *sq, bool blocks)
 {
     sigset_t stops;
@@ -84,8 +105,11 @@ static void block_stops(struct hf_sqlite *sq, bool blocks)
     sq->blocks_stops = blocks;
 }
 
-/* A second open of the file must not get the lock. Test that before SQLite uses
- * the file, because closing any descriptor of it drops SQLite's locks. */
+/*
+ * Test that file locks work: a second open of the locked database must not get
+ * the lock. This must happen before SQLite uses the file, because closing any
+ * descriptor of a file drops the process's POSIX locks on it.
+ */
 static bool test_locks(struct hf_sqlite *sq)
 {
     int flags =
@@ -99,7 +123,8 @@ static bool test_locks(struct hf_sqlite *sq)
     got = sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE);
     sys->close(sys, fd);
     sq->locks_work = got == -EWOULDBLOCK;
-    /* If the file was replaced just now, the caller begins again. */
+    /* If the file has just been replaced, this is no error, and the caller
+     * starts again. */
     if (!sq->locks_work && hf_sqlite_is_in_place(sq))
         fail_locks(sq, sq->db.path, -got);
     return sq->locks_work;
@@ -144,7 +169,8 @@ bool hf_sqlite_is_same_recovery(struct hf_sqlite *sq)
     if (!sq->is_attached || sq->commit_file.fd < 0 ||
         !is_at(sq, &sq->commit_file, sq->commit_path, &about))
         return false;
-    /* Somebody may be writing it just now. */
+    /* Retry if the commit record looks damaged, because another process may be
+     * writing it at this moment. */
     for (int i = 0; i < TRIES_MAX && !hf_sqlite_read_commit_record(sq); i++)
         hf_db_clear_error(&sq->db);
     return sq->has_commit_record && sq->commit.recovery == sq->recovery;
@@ -195,10 +221,10 @@ static bool read_records(struct hf_sqlite *sq)
 }
 
 /*
- * If --store names the wrong file by mistake, that file must not be
- * quarantined. So refuse it if it does not begin like our database and has no
- * superblock or session files beside it. And write no superblock over an
- * unrelated file.
+ * Protect unrelated files in case --store names the wrong path. A file that
+ * does not begin like our database, and has neither a superblock nor a session
+ * directory, is refused instead of being quarantined. An unrelated PATH.mark is
+ * refused as well, so that no superblock is written over it.
  */
 static bool check_header(struct hf_sqlite *sq)
 {
@@ -208,7 +234,8 @@ static bool check_header(struct hf_sqlite *sq)
     ssize_t got =
         sq->sys->pread(sq->sys, sq->db_file.fd, header, sizeof(header), 0);
     size_t size = got > 0 ? (size_t)got : 0;
-    /* A power cut while it was created may have left a part of it, or zeros. */
+    /* A power cut during the creation of the database may have left only a part
+     * of the header, or zeros. */
     bool is_ours = !memcmp(header, "SQLite format 3", MIN(size, 16)) &&
                    (size < sizeof(header) || !memcmp(id, "HFLD", 4));
     bool is_blank = !memcmp(header, zeros, size) &&
@@ -234,7 +261,7 @@ static bool check_header(struct hf_sqlite *sq)
 
 void hf_sqlite_detach(struct hf_sqlite *sq)
 {
-    /* SQLite first: it uses these descriptors. */
+    /* Close the SQLite connection first, because it uses these descriptors. */
     hf_db_disconnect(&sq->db);
     hf_sqlite_close_fifo(sq);
     hf_sqlite_close_fd(sq->sys, &sq->db_file.fd);
@@ -244,13 +271,13 @@ void hf_sqlite_detach(struct hf_sqlite *sq)
     hf_sqlite_close_fd(sq->sys, &sq->folder_fd);
     sq->is_attached = sq->locks_work = sq->keeps_lock = false;
     sq->db_file.is_locked = sq->commit_file.is_locked = false;
-    /* Whatever store we find next, we must check that our leases are in it. */
+    /* The files that we open next may be another store, so our leases must be
+     * checked against it. */
     sq->recovery = sq->reclaimed = 0;
     block_stops(sq, false);
 }
 
-/* ---- locking; here false without an error means that files were replaced ----
- */
+/* ---- locking: false without an error means that a file was replaced ---- */
 
 static bool open_and_lock(struct hf_sqlite *sq)
 {
@@ -260,7 +287,7 @@ static bool open_and_lock(struct hf_sqlite *sq)
         !lock_file(sq, &sq->db_file, sq->db.path) ||
         !hf_sqlite_is_in_place(sq) || !test_locks(sq) || !check_header(sq))
         return false;
-    /* A reader does without a commit record. */
+    /* A read-only handle continues even if there is no commit record. */
     if (open_commit_record(sq, HF_SQLITE_OR_CREATE) &&
         (!lock_file(sq, &sq->commit_file, sq->commit_path) ||
          !is_at(sq, &sq->commit_file, sq->commit_path, &about)))
@@ -268,7 +295,11 @@ static bool open_and_lock(struct hf_sqlite *sq)
     return hf_sqlite_is_in_place(sq) && read_records(sq);
 }
 
-/* Connecting does not read the file, so nobody has to wait for it. */
+/*
+ * Take the store lock with the files that are already open. The SQLite
+ * connection is opened first. That does not read the database, so it need not
+ * happen while others wait for the lock.
+ */
 static bool lock_again(struct hf_sqlite *sq)
 {
     return sq->commit_file.fd >= 0 && hf_sqlite_connect(sq) &&
@@ -280,7 +311,11 @@ static bool lock_again(struct hf_sqlite *sq)
             hf_sqlite_read_superblock(sq));
 }
 
-/* False without an error: the handle is read-only, and there is no store. */
+/*
+ * Take the store lock, and open the files again if they were replaced. Returns
+ * false without an error if the handle is read-only and the store does not
+ * exist.
+ */
 static bool take_lock(struct hf_sqlite *sq)
 {
     for (int tries = 0; tries < TRIES_MAX; tries++) {
@@ -290,7 +325,8 @@ static bool take_lock(struct hf_sqlite *sq)
         if (sq->db_file.is_locked ||
             (sq->is_attached ? lock_again(sq) : open_and_lock(sq)))
             return true;
-        /* If we were only kept out, renewals still need the files. */
+        /* If we have only failed to get the lock, keep the files open, because
+         * renewals without the lock still need them. */
         if (!hf_db_ok(&sq->db) && sq->is_attached && !sq->commit_file.is_locked)
             return false;
         is_missing = sq->db_file.fd < 0;
@@ -302,7 +338,7 @@ static bool take_lock(struct hf_sqlite *sq)
                       "%s keeps being replaced by other files", sq->db.path);
 }
 
-static bool begin(struct hf_sqlite *sq)
+static bool begin_transaction(struct hf_sqlite *sq)
 {
     struct hf_db *db = &sq->db;
     int64_t limit_ms = wait_limit_ms(sq);
@@ -325,9 +361,10 @@ bool hf_sqlite_lock(struct hf_sqlite *sq)
         sq->keeps_lock = false;
         return true;
     }
-    /* A reader takes the store as it is, and a missing one as empty. */
+    /* A read-only handle repairs nothing, and treats a missing store as
+     * empty. */
     if (db->read_only) {
-        if (take_lock(sq) && begin(sq) && !db->has_tables)
+        if (take_lock(sq) && begin_transaction(sq) && !db->has_tables)
             hf_db_disconnect(db);
         return hf_db_ok(db);
     }
@@ -335,7 +372,7 @@ bool hf_sqlite_lock(struct hf_sqlite *sq)
          tries++) {
         if (db->is_damaged)
             hf_sqlite_quarantine(sq, "damaged", "was damaged");
-        else if (begin(sq) && !hf_sqlite_is_in_order(sq))
+        else if (begin_transaction(sq) && !hf_sqlite_is_in_order(sq))
             hf_sqlite_recover(sq);
         else if (hf_db_ok(db) &&
                  (sq->reclaimed == sq->recovery || hf_sqlite_reclaim(sq)))
@@ -343,7 +380,8 @@ bool hf_sqlite_lock(struct hf_sqlite *sq)
         if (db->is_damaged)
             hf_db_clear_error(db);
     }
-    db->is_unknown = false; /* the request itself was not begun */
+    /* the request itself has certainly not been executed */
+    db->is_unknown = false;
     return hf_db_fail(db, HF_ERR_UNAVAILABLE, "%s could not be repaired",
                       db->path);
 }
@@ -358,13 +396,17 @@ void hf_sqlite_unlock(struct hf_sqlite *sq)
 {
     hf_db_rollback(&sq->db);
     sq->keeps_lock = false;
-    /* Otherwise we would lock out everybody for as long as we run. */
+    /* If unlocking fails, close the files. Otherwise this process would block
+     * all others for as long as it runs. */
     if (!unlock_file(sq, &sq->commit_file) || !unlock_file(sq, &sq->db_file))
         hf_sqlite_detach(sq);
     block_stops(sq, false);
 }
 
-/* Reading without the lock is safe: whoever takes it checks everything again.
+/*
+ * First try to read the superblock and the commit record without the store
+ * lock. That is safe, because every process checks them again when it takes the
+ * lock.
  */
 bool hf_sqlite_attach(struct hf_sqlite *sq)
 {

@@ -1,17 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The superblock and the commit record. recover.c draws the conclusions. */
+/*
+ * Reading and writing the superblock and the commit record; see superblock.h.
+ * recover.c decides what to do if they disagree.
+ */
+#include "store/sqlite/superblock.h"
+
 #include <sys/param.h>
 
-#include "store/sqlite/shared.h"
+#include "store/sqlite/embedded.h"
+#include "store/sqlite/files.h"
 
-/* Six letters, followed by the version of the format. */
+/*
+ * Each magic number is six ASCII letters followed by the version of the format.
+ */
 #define SUPERBLOCK_MAGIC UINT64_C(0x48464d41524b0001)
 #define COMMIT_MAGIC UINT64_C(0x4846484541440001)
-/* Of all members of either struct before `sum`, which is the last. */
+/*
+ * The checksum of a superblock or a commit record. It covers all members before
+ * `sum`, which is the last one.
+ */
 #define CHECKSUM(it)                                                           \
     hf_db_checksum(&(it), sizeof(it) - sizeof((it).sum), (it).magic)
 
-/* Each copy is in a page of its own, so that a torn write spares the other. */
+/*
+ * Each copy of the superblock is in a page of its own, so that a torn write
+ * cannot damage the other copy.
+ */
 enum { COPIES = 2, COPY_BYTES = 4096 };
 
 static int open_superblock(struct hf_sqlite *sq, enum hf_sqlite_how how)
@@ -29,11 +43,12 @@ bool hf_sqlite_read_superblock(struct hf_sqlite *sq)
         fd < 0 ? 0 : sq->sys->pread(sq->sys, fd, bytes, sizeof(bytes), 0);
 
     hf_sqlite_close_fd(sq->sys, &fd);
-    /* An empty file was created but never written. */
+    /* An empty file counts as missing: it was created but never written. */
     sq->super_state = HF_SQLITE_MISSING;
     for (size_t i = 0; got > 0 && i < COPIES; i++) {
         memcpy(&copy, bytes + i * COPY_BYTES, sizeof(copy));
-        /* After a power cut a new one may be all zeros, or cut short. */
+        /* After a power cut a new superblock may be all zeros or cut short.
+         * That counts as damaged, not as an unrelated file. */
         if (i == 0)
             sq->super_state = copy.magic && copy.magic != SUPERBLOCK_MAGIC
                                   ? HF_SQLITE_FOREIGN
@@ -50,10 +65,11 @@ bool hf_sqlite_read_superblock(struct hf_sqlite *sq)
 }
 
 /*
- * Overwrite the copy that is not current. Unlike a rename this needs no space,
- * and it works in a sticky directory, where a member of the group may not
- * replace another member's file. If a power cut tears the write, the old copy
- * is still valid, and nothing has been issued under the new one.
+ * Overwrite the copy of the superblock that is not current. Unlike a rename,
+ * this needs no free space, and it works in a sticky directory, where a group
+ * member may not replace another member's file. If a power cut tears the write,
+ * the old copy is still valid, and no revision has been issued that depends on
+ * the new copy.
  */
 static int write_copy(struct hf_sys *sys, int fd,
                       struct hf_sqlite_superblock *super)
@@ -83,7 +99,8 @@ bool hf_sqlite_write_superblock(struct hf_sqlite *sq,
         got = write_copy(sys, fd, &super);
     if (!got && is_new)
         got = sys->fsync(sys, sq->folder_fd);
-    /* A partly written new one would look as if an old one had been lost. */
+    /* If the first superblock could not be written, empty the file. A partly
+     * written file would look as if an earlier superblock had been lost. */
     if (got && sq->super_state == HF_SQLITE_MISSING)
         (void)sys->truncate(sys, fd, 0);
     sys->close(sys, fd);
@@ -97,8 +114,11 @@ bool hf_sqlite_write_superblock(struct hf_sqlite *sq,
                                 sq->db.path);
 }
 
-/* An hour ahead of the clock, so that it is written once an hour. If revisions
- * are ahead of that, only a minute, so that many losses do not use them up. */
+/*
+ * The bound is an hour ahead of the clock, so the superblock is written once an
+ * hour. If revisions are already beyond that, the bound is only a minute ahead
+ * of them, so that many recoveries in a row do not use the revisions up.
+ */
 uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
 {
     uint64_t hour = hf_db_clock(&sq->db) + (UINT64_C(3600) << 14);
@@ -106,8 +126,10 @@ uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
     return MAX(hour, next + (UINT64_C(60) << 14));
 }
 
-/* The bound keeps revisions rising even if the clock is wrong. An epoch is
- * written before its transaction, so that it is known whatever is lost later.
+/*
+ * The bound in the superblock keeps revisions rising even if the clock is
+ * wrong. A new epoch is written to the superblock before its transaction, so
+ * that the epoch stays known if the database is lost later.
  */
 uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
 {
@@ -116,8 +138,9 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     uint64_t since_ns = (uint64_t)db->now.ns - (uint64_t)super.jumped_at;
     bool raises = db->epoch > super.epoch_min;
 
-    /* After a jump ahead of the clock, revisions must not stand still until it
-     * catches up. They go on at half its speed: 2^17 ns are about two ticks. */
+    /* After a jump ahead of the clock, revisions must not stand still until the
+     * clock catches up. They advance at about half its speed: one revision in
+     * 2^17 ns, where the clock advances by two. */
     if (super.jumped_to && db->now.ns >= super.jumped_at)
         revision = MAX(revision, super.jumped_to + (since_ns >> 17));
     if (revision <= super.bound && !raises)
@@ -130,7 +153,8 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     if (hf_sqlite_write_superblock(sq, super) || raises ||
         db->issued >= sq->super.bound)
         return revision;
-    /* The disk is full, but there are numbers left below the old bound. */
+    /* The superblock could not be written, probably because the disk is full.
+     * Use the revisions that are left below the old bound. */
     hf_db_clear_error(db);
     return db->issued + 1;
 }

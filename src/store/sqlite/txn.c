@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The evaluator of transactions: conditions, checks, reads, and then writes. */
+/*
+ * Executes a transaction of store.h on the database; see txn.h. The conditions,
+ * the checks of puts and the reads of all branches come first, and then the
+ * writes.
+ */
+#include "store/sqlite/txn.h"
+
+#include "store/sqlite/answer.h"
 #include "store/sqlite/db.h"
+#include "store/sqlite/record.h"
 
 void *hf_db_alloc(struct hf_db *db, struct hf_store_request *request,
                   size_t size)
@@ -34,7 +42,8 @@ bool hf_db_find(struct hf_db *db, const struct hf_condition *condition,
     return hf_db_get(db, key, row);
 }
 
-static bool holds(struct hf_db *db, const struct hf_condition *condition)
+static bool condition_holds(struct hf_db *db,
+                            const struct hf_condition *condition)
 {
     struct hf_db_row row;
     bool found = hf_db_find(db, condition, &row);
@@ -44,9 +53,13 @@ static bool holds(struct hf_db *db, const struct hf_condition *condition)
     return !found;
 }
 
-/* A new key is a grant, and so is a hand-off: a better claim may follow. An
- * epoch grants nothing, and without its record nobody can renew a lease. */
-static bool must_wait(struct hf_db *db, const struct hf_action *put)
+/*
+ * Returns whether a grace period forbids this put. A put that creates a key, or
+ * moves it to another lease, grants a lock, and a forgotten holder may still
+ * claim that lock. A transaction that starts an epoch is allowed: it grants
+ * nothing, and no lease can be renewed without the epoch's record.
+ */
+static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)
 {
     struct hf_db_row row;
 
@@ -58,13 +71,16 @@ static bool must_wait(struct hf_db *db, const struct hf_action *put)
     return !db->mode->admits(db, put);
 }
 
-/* Returns the TTL of its lease. The outcome says if it must not be executed. */
+/*
+ * Check that a put may be executed, and set the request's outcome if it may
+ * not. Returns the TTL of the put's lease, or 0 if it has none.
+ */
 static int64_t check_put(struct hf_db *db, struct hf_store_request *request,
                          const struct hf_action *put)
 {
     int64_t ttl_ms = put->lease ? db->mode->lease_ttl_ms(db, put->lease) : 0;
 
-    if (must_wait(db, put)) {
+    if (is_barred_by_grace(db, put)) {
         struct hf_span left = {db->meta.grace_until - db->now.ns};
 
         request->outcome = HF_OUTCOME_FAILED;
@@ -128,7 +144,10 @@ const struct hf_action *hf_db_side(const struct hf_branch *branch,
     return branch->held ? branch->then : branch->otherwise;
 }
 
-/* Everything that sees the state before the transaction. */
+/*
+ * Do everything in a branch that must see the state before the transaction:
+ * evaluate its conditions, check its puts and execute its reads.
+ */
 static void read_branch(struct hf_db *db, struct hf_store_request *request,
                         struct hf_branch *branch,
                         int64_t ttls_ms[HF_STORE_ACTIONS_MAX])
@@ -141,7 +160,7 @@ static void read_branch(struct hf_db *db, struct hf_store_request *request,
     memset(ttls_ms, 0, HF_STORE_ACTIONS_MAX * sizeof(*ttls_ms));
     branch->held = true;
     for (size_t i = 0; branch->held && i < branch->condition_count; i++)
-        branch->held = holds(db, &branch->conditions[i]);
+        branch->held = condition_holds(db, &branch->conditions[i]);
     action = hf_db_side(branch, &count);
     results = count ? hf_db_alloc(db, request, count * sizeof(*results)) : NULL;
     branch->results = results;
@@ -158,7 +177,7 @@ static void read_branch(struct hf_db *db, struct hf_store_request *request,
     }
 }
 
-/* `ttl_ms` is that of the lease of a put. */
+/* Execute a put or a delete. For a put, `ttl_ms` is the TTL of its lease. */
 static void write_action(struct hf_db *db, const struct hf_action *action,
                          int64_t ttl_ms)
 {
@@ -178,7 +197,9 @@ static void write_action(struct hf_db *db, const struct hf_action *action,
 
 void hf_db_txn(struct hf_db *db, struct hf_store_request *request)
 {
-    /* Read before any write: a lease may lose its last key and get another. */
+    /* The TTLs are read before any write. A TTL is stored only with the keys of
+     * its lease, and the transaction may delete the last key of a lease before
+     * it puts another. */
     int64_t ttls_ms[HF_STORE_BRANCHES_MAX][HF_STORE_ACTIONS_MAX];
     size_t branches = request->branch_count;
 

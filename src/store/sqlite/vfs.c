@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The VFS of shared mode. The database and the journal are descriptors that we
- * have opened and checked, so nobody can slip SQLite another file. Deleting the
- * journal, which ends a transaction, only invalidates it: the file stays.
+ * The SQLite VFS of embedded mode; see vfs.h. SQLite reads and writes the
+ * database and the journal through descriptors that we have opened and checked,
+ * so nobody can substitute another file. When SQLite deletes the journal to end
+ * a transaction, this VFS only invalidates the journal's header and keeps the
+ * file.
  */
+#include "store/sqlite/vfs.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,25 +16,26 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "store/sqlite/shared.h"
+#include "store/sqlite/embedded.h"
+#include "store/sqlite/journal.h"
 
 enum file_kind { DATABASE, JOURNAL };
 
-/* A file that SQLite has open: one of the two of the handle. */
+/* A file that SQLite has open: either the database or the journal. */
 struct file {
-    sqlite3_file base; /* first */
+    sqlite3_file base; /* must be the first member */
     struct hf_sqlite *sq;
     enum file_kind kind;
 };
 
 /*
- * SQLite locks bytes beyond the end of its data. These locks keep out other
- * programs that use SQLite on the file. Between us the store lock is enough, so
- * all of them are taken as one.
+ * The range of bytes that SQLite uses for its own locks. These locks only keep
+ * out other programs that use SQLite on the file. Among our own processes the
+ * store lock is enough, so the whole range is locked at once.
  */
 enum { LOCK_BYTE = 0x40000000, LOCK_BYTES = 512 };
 
-/* Adjacent pieces that are to be written to the journal. */
+/* A buffer that joins adjacent writes to the journal. */
 struct hf_sqlite_buffer {
     int64_t at;
     size_t size;
@@ -47,8 +52,11 @@ static int fd_of(const struct file *file)
     return file->kind == DATABASE ? file->sq->db_file.fd : file->sq->journal_fd;
 }
 
-/* Keep errno for the message. A full disk has a result code of its own. */
-static int failed(struct file *file, ssize_t got, int code)
+/*
+ * Save the errno for the error message, and return SQLite's result code:
+ * `code`, or SQLITE_FULL if a write ran out of space.
+ */
+static int io_error(struct file *file, ssize_t got, int code)
 {
     file->sq->db.io_errno = (int)-got;
     if (code == SQLITE_IOERR_WRITE && (got == -ENOSPC || got == -EDQUOT))
@@ -59,10 +67,11 @@ static int failed(struct file *file, ssize_t got, int code)
 /* ---- the journal's buffer ---- */
 
 /*
- * SQLite writes three pieces for each page. Collect them, and write them before
- * anything is written to the database: only that order matters.
+ * Write the buffer to the journal. SQLite makes three small writes for each
+ * page, and the buffer joins them. The only requirement is that they reach the
+ * journal before anything is written to the database.
  */
-static int flush(struct file *file)
+static int flush_journal(struct file *file)
 {
     struct hf_sqlite *sq = file->sq;
     struct hf_sqlite_buffer *buffer = sq->journal_buffer;
@@ -75,9 +84,10 @@ static int flush(struct file *file)
         sq->journal_is_hot = true;
     put = sq->sys->pwrite(sq->sys, sq->journal_fd, buffer->bytes, size,
                           buffer->at);
-    /* Keep the pieces: SQLite reads them back to undo changes in its cache. */
+    /* After an error keep the buffer, because SQLite reads the journal back to
+     * undo the changes in its cache. */
     if (put < 0)
-        return failed(file, put, SQLITE_IOERR_WRITE);
+        return io_error(file, put, SQLITE_IOERR_WRITE);
     buffer->size = 0;
     return SQLITE_OK;
 }
@@ -90,14 +100,14 @@ static int write_journal(struct file *file, const void *bytes, int size,
 
     if (buffer->size && (at != buffer->at + (sqlite3_int64)buffer->size ||
                          (size_t)size > sizeof(buffer->bytes) - buffer->size))
-        rc = flush(file);
+        rc = flush_journal(file);
     if (rc)
         return rc;
     if ((size_t)size > sizeof(buffer->bytes)) {
         ssize_t put = file->sq->sys->pwrite(file->sq->sys, fd_of(file), bytes,
                                             (size_t)size, at);
 
-        return put < 0 ? failed(file, put, SQLITE_IOERR_WRITE) : SQLITE_OK;
+        return put < 0 ? io_error(file, put, SQLITE_IOERR_WRITE) : SQLITE_OK;
     }
     if (!buffer->size)
         buffer->at = at;
@@ -112,7 +122,8 @@ static int file_close(sqlite3_file *base)
 {
     struct file *file = file_of(base);
 
-    /* What is left is about pages that never reached the database. */
+    /* Discard the buffer. Anything in it concerns pages that never reached the
+     * database. */
     if (file->kind == JOURNAL)
         file->sq->journal_buffer->size = 0;
     return SQLITE_OK;
@@ -121,7 +132,7 @@ static int file_close(sqlite3_file *base)
 static int file_read(sqlite3_file *base, void *to, int size, sqlite3_int64 at)
 {
     struct file *file = file_of(base);
-    int rc = file->kind == JOURNAL ? flush(file) : SQLITE_OK;
+    int rc = file->kind == JOURNAL ? flush_journal(file) : SQLITE_OK;
     ssize_t got;
 
     if (rc)
@@ -131,7 +142,7 @@ static int file_read(sqlite3_file *base, void *to, int size, sqlite3_int64 at)
     if (got == size)
         return SQLITE_OK;
     if (got < 0)
-        return failed(file, got, SQLITE_IOERR_READ);
+        return io_error(file, got, SQLITE_IOERR_READ);
     memset((char *)to + got, 0, (size_t)(size - got));
     return SQLITE_IOERR_SHORT_READ;
 }
@@ -145,18 +156,18 @@ static int file_write(sqlite3_file *base, const void *bytes, int size,
 
     if (file->kind == JOURNAL)
         return write_journal(file, bytes, size, at);
-    rc = flush(file);
+    rc = flush_journal(file);
     if (rc)
         return rc;
     put = file->sq->sys->pwrite(file->sq->sys, fd_of(file), bytes, (size_t)size,
                                 at);
-    return put < 0 ? failed(file, put, SQLITE_IOERR_WRITE) : SQLITE_OK;
+    return put < 0 ? io_error(file, put, SQLITE_IOERR_WRITE) : SQLITE_OK;
 }
 
 static int file_truncate(sqlite3_file *base, sqlite3_int64 size)
 {
     struct file *file = file_of(base);
-    int rc = flush(file);
+    int rc = flush_journal(file);
     int got;
 
     if (rc)
@@ -164,31 +175,31 @@ static int file_truncate(sqlite3_file *base, sqlite3_int64 size)
     if (file->kind == JOURNAL && size == 0)
         file->sq->journal_is_hot = false;
     got = file->sq->sys->truncate(file->sq->sys, fd_of(file), size);
-    return got ? failed(file, got, SQLITE_IOERR_TRUNCATE) : SQLITE_OK;
+    return got ? io_error(file, got, SQLITE_IOERR_TRUNCATE) : SQLITE_OK;
 }
 
 /*
- * Never sync. A power cut may lose or tear the file, and that does no harm: no
- * lease survives a reboot, and the superblock keeps revisions rising.
+ * Never call fsync. A power cut may lose or tear the database, but that does no
+ * harm: no lease survives a reboot, and the superblock keeps revisions rising.
  */
 static int file_sync(sqlite3_file *base, int flags)
 {
     (void)flags;
-    return flush(file_of(base));
+    return flush_journal(file_of(base));
 }
 
 static int file_size(sqlite3_file *base, sqlite3_int64 *size)
 {
     struct file *file = file_of(base);
     struct stat about;
-    int rc = file->kind == JOURNAL ? flush(file) : SQLITE_OK;
+    int rc = file->kind == JOURNAL ? flush_journal(file) : SQLITE_OK;
     int got;
 
     if (rc)
         return rc;
     got = file->sq->sys->fstat(file->sq->sys, fd_of(file), &about);
     if (got)
-        return failed(file, got, SQLITE_IOERR_FSTAT);
+        return io_error(file, got, SQLITE_IOERR_FSTAT);
     *size = about.st_size;
     return SQLITE_OK;
 }
@@ -206,7 +217,7 @@ static int set_lock(struct file *file, short type)
     errnum = errno;
     if (errnum == EAGAIN || errnum == EACCES)
         return SQLITE_BUSY;
-    return failed(file, -errnum, SQLITE_IOERR_LOCK);
+    return io_error(file, -errnum, SQLITE_IOERR_LOCK);
 }
 
 static int file_lock(sqlite3_file *base, int level)
@@ -233,7 +244,10 @@ static int file_unlock(sqlite3_file *base, int level)
     return level == SQLITE_LOCK_NONE ? set_lock(file, F_UNLCK) : SQLITE_OK;
 }
 
-/* Nobody else can have this lock, because we hold the store lock. */
+/*
+ * No other process can hold SQLite's RESERVED lock, because we hold the store
+ * lock.
+ */
 static int file_check_reserved(sqlite3_file *base, int *is_reserved)
 {
     (void)base;
@@ -256,9 +270,9 @@ static int file_sector(sqlite3_file *base)
 }
 
 /*
- * The file only has to survive the death of a process, not a power cut, so what
- * was written earlier is there. SQLite then need not write the header of the
- * journal again.
+ * The file only has to survive the death of a process, not a power cut. So
+ * writes can be declared safe and in order, which saves SQLite a second write
+ * of the journal's header.
  */
 static int file_characteristics(sqlite3_file *base)
 {
@@ -290,8 +304,8 @@ static struct hf_sqlite *sqlite_of(sqlite3_vfs *vfs)
     return vfs->pAppData;
 }
 
-/* SQLite's own VFS, for all other files. */
-static sqlite3_vfs *usual(void)
+/* Return SQLite's default VFS, which handles all other files. */
+static sqlite3_vfs *default_vfs(void)
 {
     return sqlite3_vfs_find("unix");
 }
@@ -312,7 +326,8 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *base,
 
     base->pMethods = NULL;
     if (!(flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_MAIN_JOURNAL)))
-        return usual()->xOpen(usual(), name, base, flags, out_flags);
+        return default_vfs()->xOpen(default_vfs(), name, base, flags,
+                                    out_flags);
     if (flags & SQLITE_OPEN_MAIN_JOURNAL && sq->journal_fd < 0)
         return SQLITE_CANTOPEN;
     file->sq = sq;
@@ -323,8 +338,10 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *base,
     return SQLITE_OK;
 }
 
-/* SQLite ends a transaction with this. Once it is written, the
- * changes stand. */
+/*
+ * SQLite commits a transaction by deleting the journal. Here the transaction is
+ * committed once the journal's header has been invalidated.
+ */
 static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync)
 {
     struct hf_sqlite *sq = sqlite_of(vfs);
@@ -340,7 +357,10 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync)
     return got ? SQLITE_IOERR_DELETE : SQLITE_OK;
 }
 
-/* Only the journal ever exists: a write-ahead log at this path is ignored. */
+/*
+ * Report only a hot journal as existing. So SQLite ignores any write-ahead log
+ * next to the database.
+ */
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out)
 {
     (void)flags;
@@ -372,8 +392,9 @@ bool hf_sqlite_connect(struct hf_sqlite *sq)
 
     if (sq->db.sqlite)
         return true;
-    /* We need neither SQLite's memory statistics, which are slow, nor the pages
-     * that it would preallocate. This works only before its first use. */
+    /* Switch off SQLite's memory statistics, which are slow, and its
+     * preallocated pages. These calls have an effect only before SQLite is
+     * first used. */
     (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     (void)sqlite3_config(SQLITE_CONFIG_PAGECACHE, NULL, 0, 0);
     if (!sq->journal_buffer)
@@ -381,7 +402,7 @@ bool hf_sqlite_connect(struct hf_sqlite *sq)
     if (!sq->journal_buffer || sqlite3_initialize())
         return hf_db_check(&sq->db, SQLITE_NOMEM);
     snprintf(sq->vfs_name, sizeof(sq->vfs_name), "holdfast-%p", (void *)sq);
-    *vfs = *usual();
+    *vfs = *default_vfs();
     vfs->szOsFile = MAX(vfs->szOsFile, (int)sizeof(struct file));
     vfs->mxPathname = HF_SQLITE_PATH_MAX + 16;
     vfs->zName = sq->vfs_name;
@@ -394,9 +415,9 @@ bool hf_sqlite_connect(struct hf_sqlite *sq)
     sq->db.io_errno = 0;
     sq->lock_level = SQLITE_LOCK_NONE;
     sq->journal_buffer->size = 0;
-    /* Make it the default VFS while SQLite gets its first random number, for
+    /* Make ours the default VFS while SQLite seeds its random numbers, for
      * which it would otherwise open /dev/urandom. The connection keeps a
-     * pointer to the VFS, so the name is not needed afterwards. */
+     * pointer to the VFS, so it can be unregistered afterwards. */
     sqlite3_vfs_register(vfs, 1);
     hf_db_connect(&sq->db, sq->vfs_name);
     sqlite3_randomness(1, &ignored);

@@ -1,24 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A handle that watches has a FIFO, RUN/w-NUMBER, and a row in the table
- * `watcher` for each prefix. A writer puts a byte into the FIFOs of those whom
- * its changes concern. In case that is lost, a watcher also polls about once a
- * second.
+ * Waking the processes that watch keys; see wake.h. A handle with watches has a
+ * FIFO, RUN/w-NUMBER, and a row in the table `watcher` for each watched prefix.
+ * A process that changes a key writes a byte to the FIFOs of the matching rows.
+ * In case a wake-up is lost, each watcher also polls about once a second.
  */
+#include "store/sqlite/wake.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "store/sqlite/answer.h"
+#include "store/sqlite/commit.h"
+#include "store/sqlite/files.h"
+#include "store/sqlite/key_cache.h"
+#include "store/sqlite/record.h"
 #include "store/sqlite/session.h"
+#include "store/sqlite/store_lock.h"
+#include "store/sqlite/superblock.h"
 
-/* At random, so that many watchers do not collide. */
+/*
+ * The interval between polls has a random part, so that many watchers do not
+ * poll at the same moment.
+ */
 enum { POLL_MS = 750, POLL_JITTER_MS = 500 };
-/* A crowd polls less often: all of it together about 30 times a second. */
+/*
+ * For every CROWD watchers, the interval grows by its base length. So all
+ * watchers together poll about 30 times a second at most, up to CROWD_MAX
+ * watchers.
+ */
 enum { CROWD = 32, CROWD_MAX = 4096 };
 
-/* Returns a descriptor or -errno. */
+/* Open the FIFO with this number. Returns a descriptor or -errno. */
 static int open_fifo(struct hf_sqlite *sq, uint64_t fifo, int flags,
                      struct stat *about)
 {
@@ -58,9 +74,11 @@ static void delete_own_rows(struct hf_sqlite *sq)
 
 /* ---- waking ---- */
 
-/* Delete this row of `watcher` if nobody reads its FIFO; else perhaps wake it.
+/*
+ * Handle one row of the table `watcher`. If no process reads its FIFO, delete
+ * the row. Otherwise wake the process if `wakes` is set.
  */
-static void visit(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
+static void visit_watcher(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
 {
     uint64_t fifo = (uint64_t)sqlite3_column_int64(row, 1);
     struct stat about;
@@ -71,18 +89,24 @@ static void visit(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
     if (fd == -ENXIO || fd == -ENOENT)
         delete_watcher(&sq->db, hf_db_column(row, 0), fifo);
     if (fd >= 0 && wakes) {
-        /* As a reader, too: no SIGPIPE if the watcher exits just now. */
+        /* Open the FIFO for reading too, so that the write cannot raise SIGPIPE
+         * if the watcher exits just now. */
         hf_sqlite_close_fd(sq->sys, &fd);
         fd = open_fifo(sq, fifo, O_RDWR, &about);
-        /* A full FIFO wakes as well, and after other errors the poll does. */
+        /* Errors are ignored. A full FIFO wakes the watcher anyway, and after
+         * any other error its next poll finds the change. */
         if (fd >= 0)
             (void)!TEMP_FAILURE_RETRY(write(fd, "", 1));
     }
     hf_sqlite_close_fd(sq->sys, &fd);
 }
 
-/* Wake those who watch a prefix of `key` of at least `least` bytes. These sort
- * before it. At any other row, skip to what that has in common with the key. */
+/*
+ * Wake the processes that watch a prefix of `key` that has at least `least`
+ * bytes. All prefixes sort at or before the key, so the rows are read backwards
+ * from there. At a row that is not a prefix, the search skips to the part that
+ * the row has in common with the key.
+ */
 static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
 {
     static const char sql[] =
@@ -93,7 +117,7 @@ static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
         struct hf_bytes prefix = hf_db_column(rows, 0);
 
         if (hf_bytes_has_prefix(key, prefix)) {
-            visit(sq, rows, prefix.size >= least);
+            visit_watcher(sq, rows, prefix.size >= least);
         } else if (key.size) {
             do
                 key.size--;
@@ -103,13 +127,16 @@ static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
     }
 }
 
-/* They wait for the store lock, so they see the commit, even if we are killed.
+/*
+ * Watchers are woken before the commit. They then wait for the store lock, so
+ * they see the commit even if this process is killed right after it.
  */
 void hf_sqlite_wake(struct hf_sqlite *sq)
 {
     struct hf_db_row first;
 
-    /* With our last key, which saves a commit when the handle is closed. */
+    /* If we hold no keys and have no watches any more, delete our registrations
+     * in this commit. That saves a commit when the handle is closed. */
     if (!sq->liveness && !sq->db.watches.first)
         delete_own_rows(sq);
     for (const struct hf_db_change *change = sq->db.changes;
@@ -137,7 +164,8 @@ int hf_sqlite_wake_fd(struct hf_store *store)
 
     if (sq->epoll_fd == -1) {
         sq->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-        /* `fd` must stay constant, so remember the failure. */
+        /* Remember a failure as -2 and do not try again, because store.h
+         * requires the descriptor to stay the same. */
         if (sq->epoll_fd < 0)
             sq->epoll_fd = -2;
         listen_to_fifo(sq);
@@ -147,7 +175,7 @@ int hf_sqlite_wake_fd(struct hf_store *store)
 
 void hf_sqlite_close_fifo(struct hf_sqlite *sq)
 {
-    /* In a child process it belongs to the parent. */
+    /* A child process must not delete the FIFO, which belongs to its parent. */
     if (sq->fifo_fd >= 0 && getpid() == sq->pid)
         unlink_fifo(sq, sq->fifo);
     hf_sqlite_close_fd(sq->sys, &sq->fifo_fd);
@@ -162,7 +190,8 @@ static bool create_fifo(struct hf_sqlite *sq)
         sq->sys->mkfifo(sq->sys, sq->run_fd,
                         hf_sqlite_run_name('w', sq->fifo).text, 0600))
         return false;
-    /* For writing too: reads then never report an end of file. */
+    /* Open the FIFO for writing too, so that a read never reports an end of
+     * file. */
     sq->fifo_fd = open_fifo(sq, sq->fifo, O_RDWR, &about);
     if (sq->fifo_fd < 0)
         unlink_fifo(sq, sq->fifo);
@@ -170,14 +199,17 @@ static bool create_fifo(struct hf_sqlite *sq)
     return sq->fifo_fd >= 0 && !hf_sqlite_set_mode(sq, sq->fifo_fd, &about);
 }
 
-/* The row of a dead process stays until a key with its prefix changes, which
- * may never happen. So check all rows whenever their number has doubled. */
-static void sweep(struct hf_sqlite *sq)
+/*
+ * Delete the rows of dead processes. Such a row otherwise stays until a key
+ * with its prefix changes, which may never happen. This runs whenever the
+ * number of rows has doubled.
+ */
+static void delete_dead_watchers(struct hf_sqlite *sq)
 {
     sqlite3_stmt *rows = hf_db_query(&sq->db, "SELECT * FROM watcher", NULL);
 
     while (hf_db_step(&sq->db, rows))
-        visit(sq, rows, false);
+        visit_watcher(sq, rows, false);
     sq->db.meta.sweep_at = 2 * sq->db.meta.watchers + 64;
 }
 
@@ -194,7 +226,7 @@ static bool register_watches(struct hf_sqlite *sq)
         if (hf_sqlite_cache_find(&sq->registered, watch->prefix, &record))
             continue;
         if (db->meta.watchers >= db->meta.sweep_at)
-            sweep(sq);
+            delete_dead_watchers(sq);
         HF_EXECUTE(db, "REPLACE INTO watcher VALUES(?,?)",
                    HF_BLOB(watch->prefix), HF_INT(sq->fifo));
         db->meta.watchers++;
@@ -216,8 +248,8 @@ void hf_sqlite_unregister(struct hf_sqlite *sq)
     hf_sqlite_close_fifo(sq);
 }
 
-/* Empty the FIFO; returns whether there was anything in it. */
-static bool drain(struct hf_sqlite *sq)
+/* Empty our FIFO. Returns whether there was anything in it. */
+static bool drain_fifo(struct hf_sqlite *sq)
 {
     bool is_woken = false;
     char bytes[256];
@@ -227,8 +259,11 @@ static bool drain(struct hf_sqlite *sq)
     return is_woken;
 }
 
-/* Two system calls tell, without the lock, whether anything was committed. */
-static bool has_news(struct hf_sqlite *sq)
+/*
+ * Returns whether anything may have been committed since the watches were last
+ * checked. This needs only two system calls, and no store lock.
+ */
+static bool may_have_changes(struct hf_sqlite *sq)
 {
     return (sq->fifo_fd < 0 && !sq->db.read_only) ||
            !hf_sqlite_is_same_recovery(sq) ||
@@ -242,11 +277,12 @@ void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
     uint16_t jitter = 0;
     int64_t factor = 1;
 
-    if (!drain(sq) && !has_new_watch && !hf_time_reached(sq->poll_at, now))
+    if (!drain_fifo(sq) && !has_new_watch && !hf_time_reached(sq->poll_at, now))
         return;
     hf_db_clear_error(db);
-    if (has_new_watch || has_news(sq)) {
-        /* A reader cannot repair it, and its changes would prove nothing. */
+    if (has_new_watch || may_have_changes(sq)) {
+        /* A read-only handle cannot repair a database that was replaced by an
+         * older copy, and must not report the history of that copy. */
         if (hf_sqlite_lock(sq) && db->read_only && db->has_tables &&
             hf_sqlite_records_agree(sq) &&
             db->meta.revision < sq->commit.revision)
@@ -255,7 +291,7 @@ void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
                        "not known; the next job repairs it",
                        db->path);
         hf_db_check_watches(db, HF_DB_WATCH_DUE);
-        /* After a failure, the next poll tries again. */
+        /* If the registration fails, the next poll tries again. */
         if (db->watches.first && !db->read_only && !register_watches(sq))
             hf_sqlite_close_fifo(sq);
         hf_sqlite_unlock(sq);

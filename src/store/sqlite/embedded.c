@@ -1,13 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared mode: the functions of store.h. A request is executed in `submit`. */
-#include "store/sqlite/shared.h"
+/*
+ * The functions of store.h in embedded mode. Each request except a watch is
+ * executed completely inside `submit`. embedded.h explains the terms.
+ */
+#include "store/sqlite/embedded.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 #include <unistd.h>
 
 #include "store/check.h"
+#include "store/sqlite/answer.h"
+#include "store/sqlite/commit.h"
+#include "store/sqlite/files.h"
+#include "store/sqlite/key_cache.h"
+#include "store/sqlite/lease.h"
+#include "store/sqlite/recover.h"
 #include "store/sqlite/sqlite.h"
+#include "store/sqlite/store_lock.h"
+#include "store/sqlite/superblock.h"
+#include "store/sqlite/txn.h"
+#include "store/sqlite/wake.h"
 
 static void identify(struct hf_db *db, struct hf_store_request *request)
 {
@@ -23,7 +36,7 @@ static void identify(struct hf_db *db, struct hf_store_request *request)
     request->identity.epoch_min = (uint32_t)sq->super.epoch_min;
 }
 
-static bool writes(const struct hf_store_request *request)
+static bool is_write_request(const struct hf_store_request *request)
 {
     if (request->kind == HF_STORE_TXN)
         return hf_store_txn_writes(request);
@@ -33,7 +46,7 @@ static bool writes(const struct hf_store_request *request)
 
 static void run_txn(struct hf_sqlite *sq, struct hf_store_request *request)
 {
-    bool is_writing = writes(request);
+    bool is_writing = is_write_request(request);
     hf_lease_id late = 0;
 
     for (size_t i = 0; is_writing && i < request->branch_count; i++) {
@@ -48,16 +61,19 @@ static void run_txn(struct hf_sqlite *sq, struct hf_store_request *request)
     hf_db_txn(&sq->db, request);
     if (!hf_db_ok(&sq->db) || request->outcome != HF_OUTCOME_COMMITTED)
         return;
-    hf_sqlite_cache_plain(sq, request);
+    hf_sqlite_cache_unleased(sq, request);
     if (sq->db.changes)
         hf_sqlite_commit(sq);
     else if (hf_sqlite_cache_refresh(sq))
         sq->keeps_lock = request->more && !is_writing && !sq->db.read_only;
 }
 
-/* On a full disk deletes must still work, so they write no history. */
-static void attempt(struct hf_sqlite *sq, struct hf_store_request *request,
-                    bool is_full)
+/*
+ * Execute the request once, under the store lock. With `is_full`, puts fail and
+ * deletes write no history, so that deletes still work on a full disk.
+ */
+static void try_request(struct hf_sqlite *sq, struct hf_store_request *request,
+                        bool is_full)
 {
     struct hf_db *db = &sq->db;
 
@@ -75,14 +91,19 @@ static void attempt(struct hf_sqlite *sq, struct hf_store_request *request,
         hf_sqlite_unlock(sq);
 }
 
-/* A late guardian gets two seconds, without the store lock. They are counted in
- * tries, since whatever has stalled it may stall us as well. */
-static void attempt_and_wait(struct hf_sqlite *sq,
-                             struct hf_store_request *request, bool is_full)
+/*
+ * Execute the request. If an expired job is in its way because the guardian
+ * that should kill the job is late, retry for about two seconds, without
+ * holding the store lock in between. The limit is a number of tries rather than
+ * a deadline, because whatever has stalled the guardian may stall this process
+ * too.
+ */
+static void try_request_and_wait(struct hf_sqlite *sq,
+                                 struct hf_store_request *request, bool is_full)
 {
     for (int ms = 1;; ms *= 2) {
         sq->waits_for_jobs = ms <= 1024;
-        attempt(sq, request, is_full);
+        try_request(sq, request, is_full);
         if (!sq->late_job || request->outcome != HF_OUTCOME_COMMITTED)
             break;
         (void)poll(NULL, 0, ms);
@@ -95,21 +116,26 @@ static void run_locked(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     struct hf_db *db = &sq->db;
 
-    attempt_and_wait(sq, request, false);
-    /* Taking the lock again quarantines a damaged file. */
+    try_request_and_wait(sq, request, false);
+    /* Try again, because taking the store lock quarantines a damaged
+     * database. */
     if (db->error.code == HF_ERR_DAMAGED && !db->is_unknown && !db->read_only)
-        attempt_and_wait(sq, request, false);
+        try_request_and_wait(sq, request, false);
     if (db->error.code == HF_ERR_NOSPACE && !db->is_unknown &&
-        writes(request)) {
-        struct hf_error first = db->error; /* it names the file */
+        is_write_request(request)) {
+        /* Keep the first error, because it names the file that had no space. */
+        struct hf_error first = db->error;
 
-        attempt_and_wait(sq, request, true);
+        try_request_and_wait(sq, request, true);
         if (db->error.code == HF_ERR_NOSPACE && !db->is_unknown)
             request->error = first;
     }
 }
 
-/* False: the request needs the store lock. */
+/*
+ * Try to execute the request without the store lock. Returns false if it needs
+ * the lock.
+ */
 static bool run_unlocked(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     bool has_renewed = sq->has_renewed;
@@ -120,8 +146,9 @@ static bool run_unlocked(struct hf_sqlite *sq, struct hf_store_request *request)
     return hf_sqlite_lease_unlocked(sq, request);
 }
 
-static void shared_submit(struct hf_store *store,
-                          struct hf_store_request *request, struct hf_time now)
+static void embedded_submit(struct hf_store *store,
+                            struct hf_store_request *request,
+                            struct hf_time now)
 {
     struct hf_sqlite *sq = (struct hf_sqlite *)store;
     struct hf_db *db = &sq->db;
@@ -131,7 +158,7 @@ static void shared_submit(struct hf_store *store,
         hf_db_fail(db, HF_ERR_INTERNAL,
                    "a store is used by a process that did not open it");
     else if (!hf_store_request_check(request, &db->error) && db->read_only &&
-             writes(request))
+             is_write_request(request))
         hf_db_fail(db, HF_ERR_DENIED, "%s was opened read-only", db->path);
     sq->stand_until = request->stand_until;
     if (hf_db_ok(db) && request->kind == HF_STORE_WATCH) {
@@ -147,8 +174,8 @@ static void shared_submit(struct hf_store *store,
     sq->stand_until = (struct hf_time){0};
 }
 
-static struct hf_store_request *shared_next(struct hf_store *store,
-                                            struct hf_time now)
+static struct hf_store_request *embedded_next(struct hf_store *store,
+                                              struct hf_time now)
 {
     struct hf_sqlite *sq = (struct hf_sqlite *)store;
     struct hf_db_list *ready = &sq->db.ready;
@@ -160,7 +187,7 @@ static struct hf_store_request *shared_next(struct hf_store *store,
     return hf_db_remove(ready, ready->first);
 }
 
-static struct hf_time shared_wake_at(struct hf_store *store)
+static struct hf_time embedded_wake_at(struct hf_store *store)
 {
     const struct hf_sqlite *sq = (struct hf_sqlite *)store;
 
@@ -169,27 +196,29 @@ static struct hf_time shared_wake_at(struct hf_store *store)
     return sq->db.watches.first ? sq->poll_at : HF_TIME_NEVER;
 }
 
-/* A child process that inherited the handle only frees memory and descriptors.
+/*
+ * Release what other processes can see. A child process that has inherited the
+ * handle only frees memory and descriptors.
  */
-static void shared_end(struct hf_store *store)
+static void embedded_end(struct hf_store *store)
 {
     struct hf_sqlite *sq = (struct hf_sqlite *)store;
 
     if (getpid() == sq->pid)
         hf_sqlite_unregister(sq);
     while (sq->leases)
-        hf_sqlite_forget(sq, sq->leases);
+        hf_sqlite_forget_lease(sq, sq->leases);
 }
 
-static void shared_close(struct hf_store *store)
+static void embedded_close(struct hf_store *store)
 {
     struct hf_sqlite *sq = (struct hf_sqlite *)store;
 
-    shared_end(store);
+    embedded_end(store);
     hf_sqlite_detach(sq);
     hf_sqlite_close_fd(sq->sys, &sq->epoll_fd);
     free(sq->journal_buffer);
-    hf_buf_clear(&sq->plain);
+    hf_buf_clear(&sq->unleased);
     hf_sqlite_paths_clear(&sq->paths);
     free(sq);
 }
@@ -206,13 +235,13 @@ enum hf_err hf_sqlite_open(struct hf_sys *sys,
                            const struct hf_sqlite_options *options,
                            struct hf_store **store, struct hf_error *error)
 {
-    static const struct hf_store_ops ops = {.submit = shared_submit,
+    static const struct hf_store_ops ops = {.submit = embedded_submit,
                                             .cancel = hf_db_cancel,
-                                            .next = shared_next,
+                                            .next = embedded_next,
                                             .fd = hf_sqlite_wake_fd,
-                                            .wake_at = shared_wake_at,
-                                            .close = shared_close,
-                                            .end = shared_end};
+                                            .wake_at = embedded_wake_at,
+                                            .close = embedded_close,
+                                            .end = embedded_end};
     static const struct hf_db_mode mode = {.history_max = 50000,
                                            .lease_ttl_ms =
                                                hf_sqlite_lease_ttl_ms,
@@ -230,7 +259,7 @@ enum hf_err hf_sqlite_open(struct hf_sys *sys,
     sq->db.read_only = options->read_only;
     sq->sys = sys;
     sq->pid = getpid();
-    sq->trusts = options->read_only && !options->is_strict;
+    sq->skips_owner_checks = options->read_only && !options->is_strict;
     sq->lock_limit = options->lock_limit;
     sq->folder_fd = sq->db_file.fd = sq->run_fd = sq->commit_file.fd = -1;
     sq->journal_fd = sq->epoll_fd = sq->fifo_fd = -1;
@@ -239,7 +268,7 @@ enum hf_err hf_sqlite_open(struct hf_sys *sys,
         *store = &sq->db.store;
     err = copy_error(sq, error);
     if (err)
-        shared_close(&sq->db.store);
+        embedded_close(&sq->db.store);
     return err;
 }
 

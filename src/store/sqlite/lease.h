@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Executes the lease requests of an embedded store, and removes the leases that
+ * are over. embedded.h explains the terms, and how errors are reported.
+ */
+#ifndef HF_STORE_SQLITE_LEASE_H
+#define HF_STORE_SQLITE_LEASE_H
+
+#include "store/sqlite/embedded.h"
+
+/*
+ * Return the lease with this id if this handle has granted it, or else NULL.
+ * This does not need the store lock.
+ */
+struct hf_sqlite_lease *hf_sqlite_own_lease(struct hf_sqlite *sq,
+                                            hf_lease_id id);
+
+/* The function `lease_ttl_ms` of struct hf_db_mode. */
+int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id);
+
+/*
+ * Try to execute a LEASE_* request while the caller does not hold the store
+ * lock. Returns false, which is not an error, if the caller must take the lock
+ * and use hf_sqlite_lease_locked.
+ */
+bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
+                              struct hf_store_request *request);
+
+/* Execute a LEASE_RENEW, LEASE_REVOKE or LEASE_SHOW request. */
+void hf_sqlite_lease_locked(struct hf_sqlite *sq,
+                            struct hf_store_request *request);
+
+/*
+ * Remove the expired or dead leases of other handles that have a key which
+ * `condition` names. Returns 0, or the id of an expired lease that must stay
+ * for now because its job is still being stopped (see hf_sqlite_session_stop).
+ */
+hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
+                                   const struct hf_condition *condition);
+
+/*
+ * Claim the keys of our own leases after a recovery, and commit them. A
+ * transaction is open again afterwards.
+ */
+bool hf_sqlite_reclaim(struct hf_sqlite *sq);
+
+/*
+ * Free a lease of ours and close its session file. If the lease has keys, it
+ * continues to exist in the store. This does not need the store lock.
+ */
+void hf_sqlite_forget_lease(struct hf_sqlite *sq, struct hf_sqlite_lease *own);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A liveness lock is a kernel lock on the store's directory by which a running
+ * holder shows which revision it relies on, and its TTL. No copy of the files
+ * carries these locks, so they reveal that the database was replaced by an
+ * older copy while jobs are running. embedded.h explains the terms, and how
+ * errors are reported.
+ */
+#ifndef HF_STORE_SQLITE_LIVENESS_LOCK_H
+#define HF_STORE_SQLITE_LIVENESS_LOCK_H
+
+#include "store/sqlite/embedded.h"
+
+/*
+ * Replace the liveness lock of this handle. After an error the old lock
+ * remains.
+ */
+bool hf_sqlite_liveness_lock(struct hf_sqlite *sq, uint64_t revision,
+                             int64_t ttl_ms);
+
+/* Release the liveness lock of this handle, if it has one. */
+void hf_sqlite_liveness_unlock(struct hf_sqlite *sq);
+
+/*
+ * Return the highest revision below `end` in any liveness lock, or 0 if there
+ * is none. With `above`, the locks on the parent directory count too; they
+ * remain visible if the store's directory is replaced.
+ */
+uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above,
+                                 uint64_t end);
+
+/*
+ * Like hf_sqlite_live_revision without an end, but ignore the locks that are
+ * known to belong to other users. This may have to search /proc.
+ */
+uint64_t hf_sqlite_trusted_revision(struct hf_sqlite *sq, bool above);
+
+/*
+ * Return the longest TTL in the liveness locks on both directories, or 0. This
+ * ignores the locks of other users in the same way.
+ */
+int64_t hf_sqlite_trusted_ttl_ms(struct hf_sqlite *sq);
+
+/*
+ * Return the inode number of the parent of the store's directory, or 0 if the
+ * parent cannot be read.
+ */
+uint64_t hf_sqlite_parent_ino(struct hf_sqlite *sq);
+
+#endif

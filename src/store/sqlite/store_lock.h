@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Opens the files of an embedded store, and takes and releases the store lock,
+ * which lets only one process at a time write the database. None of these
+ * functions requires the caller to hold that lock. embedded.h explains the
+ * terms, and how errors are reported.
+ */
+#ifndef HF_STORE_SQLITE_STORE_LOCK_H
+#define HF_STORE_SQLITE_STORE_LOCK_H
+
+#include "store/sqlite/embedded.h"
+
+/*
+ * Open the files of the store. This takes the store lock, briefly, only if
+ * something has to be created or recovered.
+ */
+bool hf_sqlite_attach(struct hf_sqlite *sq);
+
+/*
+ * Close the files, which releases the store lock. The leases and the requests
+ * of the handle are kept.
+ */
+void hf_sqlite_detach(struct hf_sqlite *sq);
+
+/*
+ * Take the store lock, check the store and recover it if necessary, and begin a
+ * transaction. Call hf_sqlite_unlock afterwards, even after an error.
+ */
+bool hf_sqlite_lock(struct hf_sqlite *sq);
+
+/*
+ * Roll back the open transaction, if there is one, and release the store lock.
+ */
+void hf_sqlite_unlock(struct hf_sqlite *sq);
+
+/*
+ * Returns whether PATH still names the file that we have open. If it does,
+ * sq->file_id is updated. This never records an error.
+ */
+bool hf_sqlite_is_in_place(struct hf_sqlite *sq);
+
+/*
+ * Like hf_sqlite_is_in_place, but fail if the file was replaced. With
+ * `has_written`, the outcome of the request is then UNKNOWN.
+ */
+bool hf_sqlite_check_in_place(struct hf_sqlite *sq, bool has_written);
+
+/*
+ * Read the commit record, and return whether no process has recovered the store
+ * since we last held the store lock. False is not an error.
+ */
+bool hf_sqlite_is_same_recovery(struct hf_sqlite *sq);
+
+/*
+ * Like hf_sqlite_is_same_recovery, but also check that the database and the
+ * superblock were not replaced, and that our keys are claimed. If so, a renewal
+ * does not need the store lock.
+ */
+bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq);
+
+#endif
