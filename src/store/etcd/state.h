@@ -62,7 +62,7 @@ struct hf_etcd {
     char notice[HF_ERROR_TEXT_MAX];
     char last_notice[HF_ERROR_TEXT_MAX];
 
-    /* The state of the checks for lost data (src/store/etcd/seal). */
+    /* ---- the state of the checks for lost data (seal/) ---- */
     /* The number of the connection on which a round has been started. Setting
      * it to 0 forces a new round. */
     uint64_t connection;
@@ -115,7 +115,7 @@ struct hf_etcd {
      * relieve etcd. */
     struct hf_time slow_until;
 
-    /* The state of timekeeper.c. */
+    /* ---- the state of timekeeper.c ---- */
     /* A random number that identifies this handle in lease records. */
     uint64_t name;
     /* The timers of all leases, indexed by their `is_fixed`. */
@@ -143,7 +143,7 @@ struct hf_etcd {
         size_t sent; /* the total cost of the revocations in flight */
     } revoke_queues[2];
 
-    /* The state of heartbeat.c. */
+    /* ---- the state of heartbeat.c ---- */
     struct hf_etcd_peer *peers;
     struct hf_time beat_at;
     unsigned int beats; /* heartbeats in flight */
@@ -153,7 +153,7 @@ struct hf_etcd {
     ProtobufCBinaryData *samples;
     size_t sample_count;
 
-    /* The state of cache.c. */
+    /* ---- the state of cache.c ---- */
     /* The lease of each key, by the hash of the key. Both the watch and the
      * answers to transactions update it. */
     struct hf_table seen;
@@ -166,7 +166,7 @@ struct hf_etcd {
      * prefix, which ends with "//". */
     struct hf_table row_counts;
 
-    /* The state of lease.c. */
+    /* ---- the state of lease.c ---- */
     struct hf_table leases; /* struct hf_etcd_lease by id */
     uint8_t hash_key[16];
     /* The unused backing leases. Each entry is the id that the next lease on
@@ -188,7 +188,7 @@ struct hf_etcd {
 
     struct hf_etcd_sweep sweep;
 
-    /* The state of space.c. */
+    /* ---- the state of space.c ---- */
     struct hf_time compacted_at;
     struct hf_span compact_every; /* 0 means the default period */
     uint64_t compact_to;          /* the revision for the next compaction */

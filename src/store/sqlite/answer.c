@@ -25,7 +25,10 @@ enum { CHANGES_ENOUGH = 1000 };
 void hf_db_append(struct hf_db_list *list, struct hf_store_request *request)
 {
     request->link = NULL;
-    *(list->last ? &list->last->link : &list->first) = request;
+    if (list->last)
+        list->last->link = request;
+    else
+        list->first = request;
     list->last = request;
 }
 
@@ -39,7 +42,10 @@ struct hf_store_request *hf_db_remove(struct hf_db_list *list,
         before = found;
     if (!found)
         return NULL;
-    *(before ? &before->link : &list->first) = found->link;
+    if (before)
+        before->link = found->link;
+    else
+        list->first = found->link;
     if (list->last == found)
         list->last = before;
     found->link = NULL;

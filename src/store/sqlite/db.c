@@ -48,7 +48,7 @@ uint64_t hf_db_checksum(const void *bytes, size_t size, uint64_t seed)
     for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
         uint64_t word = 0;
 
-        /* a copy of constant size is one instruction */
+        /* A copy of constant size compiles to a single instruction. */
         if (size - at >= sizeof(word))
             memcpy(&word, next + at, sizeof(word));
         else

@@ -387,13 +387,16 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
     hf_buf_reset(&sq->unleased);
     sq->liveness_is_old = true;
     for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
+        bool claims = own->may_claim;
+
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
         /* Claim our keys if the database lacks them. During a grace period
          * claim them in any case, because the keys in the database may come
          * from an outdated session file. */
-        if (hf_db_stored_ttl_ms(db, own->id) ? db->meta.grace_until > db->now.ns
-                                             : own->may_claim)
+        if (hf_db_stored_ttl_ms(db, own->id))
+            claims = db->meta.grace_until > db->now.ns;
+        if (claims)
             hf_sqlite_claim(sq, own);
         restore_own_lease(sq, own);
     }

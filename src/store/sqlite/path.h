@@ -19,7 +19,8 @@ struct hf_sqlite_paths {
     char sibling[256];
 };
 
-/* Fill in `paths` and db->path. `path` NULL: the default. Errors: USAGE, NOMEM.
+/* Fill in `paths` and db->path from `path`, or from the default path if `path`
+ * is NULL. Errors: USAGE, NOMEM.
  * Call hf_sqlite_paths_clear even after an error. */
 bool hf_sqlite_paths_find(struct hf_db *db, struct hf_sqlite_paths *paths,
                           const char *path);

@@ -227,10 +227,11 @@ static void resize_queue(struct hf_db *db, struct hf_bytes queue, int64_t by)
     if (!queue.size)
         return;
     length = hf_db_count(db, queue) + (uint64_t)by;
-    HF_EXECUTE(db,
-               length ? "REPLACE INTO queue VALUES(?,?)"
-                      : "DELETE FROM queue WHERE name = ?",
-               HF_BLOB(queue), HF_INT(length));
+    if (length)
+        HF_EXECUTE(db, "REPLACE INTO queue VALUES(?,?)", HF_BLOB(queue),
+                   HF_INT(length));
+    else
+        HF_EXECUTE(db, "DELETE FROM queue WHERE name = ?", HF_BLOB(queue));
 }
 
 /* Remove a deleted or overwritten row from the sums in db->meta. */

@@ -376,7 +376,10 @@ static void claim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
             (void)hf_sqlite_session_stop(sq, &found);
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->claimed++;
-        else /* or the next recovery would think that a file is missing */
+        else
+            /* Mark the file as ended. Otherwise the next recovery would find
+             * that the lease ids of the files do not add up, and conclude that
+             * a file is missing. */
             hf_sqlite_session_end(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
         hf_sqlite_session_end(sq, id);

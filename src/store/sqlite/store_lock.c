@@ -252,10 +252,13 @@ static bool check_header(struct hf_sqlite *sq)
         !hf_sqlite_read_superblock(sq) || sq->super_state == HF_SQLITE_VALID ||
         (!got && sq->super_state != HF_SQLITE_FOREIGN))
         return hf_db_ok(&sq->db);
+    if (got)
+        return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                          "%s is not a Holdfast store, and was not changed",
+                          sq->db.path);
     return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
-                      got ? "%s is not a Holdfast store, and was not changed"
-                          : "%s.mark does not belong to a Holdfast store, and "
-                            "was not changed: move it away",
+                      "%s.mark does not belong to a Holdfast store, and "
+                      "was not changed: move it away",
                       sq->db.path);
 }
 

@@ -289,9 +289,9 @@ static void handle_missing_record(struct hf_etcd *etcd, struct hf_task *member)
         hf_task_refuse(etcd, member, HF_REFUSED_LEASE);
     else if (member->request->kind == HF_STORE_LEASE_SHOW)
         answer_show(etcd, member, lease);
-    /* The lease has just lost its last key and its record, but this handle
-     * still has it. */
     else
+        /* The lease has just lost its last key and its record, but this handle
+         * still has it. */
         hf_task_retry(etcd, member);
 }
 
@@ -386,11 +386,9 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
         else if (range || child)
             handle_missing_record(etcd, member);
         else if (task->call.end != HF_RPC_ANSWERED)
-            hf_task_retry(etcd,
-                          /* Even a write may be repeated. If the lost write is
-                           * executed late, it only acts as an adoption, which
-                           * is always safe. */
-                          member);
+            /* Even a write may be repeated. If the lost write is executed late,
+             * it only acts as an adoption, which is always safe. */
+            hf_task_retry(etcd, member);
         else
             hf_task_fail(etcd, member, &task->call);
     }

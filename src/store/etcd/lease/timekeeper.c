@@ -189,10 +189,10 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     lease->ttl_ms = record.ttl_ms;
     hf_etcd_set_timer(etcd, lease, HF_TIME_NEVER);
     lease->is_fixed = !record.keeper;
-    set_record(lease, changed,
-               lease->is_fixed || record.left_ms
-                   ? NULL
-                   : hf_etcd_peer(etcd, record.keeper));
+    if (lease->is_fixed || record.left_ms)
+        set_record(lease, changed, NULL);
+    else
+        set_record(lease, changed, hf_etcd_peer(etcd, record.keeper));
     lease->has_remainder = record.left_ms != 0;
     if (!lease->is_fixed)
         hf_etcd_last_seen_ttl(etcd, lease->ttl_ms);
@@ -207,9 +207,9 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
             etcd, lease,
             hf_time_add(end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms),
                         lease->is_own ? hf_span_ms(0) : FIXED_STAGGER));
-    /* Check again later. If no living peer is the timekeeper by then, this
-     * handle adopts the lease. */
     else
+        /* Check again later. If no living peer is the timekeeper by then, this
+         * handle adopts the lease. */
         check_later(etcd, lease);
     return lease;
 }
@@ -454,6 +454,7 @@ static Hf__Op *build_hand_over(struct hf_build *build,
 {
     struct hf_span left = hf_time_since(lease->timer.at, build->etcd->now);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
+    int64_t left_ms = 1; /* 0 would mean that there was no hand-over */
 
     /* Subtract the 1 % that end_of has added, because each handle that reads
      * the record adds it again. */
@@ -462,9 +463,9 @@ static Hf__Op *build_hand_over(struct hf_build *build,
     hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
-    txn->success[txn->n_success++] = put_record(
-        build, lease,
-        lease->has_lapsed || left.ns <= 0 ? 1 : hf_span_to_ms_up(left));
+    if (!lease->has_lapsed && left.ns > 0)
+        left_ms = hf_span_to_ms_up(left);
+    txn->success[txn->n_success++] = put_record(build, lease, left_ms);
     return hf_build_txn_op(build, txn);
 }
 

@@ -282,16 +282,15 @@ static void check_version(struct hf_etcd *etcd,
         abort_round(etcd, text);
         return;
     }
-    if (rating != GOOD) {
-        snprintf(text, sizeof(text),
-                 rating == UNSAFE
-                     ? "etcd %.40s can grant a lock twice: use it for trials "
-                       "only"
-                     : "etcd %.40s has known faults in its access control: "
-                       "please update it",
+    if (rating == UNSAFE)
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "etcd %.40s can grant a lock twice: use it for trials only",
                  answer->version);
-        snprintf(etcd->notice, sizeof(etcd->notice), "%s", text);
-    }
+    else if (rating == WORKS)
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "etcd %.40s has known faults in its access control: "
+                 "please update it",
+                 answer->version);
     ask_first(etcd);
 }
 
