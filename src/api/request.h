@@ -597,7 +597,7 @@ struct hf_renew_in {
     struct hf_hold_ref *holds;
     size_t hold_count;
     /* How long to wait for a busy local store; see struct hf_store_request. */
-    struct hf_time stand_until;
+    struct hf_time block_until;
     /* Send this renewal to the next arbiter instead of the current one. Not on
      * the wire. */
     bool tries_next;

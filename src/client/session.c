@@ -200,7 +200,7 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
     /* Limit how long the renewal may block. While VERIFYING there is no job to
      * supervise, so no limit is needed. */
     if (session->state != VERIFYING)
-        session->renew.in.renew.stand_until =
+        session->renew.in.renew.block_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
     /* If renewals are repeatedly too slow to start the job, try another
      * arbiter, which may be faster. A single slow answer is not enough to give

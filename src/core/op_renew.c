@@ -34,7 +34,7 @@ static void keepalive(struct hf_op *op)
     store->kind = HF_STORE_LEASE_RENEW;
     store->lease = op->request->session.lease;
     store->expect = op->core->seal.identity;
-    store->stand_until = op->request->in.renew.stand_until;
+    store->block_until = op->request->in.renew.block_until;
     store->guard = (struct hf_condition){HF_IF_UNCHANGED,
                                          hf_bytes_of(HF_PATH_ROOT "epoch"),
                                          op->core->seal.revision};
@@ -114,7 +114,7 @@ static void read_holds(struct hf_op *op, int state)
     hf_op_paths(op, "", request->session.id, NULL);
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->core->seal.identity;
-    op->txn.send.store.stand_until = request->in.renew.stand_until;
+    op->txn.send.store.block_until = request->in.renew.block_until;
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.session);
     for (i = op->u.renew.first; i < page_end(op); i++) {

@@ -21,7 +21,7 @@
  * is so even if the store has the answer before `submit` returns. All calls on
  * a handle come from one thread, and a store never calls back. No call blocks
  * for longer than one transaction on a local disk takes, plus the wait for
- * other processes that are using the store (see `stand_until`).
+ * other processes that are using the store (see `block_until`).
  *
  * Order. Outstanding requests of one handle may be executed and answered in any
  * order. A request that is submitted after `next` returned another one sees
@@ -395,7 +395,7 @@ struct hf_store_request {
      * store may block while other processes are using it. With 0 the store
      * applies its own limit. A store that does not block in `submit` may ignore
      * this member. */
-    struct hf_time stand_until;
+    struct hf_time block_until;
 
     /* The input of lease requests. LEASE_GRANT needs `ttl_ms`, and all other
      * lease requests need `lease`. */

@@ -23,7 +23,7 @@ struct script {
     bool stands;
     bool silent; /* renewals are never answered */
     enum hf_answer acquisition;
-    struct hf_time stand_until; /* limit of the last RENEW */
+    struct hf_time block_until; /* limit of the last RENEW */
     struct hf_time now;
     struct hf_span
         stands_for;        /* duration of each call that returns an answer */
@@ -47,7 +47,7 @@ static void script_submit(struct hf_transport *transport,
     pass(script, now);
     request->sent_at = now;
     if (request->kind == HF_REQUEST_RENEW)
-        script->stand_until = request->in.renew.stand_until;
+        script->block_until = request->in.renew.block_until;
     script->asked[script->asked_count++ % ASKED_MAX] = request->kind;
     script->out[script->out_count++] = request;
 }
@@ -327,7 +327,7 @@ static int64_t stands_until(struct script *script, struct hf_session *session,
                             int64_t ms)
 {
     (void)at(script, session, ms);
-    return script->stand_until.ns / 1000000;
+    return script->block_until.ns / 1000000;
 }
 
 /* With a TTL of 6 s, SIGTERM is due at 4.953 s and SIGKILL at 5.953 s. */

@@ -276,14 +276,14 @@ static void a_request_waits_no_longer_than_it_may(void **state)
     struct hf_store *store = open_for(lab, 10000);
     struct hf_store_request request = {.kind = HF_STORE_TXN};
 
-    request.stand_until =
+    request.block_until =
         hf_time_add(lab->fake.sys.steady(&lab->fake.sys), hf_span_ms(70));
     lab->fake.sys.lock = note_limit;
     longest_wait_ms = 0;
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_COMMITTED);
     assert_int_equal(longest_wait_ms, 70);
     /* The time is over, so it only tries once. */
-    request.stand_until.ns -= INT64_C(100000000);
+    request.block_until.ns -= INT64_C(100000000);
     longest_wait_ms = -1;
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_COMMITTED);
     assert_int_equal(longest_wait_ms, 0);
@@ -315,7 +315,7 @@ another_program_is_waited_for_as_long_as_the_store_lock(void **state)
     (void)lab_put(lab, store, "before", 0);
     pid = lab_start(lab, lock_like_sqlite, NULL);
     began = real_ms();
-    request.stand_until =
+    request.block_until =
         hf_time_add(lab->fake.sys.steady(&lab->fake.sys), hf_span_ms(50));
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_FAILED);
     assert_in_range(real_ms() - began, 30, 1900);

@@ -160,7 +160,7 @@ static void embedded_submit(struct hf_store *store,
     else if (!hf_store_request_check(request, &db->error) && db->read_only &&
              is_write_request(request))
         hf_db_fail(db, HF_ERR_DENIED, "%s was opened read-only", db->path);
-    sq->stand_until = request->stand_until;
+    sq->block_until = request->block_until;
     if (hf_db_ok(db) && request->kind == HF_STORE_WATCH) {
         hf_db_append(&db->watches, request);
         hf_sqlite_poll(sq, now, true);
@@ -171,7 +171,7 @@ static void embedded_submit(struct hf_store *store,
             run_locked(sq, request);
         hf_db_append(&db->ready, request);
     }
-    sq->stand_until = (struct hf_time){0};
+    sq->block_until = (struct hf_time){0};
 }
 
 static struct hf_store_request *embedded_next(struct hf_store *store,

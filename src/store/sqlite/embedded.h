@@ -123,7 +123,7 @@ struct hf_sqlite {
     struct hf_span lock_limit;
     /* The time limit of the current request (see store.h), or 0 if it has
      * none. */
-    struct hf_time stand_until;
+    struct hf_time block_until;
     /* The current request can still be retried while it waits for a late job to
      * be killed. */
     bool waits_for_jobs;

@@ -36,8 +36,8 @@ static int64_t wait_limit_ms(const struct hf_sqlite *sq)
 {
     struct hf_span left = sq->lock_limit;
 
-    if (sq->stand_until.ns)
-        left = hf_time_since(sq->stand_until, sq->sys->steady(sq->sys));
+    if (sq->block_until.ns)
+        left = hf_time_since(sq->block_until, sq->sys->steady(sq->sys));
     left.ns = MAX(0, MIN(left.ns, sq->lock_limit.ns));
     return hf_span_to_ms_up(left);
 }
@@ -80,7 +80,7 @@ static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
                       "%s could not be locked within %s: %s holds the lock; if "
                       "it is stopped, resume or kill it",
                       path, hf_duration_print(limit).text,
-                      sq->stand_until.ns
+                      sq->block_until.ns
                           ? "another process"
                           : hf_sqlite_lock_holder(sq->sys, file->fd, who));
 }
