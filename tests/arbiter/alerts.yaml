@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# For "promtool test rules". Each series is healthy for 20 minutes. No alert may fire until
-# then, and exactly the listed ones 20 minutes later.
+# Tests the alert rules in arbiter/alerts.yaml, with "promtool test rules". Each series is
+# healthy for the first 20 minutes, in which no alert may fire. After 40 minutes, exactly
+# the listed alerts must be firing.
 rule_files: [../../arbiter/alerts.yaml]
 tests:
 - name: a restart is no alert, but an outage is

@@ -35,7 +35,7 @@ within() {
     done
 }
 
-# The process does not exist, or is a zombie.
+# gone PID: succeed if the process does not exist or is a zombie.
 gone() { [[ ! -e /proc/$1 || $(cat "/proc/$1/stat" 2>/dev/null) == *') Z '* ]]; }
 
 # arbiter_start [OPTION...]: start an arbiter on $socket with the database $D/lock.db,
@@ -45,7 +45,7 @@ arbiter_start() {
         --classes="$D/classes" "$@"
 }
 
-# arbiter_run OPTION...: the same, without any option that is not given.
+# arbiter_run OPTION...: like arbiter_start, but with only the given options.
 arbiter_run() {
     : >"$D/log"
     arbiter "$@" 2>>"$D/log" 3>&- &
@@ -55,14 +55,16 @@ arbiter_run() {
     ! gone "$arbiter_pid" || { cat "$D/log"; return 1; }
 }
 
-# https_start [DATABASE [OTHER-ADDRESS]]: an arbiter on a free port, which is in $port.
+# https_start [DATABASE [OTHER-ADDRESS]]: start an arbiter that serves HTTPS on a free port,
+# and set $port.
 https_start() {
     port=$(free_port)
     arbiter_run --store="sqlite:$D/state/${1:-lock.db}" --classes="$D/classes" \
         --listen="${2:+$2,}https:127.0.0.1:$port" --address="localhost:$port"
 }
 
-# http_start [OPTION...]: arbiter_start, with a read-only address. Its port is in $port.
+# http_start [OPTION...]: like arbiter_start, but the arbiter also serves read-only HTTP on
+# a free port. Sets $port.
 http_start() {
     port=$(free_port)
     arbiter_run --store="sqlite:$D/lock.db" --classes="$D/classes" \
@@ -71,7 +73,7 @@ http_start() {
 
 arbiter_has_started() { gone "$arbiter_pid" || logged ready; }
 
-# logged TEXT: does the log contain it?
+# logged TEXT: succeed if the arbiter's log contains TEXT.
 logged() { grep -qF -- "$1" "$D/log"; }
 
 # lacks FILE REGEX: fail if a line of the file matches. (bats ignores "! grep".)
@@ -79,14 +81,14 @@ lacks() {
     if grep -E -- "$2" "$1"; then return 1; fi
 }
 
-# arbiter_stop [SIGNAL]: end the arbiter and wait for that. Returns its exit status.
+# arbiter_stop [SIGNAL]: signal the arbiter, wait for it, and return its exit status.
 arbiter_stop() {
     kill -"${1:-TERM}" "$arbiter_pid"
     wait "$arbiter_pid"
 }
 
-# ask METHOD PATH [BODY] [CURL-OPTION...]: prints the body of the answer. Its status is
-# in $D/status, its headers are in $D/headers.
+# ask METHOD PATH [BODY] [CURL-OPTION...]: send a request to the arbiter and print the body
+# of the answer. The HTTP status goes to $D/status, and the headers to $D/headers.
 ask() {
     local method=$1 path=$2
     local -a body=()
@@ -98,7 +100,7 @@ ask() {
     cat "$D/body"
 }
 
-# answers STATUS METHOD PATH...: like ask, and check the status.
+# answers STATUS METHOD PATH...: like ask, but fail unless the HTTP status is STATUS.
 answers() {
     local status=$1
     shift
@@ -109,8 +111,9 @@ answers() {
     }
 }
 
-# waits_for KEY N [MEMBER...]: a client that waits for KEY with the grant id N, and asks
-# again whenever it is told to. MEMBER is more JSON, such as '"host":"web1"'.
+# waits_for KEY N [MEMBER...]: start a background client that waits for KEY with the grant
+# id N, and repeats its request after each answer. Each MEMBER is added to the JSON of the
+# request, as in '"host":"web1"'.
 waits_for() {
     local key=$1 body member
     body=$(printf '"wait_ms":600000,"grant":"%032d"' "$2")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What the tools do while the arbiter is away.
+# Tests what the tools do while the arbiter cannot be reached.
 load ../cli/lockrun
 
 setup() {
@@ -10,7 +10,7 @@ setup() {
 }
 teardown() { lockrun_teardown; }
 
-@test "quorum_loss: only a class that is known to be open runs, without a token, loudly" {
+@test "during an outage only a class known to have quorum_loss: open runs, with a warning and no token" {
     for class in open former default; do "${L[@]}" --class=$class -- printenv LOCK_TOKEN; done
     echo 'quorum_loss: closed' >classes/former.yaml
     reload_classes
@@ -37,7 +37,7 @@ teardown() { lockrun_teardown; }
         [ "$status" = 69 ]
     done
     [ ! -e ran ]
-    # The job that was running has outlived its lease, and can find that out.
+    # The job that was already running has outlived its lease. Its state file says so.
     grep 'WITHOUT A LOCK' a.err
     grep -x 'state lost' "$(tr '\0' '\n' <"/proc/$job/environ" | sed -n 's/^LOCK_STATE=//p')"
     mend_store
@@ -53,17 +53,19 @@ teardown() { lockrun_teardown; }
     [ "$status" = 79 ]
 }
 
-# resumed_by FILE COMMAND...: its lockrun wakes from a suspension when FILE appears.
+# resumed_by FILE COMMAND...: run COMMAND with a lockrun whose clock jumps when FILE
+# appears, as if the machine had resumed from suspend (see suspend.c).
 resumed_by() {
     if mkdir bin 2>/dev/null; then
         ${CC:-cc} -shared -fPIC -o suspend.so "$BATS_TEST_DIRNAME/suspend.c" -ldl
-        # lockrun itself is linked statically. This is the same program with libcurl.
+        # LD_PRELOAD has no effect on the statically linked lockrun. lockrun-https is the
+        # same program, linked dynamically with libcurl.
         ln -s "$HF_BUILD/lockrun-https" bin/lockrun
     fi
     PATH=$D/bin:$PATH LD_PRELOAD=$D/suspend.so SHIM_RESUMED=$D/$1 "${@:2}"
 }
 
-@test "--restart: from an arbiter to a local store, an earlier suspension ends nobody's lease" {
+@test "when --restart switches from an arbiter to a local store, an earlier suspension ends no lease" {
     local arbiter=$HOLDFAST_STORE holder
     unset HOLDFAST_STORE
     export HOLDFAST_CONFIG=$D/config.yaml
@@ -92,13 +94,13 @@ resumed_by() {
     done
 }
 
-@test "K15: over restarts a wait keeps its length and its place, and a watch goes on" {
+@test "a wait keeps its timeout and its position across restarts of the arbiter, and a watch continues" {
     holds a t/n/k
     holder=$started
     lockctl watch t/n/k >changes 2>&1 3>&- &
     pids+=("$!")
     for n in 1 2 3; do
-        # The first one outwaits its TTL.
+        # The first waiter has to wait for longer than its TTL.
         starts "w$n" --key t/n/k -w 120 --ttl=$((n == 1 ? 6 : 60)) -- sh -c "echo $n >>order"
         within 20 says "\"waiting\":$n," lockctl show t/n/k --json
     done
@@ -121,7 +123,8 @@ resumed_by() {
     within 20 grep -q released changes
 }
 
-# copy_sockets PID: another process gets them too, like a child before execve.
+# copy_sockets PID: start a process that holds copies of the descriptors of PID, as a child
+# does between fork and execve.
 copy_sockets() {
     python3 - "$1" 3>&- <<'END' &
 import ctypes, os, sys, time
@@ -136,7 +139,7 @@ END
     [ -e copied ] || skip 'no process may be traced here'
 }
 
-@test "lockrun forgets a closed connection of which another process has a copy" {
+@test "lockrun stops polling a closed connection of which another process has a copy" {
     holds a t/n/k
     copy_sockets "$started"
     break_store
@@ -145,12 +148,12 @@ END
     wait "$started"
 }
 
-@test "so does the arbiter" {
+@test "the arbiter stops polling a closed connection of which another process has a copy" {
     holds a t/n/k
     copy_sockets "$arbiter_pid"
     ends a "$started"
     for _ in 1 2 3; do timeout 60 "${L[@]}" -- true; done
-    # Only the socket on which it listens is still watched.
+    # The listening socket must be the only socket left in the arbiter's epoll set.
     watched() { cat "/proc/$arbiter_pid"/fdinfo/* | grep -c "^tfd.* sdev:$1\$"; }
     device=$(stat -Lc '%F %D' "/proc/$arbiter_pid"/fd/* | sed -n 's/^socket //p' | head -n 1)
     within 10 eval '[ "$(watched "$device")" = 1 ]'
@@ -168,7 +171,7 @@ END
     kill -CONT "$arbiter_pid"
 }
 
-@test "the README's lines of curl take a lock, show, renew and release it" {
+@test "the curl commands in the README take, show, renew and release a lock" {
     sed -n '/^ask() /,/^```/{/^```/d; s|/run/holdfast-arbiter/socket|arbiter.socket|; p}' "$HF_SRC/README.md" >lines
     [ "$(wc -l <lines)" = 5 ]
     . <(head -n 3 lines) >answers

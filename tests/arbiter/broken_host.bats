@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The hosts that do not run a cron line are silent. A job that goes wrong on the one host
-# that was first must not hide behind that silence.
+# Tests a cron line that is installed on several hosts and fails on the host that gets the
+# lock. The other hosts skip the run silently, and that must not hide the failure.
 load arbiter
 load hosts
 
@@ -9,7 +9,7 @@ setup() {
     arbiter_setup
     cd "$D"
     hosts_start broken sound
-    # The same path on both hosts, as in a crontab.
+    # Both hosts run the job by the same path, as they would from a crontab.
     touch job.sh
     chmod +x job.sh
 }
@@ -23,7 +23,7 @@ is_a_duplicate() {
 }
 is_reported() { within 30 exits 1 "$1" on sound lockctl jobs --check; }
 
-@test "a job that has failed stays the last run, whatever the duplicates do afterwards" {
+@test "a failed job remains the last run after other hosts have skipped it as a duplicate" {
     local options=(--output-on-failure --expect-every=1h --on-failure='echo >>hooks')
     job_is '#!/bin/sh' 'exit 3'
     exits 3 'printed nothing: exited with 3' line broken "${options[@]}"
@@ -33,7 +33,7 @@ is_reported() { within 30 exits 1 "$1" on sound lockctl jobs --check; }
     exits 0 cert:broken on sound lockctl history --failed
 }
 
-@test "so does a job of the bare line, whose failure prints nothing" {
+@test "a job that fails silently, without any reporting options, also remains the last run" {
     job_is '#!/bin/sh' 'kill -9 $$'
     exits 137 '' line broken
     is_a_duplicate

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# arbiter enroll HOST: two files let a host take part.
+# Tests `arbiter enroll HOST`, which writes the settings and the credentials of a host.
 load arbiter
 
 setup() {
@@ -14,13 +14,13 @@ enroll() {
     arbiter enroll "$1" --store="sqlite:$D/state/lock.db" --address=localhost:"${2:-7420}"
 }
 
-# from FILE PATH [CURL-OPTION...]: a request as the host with these settings.
+# from FILE PATH [CURL-OPTION...]: send a request as the host whose settings are in FILE.
 from() {
     local pem=${1%.yaml}.pem
     curl -sS --cacert "$pem" --cert "$pem" "$(sed -n 's/^store: //p' "$1")$2" "${@:3}"
 }
 
-@test "J71, J73: the credentials are a file of their own, which curl can use" {
+@test "the credentials are a file of their own, which curl can use" {
     https_start
     run enroll web1 "$port"
     echo "$output"
@@ -32,7 +32,7 @@ from() {
     from web1.yaml /v1/locks/a/b/c -d '{"note":"from afar"}' | grep -F '"token"'
     enroll web2 "$port"
     from web2.yaml /v1/locks/a/b/c -d '' | grep -F 'from afar'
-    # Each host is somebody else, and cannot touch the session of another.
+    # Each host has an identity of its own, and cannot close the session of another host.
     session=$(from web2.yaml /v1/locks | sed -n 's/.*"session":"\([^"]*\)".*/\1/p')
     from web2.yaml "/v1/sessions/$session" -X DELETE
     from web1.yaml /v1/locks | grep -F '"held":1'
@@ -44,11 +44,11 @@ from() {
     sed -i '/^store:/d' web1.yaml
     HOLDFAST_CONFIG=$D/web1.yaml run lockctl --store="https://localhost:$port" login
     echo "$output"
-    # Only the arbiter can say that it has no provider.
+    # This message comes from the arbiter, so it shows that the credentials were accepted.
     [[ $status == 78 && $output == *oidc* ]]
 }
 
-@test "lockrun uses the file as it is, on several hosts at once" {
+@test "lockrun works with the generated settings, on several hosts at once" {
     https_start
     enroll web1 "$port"
     enroll web2 "$port"
@@ -79,14 +79,14 @@ from() {
     [[ $status = 78 && $output == *'credentials replaces ca'* ]]
 }
 
-@test "J18: lockfence check works on an enrolled host" {
+@test "lockfence check works on an enrolled host" {
     https_start
     enroll web1 "$port"
     HOLDFAST_CONFIG=$D/web1.yaml lockrun -n --key=a/b/c -- \
         sh -c 'lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
 }
 
-@test "without a certificate of this CA nobody gets in" {
+@test "the arbiter refuses clients without a certificate of its CA" {
     https_start
     enroll web1 "$port"
     run curl -fsS --cacert state/tls/authority.pem "https://localhost:$port/healthz"
@@ -98,7 +98,7 @@ from() {
     [ "$status" != 0 ]
 }
 
-@test "certificates say what they are for, and for how long" {
+@test "certificates have the right purpose and period of validity" {
     enroll web1
     openssl x509 -in web1.pem >host.pem
     sed '1,/END CERT/d' web1.pem | openssl x509 >ca.pem
@@ -115,7 +115,7 @@ from() {
     [ "$(grep -c 'PRIVATE KEY' web1.pem)" = 2 ]
 }
 
-@test "nothing is overwritten, and names are checked" {
+@test "enroll overwrites no file, and checks the name of the host" {
     enroll web1
     before=$(cat web1.* state/tls/*)
     run enroll web1
@@ -144,7 +144,7 @@ from() {
     openssl verify -verify_ip 192.0.2.7 -CAfile old state/tls/arbiter.pem
 }
 
-@test "what root creates belongs to the user of the arbiter" {
+@test "files that root creates in the state directory belong to the user of the arbiter" {
     [ "$(id -u)" = 0 ] || skip 'not root'
     chmod 755 "$D"
     chown 65534:65534 state
@@ -165,14 +165,14 @@ from() {
     unshare --map-user=4711 lockrun -- lockctl ls --json | grep '"uid":4711,'
 }
 
-# shorten KEY: the certificate on standard input, signed again for ten days.
+# shorten KEY: sign the certificate on standard input again, valid for only ten days.
 shorten() {
     openssl x509 -x509toreq -copy_extensions copy -key "$1" |
         openssl x509 -req -copy_extensions copy -CA state/tls/authority.pem -days 10
 }
 metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
 
-@test "K20: certificates that expire are named, and replacing them costs no renewal" {
+@test "certificates that expire are named, and replacing them costs no renewal" {
     https_start
     enroll web1 "$port"
     enroll web2 "$port"
@@ -190,7 +190,7 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     cp long.pem state/tls/arbiter.pem
     kill -HUP "$arbiter_pid"
     mv renewed.pem web1.pem
-    # Only a renewal of the running job can show the arbiter the new certificate.
+    # The arbiter can learn of the new certificate only from a renewal of the running job.
     within 30 metric 'client_certificates_expiring 0'
     touch end
     wait "${pids[-1]}"
@@ -202,7 +202,8 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     https_start
     enroll web1 "$port"
     first=$port
-    # Same CA, other locks: the arbiter above does not know the session, and says so.
+    # The second arbiter has the same CA but another database. So the first arbiter does not
+    # know the job's session, and its answer shows that a renewal has reached it.
     https_start other.db
     HOLDFAST_CONFIG=$D/web1.yaml lockrun --ttl=15s --grace=1s \
         --store="https://localhost:$port,https://localhost:$first" -- \
@@ -214,7 +215,7 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     grep 'is lost: its lease expired, or somebody released it' err
 }
 
-@test "a blank in a certificate does not give its owner a second name" {
+@test "a space in a certificate's name does not give its owner a second identity" {
     echo 'allow: [unix:0]' >classes/root.yaml
     https_start
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout x.key \
@@ -226,7 +227,7 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     [ "$output" = 403 ]
 }
 
-@test "J32: a CA that has served shows that the database was lost; a new one does not" {
+@test "the arbiter notices that its database was lost if its CA has been in use, but not if the CA is new" {
     enroll early
     https_start
     enroll web1 "$port"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# `./dev demo fleet`: two hosts and an arbiter, as the README shows them.
+# Tests `./dev demo fleet`, the README's example with two hosts and an arbiter.
 
 @test "a job runs on one host, and a service moves when its host dies" {
     run "$HF_SRC/examples/fleet.sh"

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# Force-release, on whichever store: tests/arbiter/force.bats, tests/etcd/force.bats.
+# The scenarios of force-release that run on both stores. Loaded by tests/arbiter/force.bats
+# and tests/etcd/force.bats.
 
-# as USER COMMAND...
+# as USER COMMAND...: run COMMAND as USER.
 as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
 
-# alice has two accounts. root is an operator but no person, carol the reverse.
+# Defines the people and the operators. alice has two accounts. root is an operator but is
+# not listed as a person; carol is listed as a person but is not an operator.
 force_setup() {
     local operators='operators: [unix:daemon, unix:bin, group:games, unix:root]'
     [ "$(id -u)" = 0 ] || skip 'needs other users'
@@ -23,7 +25,7 @@ force_teardown() {
     [ ! -S "$D/tmux" ] || tmux -S "$D/tmux" kill-server
 }
 
-# member NAME: the first text of that name in the JSON on standard input.
+# member NAME: print the first string member NAME of the JSON on standard input.
 member() { grep -o "\"$1\":\"[^\"]*" | sed -n '1s/.*"//p'; }
 
 # stuck CLASS [OPTION...]: start a job that ends only after SIGTERM and $D/may-stop.
@@ -38,7 +40,7 @@ stuck() {
     token=$(cat "$D/token")
 }
 
-# exits STATUS TEXT COMMAND...
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
     run "${@:3}"
     echo "$status: $output"
@@ -59,13 +61,14 @@ terminal() {
 }
 screen() { tmux -S "$D/tmux" capture-pane -p -J -t "$1:"; }
 is_on() { [[ $(screen "$1") == *"$2"* ]]; }
-# types WHO LINE TEXT: type the line, and wait for the text.
+# types WHO LINE TEXT: type LINE into the terminal of WHO, and wait until TEXT appears.
 types() {
     tmux -S "$D/tmux" send-keys -t "$1:" -l "$2" \; send-keys -t "$1:" Enter
     within 20 is_on "$1" "$3" || { screen "$1"; return 1; }
 }
 
-# two_terminals [STORE OF BOB]: alice is at a prompt, bob in lockctl shell.
+# two_terminals [STORE-OF-BOB]: alice asks for a force-release at a shell prompt, and bob
+# approves it in `lockctl shell`.
 two_terminals() {
     local ended=0
     stuck advisory --ttl=24s --grace=12s
@@ -84,7 +87,7 @@ two_terminals() {
     [ ! -e "$D/termed" ]
     types bob "${token: -6}" 'revoked by alice and bob'
 
-    # The job has been told, and has not stopped yet.
+    # The job has got SIGTERM but is still running, so its key must not be free yet.
     within 40 test -e "$D/termed"
     exits 75 '' lockrun -n --key=$key -- true
     exits 0 'revoked by two operators' lockctl show $key
@@ -126,7 +129,7 @@ late_approval() {
     answers 409 POST /v1/locks/$key
 }
 
-# It does not even name its hold when it renews.
+# A revoked holder goes on renewing its session, without naming its hold in the requests.
 stubborn_holder() {
     local session
     token=$(answers 201 POST /v1/locks/$key '{"class":"advisory","ttl_ms":6000}' | member token)
@@ -183,7 +186,8 @@ plain_renewal_fails() {
     approves games
     answers 410 PUT "/v1/sessions/$session"
     grep -F 'by alice and bob' "$D/body"
-    # A client that names its holds is told about each, and keeps the others.
+    # A client that lists its holds in a renewal gets the state of each, and keeps those
+    # that were not revoked.
     answers 200 PUT "/v1/sessions/$session" "{\"holds\":[{$other}]}"
     grep -F '"stands":true' "$D/body"
     answers 410 PUT "/v1/sessions/$session"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# It takes two persons to end the hold of somebody else.
+# Tests force-release on an arbiter with its own database: it takes two people to end the
+# hold of somebody else.
 load arbiter
 load force
 
@@ -14,11 +15,11 @@ teardown() {
     arbiter_teardown
 }
 
-@test "two persons in two terminals free the key of a stuck job" {
+@test "two people in two terminals free the key of a stuck job" {
     two_terminals
 }
 
-@test "nobody frees a running job's key alone: no operator, nor its own user" {
+@test "one person alone cannot free a running job's key, not even an operator or the job's user" {
     stuck fenced
     session=$(answers 200 GET /v1/locks/$key | member session)
     answers 412 DELETE "/v1/locks/$key?token=$token"
@@ -30,7 +31,7 @@ teardown() {
     exits 77 force-release lockctl release t/n/far --token "$token"
 }
 
-@test "F23: refusals and dry runs change nothing" {
+@test "refusals and dry runs change nothing" {
     stuck fenced
     asks() { as "$1" lockctl force-release $key --token "${2:-$token}" --reason "${3:-x}" "${@:4}"; }
     exits 77 'which person unix:root is' asks root
@@ -56,7 +57,7 @@ teardown() {
     exits 64 'only an arbiter' lockctl --store="$D/local" force-release k --token "$token" --reason x
 }
 
-@test "a request survives a restart; new names and rules do not weaken it" {
+@test "a force request survives a restart, and renamed people or changed rules do not weaken it" {
     stuck advisory
     alice_asks
     arbiter_stop
@@ -81,7 +82,7 @@ teardown() {
     exits 78 'takes a mapping' checks '[a]'
 }
 
-@test "a fenced key is free at once, and events, history and log say why" {
+@test "a force-release frees a fenced key at once, and events, history and log say why" {
     fenced_at_once
 }
 
@@ -89,7 +90,7 @@ teardown() {
     late_approval
 }
 
-@test "a revoked holder that goes on renewing loses the key with its lease" {
+@test "a revoked holder that goes on renewing loses the key when its lease ends" {
     stubborn_holder
 }
 
@@ -103,11 +104,11 @@ teardown() {
     approves games
 }
 
-@test "J45: two persons free a key that --hold-min keeps, and a revoked holder keeps none" {
+@test "two people free a key that --hold-min keeps, and a revoked holder keeps none" {
     kept_key_is_forced
     revoked_holder_keeps_nothing
 }
 
-@test "J51: after a fenced force-release, a renewal that names no hold fails" {
+@test "after a fenced force-release, a renewal that names no hold fails" {
     plain_renewal_fails
 }

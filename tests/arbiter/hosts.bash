@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# An arbiter with enrolled hosts. They all have the name of this machine, so only their
-# certificates tell them apart. Load it after arbiter.bash.
+# Helpers that start an arbiter with enrolled hosts. All hosts have the host name of this
+# machine, so only their certificates distinguish them. Load this file after arbiter.bash.
 
-# hosts_start HOST...: root uses the socket.
+# hosts_start HOST...: start an arbiter and enroll each HOST. Commands that are not run with
+# `on` use the arbiter's Unix socket.
 hosts_start() {
     local host
     mkdir -p "$D/state"
@@ -14,18 +15,18 @@ hosts_start() {
     done
 }
 
-# on HOST COMMAND...
+# on HOST COMMAND...: run COMMAND with the settings and the certificate of HOST.
 on() { env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/$1.yaml" "${@:2}"; }
 
-# api HOST PATH [CURL-OPTION...]: prints the answer.
+# api HOST PATH [CURL-OPTION...]: send a request as HOST, and print the answer.
 api() {
     curl -sSk -m 60 --cert "$D/$1.pem" "https://localhost:$port/v1/$2" "${@:3}"
 }
 
-# member NAME: the first text of that name in the JSON on standard input.
+# member NAME: print the first string member NAME of the JSON on standard input.
 member() { grep -o "\"$1\":\"[^\"]*" | sed -n '1s/.*"//p'; }
 
-# exits STATUS TEXT COMMAND...
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
     run "${@:3}"
     echo "$status: $output"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What a client claims about itself decides nothing, and blames nobody else.
+# Tests that the arbiter goes by a client's verified identity. What a client claims about
+# itself (host, pid, user) must give it no rights, and must not put the blame on others.
 
 load arbiter
 load hosts
@@ -12,7 +13,7 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-@test "J42: every view names the certificate, not the host that a client claims" {
+@test "every view names the certificate, not the host that a client claims" {
     local view
     hosts_start web1 mallory
     api mallory locks/pay/ledger -d '{"host":"web1","pid":4242,"program":"payroll"}' >grant
@@ -32,13 +33,14 @@ teardown() { arbiter_teardown; }
     lockctl jobs --json | grep -F '"identity":"cert:mallory"'
 }
 
-# forged PID: the claim that this process of this machine holds a key.
+# forged PID: print a request body which claims that the process PID of this machine is the
+# holder.
 forged() {
     printf '{"host":"%s","pid":%d,"pid_namespace":%d}' "$(hostname)" "$1" \
         "$(stat -L -c %i /proc/self/ns/pid)"
 }
 
-@test "J41: no job joins the forged hold of another host, or of another user" {
+@test "no job joins the forged hold of another host, or of another user" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     hosts_start web1 mallory
     api mallory locks/t/remote -d "$(forged $$)" | grep token
@@ -53,7 +55,7 @@ forged() {
     [ -e ran ]
 }
 
-@test "J41: nor one that was forged with a copy of this host's own file" {
+@test "no job joins a hold that was forged with a copy of its own host's credentials" {
     hosts_start web1
     api web1 locks/t/k -d "$(forged $$)" | grep token
     exits 75 'on web1 since' on web1 lockrun -n --nested=join --key=t/k -- touch ran
@@ -78,7 +80,7 @@ forged() {
 
 key_on() { on "$1" lockrun --dry-run "${@:2}" | awk '$1 == "key" { print $2 }'; }
 
-@test "J43: the key of a job without --key and --class belongs to its host" {
+@test "the key of a job without --key and --class belongs to its host" {
     local key
     hosts_start web1 mallory
     key=$(key_on web1 -- touch ran)
@@ -90,14 +92,14 @@ key_on() { on "$1" lockrun --dry-run "${@:2}" | awk '$1 == "key" { print $2 }'; 
     [ -e ran ]
 }
 
-# on_machine ID COMMAND...: with this in /etc/machine-id.
+# on_machine ID COMMAND...: run COMMAND in a mount namespace where /etc/machine-id is ID.
 on_machine() {
     mkdir -p etc.$1
     printf '%032d\n' "$1" >etc.$1/machine-id
     unshare -m sh -c 'mount --bind "$0" /etc && exec "$@"' "$D/etc.$1" "${@:2}"
 }
 
-@test "J40: another machine cannot even test a guess at the arguments in a name" {
+@test "another machine cannot use a derived key to check a guess at a job's arguments" {
     unshare -m true || skip 'needs mount namespaces'
     arbiter_start
     key_of() {
@@ -106,12 +108,13 @@ on_machine() {
     [ "$(key_of 1 -- /bin/true -psecret)" = "$(key_of 1 -- /bin/true -psecret)" ]
     [ "$(key_of 1 -- /bin/true -psecret)" != "$(key_of 1 -- /bin/true -pother)" ]
     [ "$(key_of 1 -- /bin/true -psecret)" != "$(key_of 2 -- /bin/true -psecret)" ]
-    # All hosts must agree on this one, for ever: SipHash-2-4 with a key of zeros.
+    # With --class=batch, all hosts and all versions must derive the same key. It is
+    # SipHash-2-4 with a hash key of zeros.
     [ "$(key_of 1 --class=batch -- /bin/true -psecret)" = line-ccc027f054155858 ]
     [ "$(key_of 2 --class=batch -- /bin/true -psecret)" = line-ccc027f054155858 ]
 }
 
-@test "J49: a line with --class=batch runs on one host, also if a file tunes that class" {
+@test "a line with --class=batch runs on one host, also if a file tunes that class" {
     local class
     echo 'ttl: {default: 50s}' >classes/batch.yaml
     hosts_start web1 web2
@@ -123,7 +126,7 @@ on_machine() {
     on web1 lockrun -- ./job.sh
 }
 
-@test "J50: with --require-arbiter a host that is not enrolled runs nothing" {
+@test "with --require-arbiter a host that is not enrolled runs nothing" {
     hosts_start web1
     exits 78 'needs an arbiter' lockrun --store="$D/own.db" --require-arbiter --key=k -- touch ran
     [ ! -e ran ]
@@ -131,14 +134,14 @@ on_machine() {
     [ -e ran ]
 }
 
-@test "J44: records of jobs that did not start obey freeze, quota and limit" {
+@test "records of jobs that did not start obey freeze, quota and limit" {
     local i
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     echo 'quota: {rate: 1}' >classes/slow.yaml
     hosts_start mallory
     lockctl freeze evil/ --until 1h --why abuse
     api mallory not-started/evil/x/k -d '{"status":127}' | grep -F '"code":"frozen"'
-    # curl asks again and again on one connection, far more than once a second.
+    # curl sends 40 requests on one connection, far faster than the quota of one per second.
     api mallory 'not-started/t/n/[1-40]' -d '{"class":"slow","status":127}' >answers
     grep -F 'rate: 1 per second' answers
     lockctl jobs --json >jobs
@@ -153,7 +156,7 @@ on_machine() {
         http://a/v1/not-started/t/m/4 -d '{}'
 }
 
-@test "J45: a minimum hold is bounded, counted and shown, and an advance names it" {
+@test "a minimum hold is bounded, counted and shown, and an advance names it" {
     local token session
     printf '%s\n' 'hold_max: 1h' 'quota: {holds: 1}' >classes/small.yaml
     hosts_start mallory

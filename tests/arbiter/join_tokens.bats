@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Hosts enroll themselves with a join token and renew their certificates; and what an
-# attacker gets from that.
+# Tests how hosts enroll themselves with a join token and renew their certificates, and that
+# an attacker cannot misuse either step.
 load arbiter
 load hosts
 load join
@@ -27,7 +27,7 @@ revoke() { arbiter revoke "$1" --config=arbiter.yaml; }
 token_id() { lockctl join-token ls --json | member id; }
 stranger() { curl -sk -o body -w '%{http_code}' "https://localhost:$port$1" "${@:2}"; }
 
-# resign HOST SECONDS: its certificate again, for that long from now.
+# resign HOST SECONDS: sign the certificate of HOST again, so that it expires in SECONDS.
 resign() {
     local pem=$D/$1/$1.pem
     touch index; printf '%s\n' '[ca]' 'default_ca=c' '[c]' 'database=index' 'new_certs_dir=.' \
@@ -121,7 +121,7 @@ job_ends_well() {
     revoke web3
     for name in web1 web2 web3 laptop ops-7 prometheus envoy s2 localhost root; do
         exits 77 "the name $name is taken, revoked or reserved" joins thief "$line" --name=$name
-        # Without the secret, nobody learns which names are special.
+        # With a wrong secret, the answer must not reveal that the name is reserved.
         exits 77 'does not know' joins thief "hf1.$(printf %032d 7).${line#hf1.*.}" --name=$name
     done
     for name in Web4 'a b' web4,DNS:s2 ''; do
@@ -163,7 +163,8 @@ job_ends_well() {
     false_server -cert false.pem -key false.key -cert_chain ca.pem
     exits 69 'SSL certificate problem' joins web1 "$(token_at "$line" "localhost:$false_port")"
     lacks heard 'POST|join_secret'
-    # Nor does a CA that the system trusts vouch for an arbiter.
+    # A certificate that the system's trust store accepts is not enough for an arbiter
+    # either.
     if [ "$(id -u)" = 0 ]; then
         mkdir system
         cp false.pem "system/$(openssl x509 -in false.pem -noout -hash).0"
@@ -172,11 +173,11 @@ job_ends_well() {
             "$(token_at "$line" "localhost:$false_port")"
         lacks heard 'POST|join_secret'
     fi
-    # The real arbiter is found behind a dead address.
+    # If the first address in the token is dead, the host goes on to the real arbiter.
     joins web1 "$(token_at "$line" "localhost:$(free_port),localhost:$port")"
 }
 
-@test "without credentials nothing else can be asked, and a flood costs no job its lock" {
+@test "a client without credentials can only enroll, and a flood of them costs no job its lock" {
     serve
     line=$(token --uses=2)
     joins web1 "$line"
@@ -218,7 +219,7 @@ job_ends_well() {
     exits 0 'no credentials' on local lockctl host renew
 }
 
-@test "no renewal outruns a revocation" {
+@test "a host cannot escape its revocation by renewing its certificate at the same time" {
     serve
     joins web1 "$(token)"
     while at web1 lockctl host renew; do touch renewed; done >/dev/null 2>&1 3>&- &

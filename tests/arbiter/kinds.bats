@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Slots, cluster cron and lockctl acquire through an arbiter.
+# Tests --slots, --cluster-cron and `lockctl acquire` through an arbiter.
 load ../cli/kinds
 
 setup() {
@@ -38,7 +38,7 @@ teardown() { lockrun_teardown; }
     exits 0 'hold-min 30s' "${L[@]}" --cluster-cron --dry-run true
 }
 
-@test "the lines of cluster.crontab and of the manual" {
+@test "the lines of cluster.crontab and of the manual work as printed" {
     for job in send-invoices report backup; do
         printf '#!/bin/sh\necho ran\n' >$job
         chmod +x $job

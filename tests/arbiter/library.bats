@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# libholdfast, installed and used as holdfast(3) says.
+# Tests libholdfast, installed and used as holdfast(3) describes.
 load arbiter
 load force
 
@@ -43,11 +43,11 @@ teardown() { arbiter_teardown; }
     library turns
 }
 
-@test "a program that blocks keeps its key; without an arbiter its fence is called" {
+@test "a program that blocks keeps its key, and its fence callback runs if the arbiter is silent" {
     library silence "$arbiter_pid"
 }
 
-@test "a child of fork cannot release the key of its parent, and does not believe in it" {
+@test "a forked child cannot release its parent's key, and does not consider itself the holder" {
     library forked
 }
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Freezes and quotas, on whichever store: tests/arbiter/limits.bats, tests/etcd/limits.bats.
+# Helpers for the tests of freezes and quotas on both stores. Loaded by
+# tests/arbiter/limits.bats and tests/etcd/limits.bats.
 
 limits_setup() {
     arbiter_setup
@@ -8,7 +9,7 @@ limits_setup() {
     echo '{quota: {holds: 5, waiters: 2}, quorum_loss: open}' >"$D/classes/few.yaml"
 }
 
-# exits STATUS TEXT COMMAND...
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
     run "${@:3}"
     echo "$status: $output"
@@ -18,8 +19,9 @@ exits() {
 has_metric() { ask GET /metrics | grep -xF "$1"; }
 has_waiters() { [[ $(lockctl show --json "$1") == *"\"waiting\":$2,"* ]]; }
 
-# rush CLASS KEYS SOCKET...: ask each arbiter for all keys at once, such as t/n/[1-9].
-# Prints how many were granted. All others must have met the quota.
+# rush CLASS KEYS SOCKET...: ask each arbiter for many keys in parallel, and print how many
+# were granted. KEYS is a range for curl, such as t/n/[1-9]. Every request that is not
+# granted must have been refused by the quota (status 429).
 rush() {
     local socket
     for socket in "${@:3}"; do
@@ -30,7 +32,8 @@ rush() {
     grep -vxE '201|429' "$D/statuses" || grep -cx 201 "$D/statuses"
 }
 
-# freeze_scene [LOCKCTL-OPTION]: a job runs and another waits when the freeze comes.
+# freeze_scene [LOCKCTL-OPTION]: freeze a namespace while one job holds a key in it and
+# another job waits for that key.
 freeze_scene() {
     local holder waiter
     lockrun --key=t/n/k -- sh -c ": >$D/began; until [ -e $D/end ]; do sleep 0.1; done

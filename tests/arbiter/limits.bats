@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Freezes and quotas, with an arbiter that has its own store, and without one.
+# Tests freezes and quotas, both through an arbiter with its own database and without an
+# arbiter.
 load arbiter
 load limits
 
@@ -33,7 +34,8 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     lockctl epoch advance --yes --now --why=test
     answers 423 POST /v1/locks/t/n/k '{}'
     exits 87 upgrade lockrun --class=open --key=t/n/k -- true
-    # Without the arbiter, the class now counts as closed.
+    # The freeze has removed the host's cached rules of the class, so the class would not
+    # run without a lock during an outage.
     [ -z "$(ls "$D/rules")" ]
     within 60 has_metric 'holdfast_freezes 1'
 }

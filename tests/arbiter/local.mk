@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter as people operate it and as clients see it, one subject per .bats file.
+# The suite "arbiter" tests the daemon as operators and clients see it, with one subject per
+# .bats file.
 EXTRA_DIST += tests/arbiter
 if HAVE_OPENSSL
 SUITES += arbiter

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter does what its OpenAPI description says, whatever it is sent.
+# Tests that the arbiter answers as its OpenAPI description says, whatever it is sent.
 load arbiter
 
 setup() { arbiter_setup; }
@@ -15,13 +15,13 @@ teardown() { arbiter_teardown; }
     pids+=("$!")
     within 10 test -s "$D/port"
     cd "$D"
-    # With the same seed it sends the same requests. The health checks are about how
-    # quickly it makes them up, not about the answers.
+    # A fixed seed makes schemathesis send the same requests each time. The health checks
+    # that are suppressed concern how fast it generates requests, not the arbiter's answers.
     "$peers/bin/schemathesis" --config-file="$BATS_TEST_DIRNAME/schemathesis.toml" run \
         "http://localhost:$(cat "$D/port")/v1/openapi.json" --phases=coverage,fuzzing \
         --suppress-health-check=filter_too_much,too_slow \
         --max-examples=25 --seed=1 --request-timeout=20 --generation-database=none 3>&-
-    # It is the same process that has answered all of them.
+    # The arbiter has survived all of these requests.
     answers 200 GET /healthz
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Expected jobs at an arbiter: what they outlast, who may change them, metrics and alert.
+# Tests jobs with --expect-every at an arbiter: that the expectation is kept, who may change
+# it, and the metrics and the alert for overdue jobs.
 load arbiter
 
 setup() {
@@ -18,7 +19,7 @@ reports() {
 }
 has_metric() { ask GET /metrics | grep -- "$1"; }
 
-@test "J61: a removed crontab line is named, also without the trail, and the rule fires" {
+@test "a job that is no longer started is reported as overdue, even without the trail, and the alert fires" {
     command -v promtool >/dev/null || skip 'no promtool'
     arbiter_start
     lockrun --key t/nightly --expect-every 1s -- true
@@ -31,7 +32,8 @@ has_metric() { ask GET /metrics | grep -- "$1"; }
     [[ $output != *t/yearly* ]]
     within 30 has_metric '^holdfast_job_last_success_timestamp_seconds{key="t/yearly"} [1-9]'
 
-    # The real series. promtool's clock begins at 0, which is now.
+    # Give the arbiter's real metrics to promtool. Its clock starts at 0, so the timestamps
+    # are made relative to the current time.
     {
         printf '%s\n' "rule_files: [$HF_SRC/arbiter/alerts.yaml]" 'tests:' '- input_series:'
         awk -v now="$(date +%s)" '/^holdfast_job_/ {
@@ -57,7 +59,7 @@ END
     [[ $output != *pid* ]]
 }
 
-@test "who may not lock a key can neither see, forget nor complete its job" {
+@test "a user who may not lock a key cannot see, forget or complete its expected job" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     printf 'allow: [unix:daemon]\nreserves: ["pay/*"]\n' >"$D/classes/pay.yaml"
     arbiter_start
@@ -81,7 +83,7 @@ END
     lockctl forget "$own"
 }
 
-@test "only an operator or who has run a job can silence its alarm, and that is on record" {
+@test "only an operator or the user who ran a job can silence its alarm, and that is recorded" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     echo 'operators: [unix:bin]' >"$D/classes/ops.yaml"
     arbiter_start

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Too many clients: new locks are refused, those that exist are not in danger.
+# Tests an arbiter with too many clients. It must refuse new locks, and keep existing locks
+# safe.
 load arbiter
 
 setup() { arbiter_setup; }
@@ -9,7 +10,7 @@ teardown() { arbiter_teardown; }
 value() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 has_metric() { ask GET /metrics | grep -qxF -- "$1"; }
 
-# How often a client was told that it is still waiting.
+# Prints how many acquire requests the arbiter has answered with 202, "still waiting".
 still_waiting() {
     ask GET /metrics | sed -n 's/^holdfast_requests_total{request="acquire",code="202"} //p'
 }
@@ -27,7 +28,8 @@ still_waiting() {
     answers 503 POST /v1/sessions
     has_metric 'holdfast_refused_total{reason="full"} 2'
     has_metric 'holdfast_overloaded 1'
-    # Who waits already may ask again, which ends its former request.
+    # A client that is already in the queue may repeat its request, which replaces the
+    # earlier one.
     waiting=$(still_waiting)
     waits_for a/b/c 2
     within 10 eval '[ "$(still_waiting)" -gt "$waiting" ]'
@@ -38,7 +40,7 @@ still_waiting() {
     answers 204 DELETE "/v1/locks/a/b/c?token=$token&grant=$grant&session=$session&last=true"
 }
 
-# idle COUNT: that many clients are connected and do nothing.
+# idle COUNT: connect COUNT clients that then do nothing.
 idle() {
     mkfifo "$D/end"
     "$BATS_TEST_DIRNAME/idle" "$socket" "$1" <"$D/end" >"$D/idle" 3>&- &
@@ -47,7 +49,7 @@ idle() {
     exec 4>"$D/end"
     within 60 grep -qx ready "$D/idle"
 }
-# Sets $alive to how many of them are still connected.
+# Ends the idle clients, and sets $alive to the number that were still connected.
 idle_end() {
     echo >&4
     exec 4>&-
@@ -57,7 +59,7 @@ idle_end() {
 
 # A sanitizer adds memory of its own to each allocation.
 # bats test_tags=unsanitized
-@test "10,000 idle clients cost little memory and no connection" {
+@test "10,000 idle clients need little memory, and all stay connected" {
     [ "$(ulimit -Hn)" = unlimited ] || [ "$(ulimit -Hn)" -gt 10100 ] ||
         skip 'a process may not open 10,000 files'
     local before after
@@ -72,7 +74,7 @@ idle_end() {
     [ "$alive" = 10000 ]
 }
 
-@test "beyond the limit of connections, the one that was idle for longest makes room" {
+@test "at the limit of connections, the connection that was idle for longest is closed" {
     arbiter_start --connections=50
     idle 80
     answers 201 POST /v1/locks/a/b/c
@@ -81,7 +83,7 @@ idle_end() {
     [ "$alive" -ge 40 ]
 }
 
-@test "J06: a log that nobody reads loses lines, and says so later" {
+@test "if nobody reads the log, the arbiter drops lines and reports that later" {
     mkfifo "$D/pipe"
     exec 4<>"$D/pipe"
     arbiter --verbose --store="sqlite:$D/lock.db" --listen="unix:$socket" \
@@ -95,7 +97,7 @@ idle_end() {
     within 10 eval 'ask GET /v1/locks; logged "lines of the log were dropped"'
 }
 
-@test "J04, J05: 1,100 sessions with long notes blind no operator" {
+@test "lists are complete with 1,100 sessions that have long notes" {
     local note=$(printf '\\u0001%.0s' {1..200})
     arbiter_start
     export HOLDFAST_STORE=unix:$socket
@@ -112,19 +114,19 @@ idle_end() {
     ask GET /v1/epoch | grep -E '"longest_lease_ms":(5[0-9]{5}|600000),'
 }
 
-@test "J21: a session that asks for its own key again is answered at once" {
+@test "a session that asks for its own key again is answered at once" {
     arbiter_start
     answers 201 POST /v1/locks/a/b/c
     answers 409 POST /v1/locks/a/b/c "{\"session\":\"$(value session)\",\"wait_ms\":600000}"
 }
 
-@test "J16: a waiter that has vanished blocks a free key for one TTL at most" {
+@test "a waiter that has vanished blocks a free key for one TTL at most" {
     local token wait='{"wait_ms":600000,"ttl_ms":6000,"grant":"00000000000000000000000000000001"}'
     arbiter_start
     answers 201 POST /v1/locks/a/b/c
     token=$(value token)
     answers 202 POST /v1/locks/a/b/c "$wait"
-    # Its last sign of life. The arbiter must not renew the lease after that.
+    # This is the waiter's last request. The arbiter must not renew its lease afterwards.
     ask POST /v1/locks/a/b/c "$wait"
     answers 204 DELETE "/v1/locks/a/b/c?token=$token"
     answers 200 GET /v1/locks/a/b/c
@@ -132,7 +134,7 @@ idle_end() {
     within 30 answers 201 POST /v1/locks/a/b/c
 }
 
-@test "a waiter on a slow line keeps its position between two requests" {
+@test "a waiter on a slow network keeps its position between two requests" {
     arbiter_start
     PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" <<'END'
 import sys, time
@@ -146,7 +148,7 @@ assert holder.ask(200, "GET", "locks/a/b/c").get("waiting") == 1
 END
 }
 
-@test "a waiter on a slow line keeps its position also in a session of its own" {
+@test "a waiter on a slow network also keeps its position if it has opened its session separately" {
     arbiter_start
     PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" <<'END'
 import sys, time

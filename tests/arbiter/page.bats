@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The page for people, in a real browser.
+# Tests the arbiter's web page in a real browser.
 load arbiter
 load force
 
@@ -11,7 +11,8 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# browse [#KEY]: the page as it is after its scripts have run, and what the browser says.
+# browse [#KEY]: load the page and let its scripts run. The resulting DOM goes to $D/dom.
+# The browser's console must be empty unless HAS_ERRORS is set.
 browse() {
     HOME=$D timeout 100 chromium --headless --no-sandbox --disable-gpu \
         --user-data-dir="$D/browser" --enable-logging=stderr ${CLOCK---virtual-time-budget=3000} \
@@ -21,7 +22,7 @@ browse() {
 }
 shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }; }
 
-@test "the page has trouble first, with runs, a timeline, force requests and freezes" {
+@test "the page lists problems first, and shows runs, a timeline, force requests and freezes" {
     force_setup
     echo '{reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
     http_start --config="$D/arbiter.yaml"
@@ -63,7 +64,8 @@ half_gone() {
 
 @test "a holder is stuck when half of its lease has passed without a renewal" {
     http_start
-    # A slow browser comes after the end of the lease, and needs a longer one.
+    # On a slow machine the lease may end before the browser has loaded the page. In that
+    # case try again with a longer TTL.
     for ttl in 16 64 256; do
         answers 201 POST "/v1/locks/t/gone$ttl" "{\"ttl_ms\":${ttl}000}"
         within "$ttl" half_gone "$ttl"
@@ -74,7 +76,7 @@ half_gone() {
     shows 'No sign of life from the holder'
 }
 
-@test "a standby that waits is all right" {
+@test "the page does not count a waiting standby as a problem" {
     http_start
     answers 201 POST /v1/locks/shop/leader '{"ttl_ms":600000,"host":"web1"}'
     waits_for shop/leader 1 '"host":"web2"'
@@ -95,7 +97,7 @@ half_gone() {
     shows 'No lock and no job is known'
 }
 
-# Put tests/arbiter/meddle between the browser and the arbiter.
+# Puts the proxy tests/arbiter/meddle between the browser and the arbiter.
 meddle() {
     mkdir "$D/instead"
     "$HF_SRC/tests/arbiter/meddle" "$port" "$D/instead" >"$D/port" 3>&- &
@@ -104,7 +106,7 @@ meddle() {
     port=$(<"$D/port") HAS_ERRORS=1
 }
 
-@test "an arbiter that hangs, or gives no metrics, is not all right" {
+@test "the page reports an arbiter that hangs or gives no metrics" {
     http_start
     meddle
     : >"$D/instead/metrics"
@@ -115,13 +117,13 @@ meddle() {
     shows '>The arbiter does not answer</h1>'
 }
 
-@test "without jobs, or without the store, the page calls nothing all right" {
+@test "the page says that the state is unknown if there are no jobs or the store does not answer" {
     http_start
     browse
     shows '>Not everything is known</h1>'
     shows 'No job is known'
     lockrun --key t/k --expect-every 1s -- true
-    lockctl jobs # waits for the trail
+    lockctl jobs # waits until the trail has the run
     meddle
     touch "$D"/instead/{expected,locks}
     browse
@@ -129,7 +131,7 @@ meddle() {
     lacks "$D/dom" ' held,|>ok<'
 }
 
-@test "the page gives no reason that it does not know, and believes the newer of two records" {
+@test "the page does not guess why a job is overdue, and prefers the newer of two records" {
     http_start
     run lockrun --key t/late -- sh -c \
         'lockctl forget t/late; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
@@ -137,7 +139,7 @@ meddle() {
         'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/share --shared true
         lockctl jobs; sleep 0.05; exit 4'
     [[ $status == 4 && $output == *' ok '* ]]
-    lockctl jobs # waits for the trail
+    lockctl jobs # waits until the trail has the run
     meddle
     late='"every_ms":1000,"age_ms":9000,"overdue":true'
     echo '{"jobs":[{"key":"t/moved","every_ms":1000,"age_ms":5},{"key":"t/moved",'$late'},

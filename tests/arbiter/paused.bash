@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-# An arbiter may be paused after it has read the clock and before it reads a socket.
-# What arrives meanwhile must not be dated back, or a lease ends before the deadline of
-# its holder. Sourced.
+# Helpers that pause an arbiter after it has read the clock and before it reads a socket. A
+# renewal that arrives during the pause must not get the earlier time stamp. Otherwise the
+# lease would end before the deadline that its holder has computed.
 
 now_ms() { awk '{ printf "%.0f\n", $1 * 1000 }' /proc/uptime; }
 
-# pause_at PID CALL MS: stop the process for so long when it next enters this system
-# call. (After a long pause it would spare all leases.) It also reads slowly, so that
-# answers arrive in the same turn of its loop.
+# pause_at PID CALL MS: pause the process for MS milliseconds when it next enters the system
+# call CALL. Keep MS short, because after a long pause an arbiter extends all leases. The
+# process is also made to read slowly, so that answers arrive within the same iteration of
+# its event loop.
 pause_at() {
     strace -qq -p "$1" -o "$D/trace" -e "trace=$2,recvfrom,/^epoll_p?wait" \
         -e 'inject=recvfrom,/^epoll_p?wait:delay_enter=20000' \
@@ -16,12 +17,13 @@ pause_at() {
     within 15 grep -sEq "${2#/}" "$D/trace"
 }
 
-# lease_outlasts_pause PID CALL MS: renew a lease of 6 s during such a pause.
+# lease_outlasts_pause PID CALL MS: renew a lease of 6 s during a pause made by pause_at,
+# and check that the key stays taken for 6 s from when the renewal was sent.
 lease_outlasts_pause() {
     local session sent renewal
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":6000}'
     session=$(sed 's/.*"session":"\([^"]*\)".*/\1/' "$D/body")
-    # The connection is there before the pause, and the body comes near its end.
+    # Open the connection before the pause, and send the body shortly before the pause ends.
     { within 30 test -e "$D/go"; printf '{}'; } |
         answers 200 PUT "/v1/sessions/$session" '' -T - -H Transfer-Encoding: \
             -H 'Content-Length: 2' 3>&- &

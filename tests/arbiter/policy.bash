@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-# Policy and revocation, on whichever store: tests/arbiter/policy.bats, tests/etcd/policy.bats.
+# Helpers for the tests of the policy and of revocation on both stores. Loaded by
+# tests/arbiter/policy.bats and tests/etcd/policy.bats.
 
-# exits STATUS TEXT COMMAND...
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
     run "${@:3}"
     echo "$status: $output"
     [[ $status == "$1" && $output == *"$2"* ]]
 }
 
-# certificate FILE NAME [EXTENSION]: $D/FILE.pem with its key, signed by $D/ca.pem.
+# certificate FILE NAME [EXTENSION]: create $D/FILE.pem, with a certificate for NAME and its
+# key. It is signed by $D/ca.pem.
 certificate() {
     local -a by=(-CA "$D/ca.pem" -CAkey "$D/ca.pem" -addext basicConstraints=CA:FALSE)
     [ "$1" != ca ] || by=()
@@ -17,19 +19,21 @@ certificate() {
     cat "$D/$1.key" >>"$D/$1.pem"
 }
 
-# A CA that is not the arbiter's own. $tls has the options for it.
+# Creates a CA outside the arbiter, and a server certificate. Sets $tls to the options with
+# which an arbiter uses them.
 foreign_ca() {
     certificate ca 'Some CA'
     certificate server localhost subjectAltName=DNS:localhost
     tls=(--tls-certificate="$D/server.pem" --tls-key="$D/server.pem" --tls-client-ca="$D/ca.pem")
 }
 
-# https FILE PATH [CURL-OPTION...]: prints the body and the status of an answer from $port.
+# https FILE PATH [CURL-OPTION...]: send a request to $port with the certificate
+# $D/FILE.pem, and print the body and the status of the answer.
 https() {
     curl -sS -m 60 -w ' %{http_code}' --cacert "$D/ca.pem" --cert "$D/$1.pem" "${@:3}" \
         "https://localhost:$port$2"
 }
-# gets STATUS FILE PATH [CURL-OPTION...]
+# gets STATUS FILE PATH [CURL-OPTION...]: like https, but fail unless the status is STATUS.
 gets() {
     local answer
     answer=$(https "${@:2}")
@@ -37,7 +41,7 @@ gets() {
     [[ $answer == *" $1" ]]
 }
 
-# tls_start OPTION...: an arbiter on $socket and on a free port, which is in $port.
+# tls_start OPTION...: start an arbiter on $socket and on a free HTTPS port, and set $port.
 tls_start() {
     port=$(free_port)
     arbiter_run --listen="unix:$socket,https:127.0.0.1:$port" "${tls[@]}" "$@"

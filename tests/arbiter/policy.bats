@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The policy of an arbiter with its own database, revoked hosts, and read-only access.
+# Tests the policy of an arbiter with its own database, revoked hosts, and read-only access.
 load arbiter
 load policy
 
@@ -14,7 +14,7 @@ teardown() { arbiter_teardown; }
 
 serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config="$D/arbiter.yaml"; }
 
-@test "J47: apply shows the difference, and a bad file changes nothing" {
+@test "apply shows the difference, and a bad file changes nothing" {
     echo 'hold_max: 1h' | tee classes/old.yaml >classes/pay.yaml
     arbiter_start --config=arbiter.yaml
     exits 0 'policy 1 is the same' lockctl policy apply
@@ -45,7 +45,7 @@ serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config=
     exits 64 'only an arbiter has a policy' lockctl policy apply --store="$D/local/db"
 }
 
-@test "class ls and show tell every rule of the policy, not that of the files" {
+@test "class ls and class show print every rule of the applied policy, not of the files" {
     fields() { lockctl class show --json "$@" | grep -o '"fields".*'; }
     cat >classes/all.yaml <<'END'
 {ttl: {min: 6s, default: 7s, max: 8s}, mode: exclusive, wait: {default: 1s, max: 2s},
@@ -72,7 +72,7 @@ END
     gets 403 a /v1/revocations -d '{"identity":"cert:stranger"}'
 }
 
-@test "a job keeps its lock when its class goes, and when its host becomes a reader" {
+@test "a job keeps its lock when its class is removed, and when its host becomes a reader" {
     local session
     foreign_ca
     certificate web1 web1
@@ -112,7 +112,7 @@ END
     lacks "$HF_SRC/examples/holdfast-arbiter.service" '^ExecStartPre=[^-]'
 }
 
-@test "after a loss of data, a TTL counts that only an earlier policy has allowed" {
+@test "the grace period after a loss of data covers a TTL that only an earlier policy allowed" {
     arbiter_start
     echo 'ttl: {max: 2h}' >classes/long.yaml
     lockctl policy apply
@@ -124,7 +124,7 @@ END
     logged 'no new locks are granted for 7200 s'
 }
 
-@test "J46: the port for the page can change nothing, and the socket has no page" {
+@test "the port for the page can change nothing, and the socket has no page" {
     http() { curl -sS -m 60 -o body -w '%{http_code}' "${@:2}" "http://localhost:$port$1"; }
     echo "{reserves: [pay/*], allow: [unix:$UID]}" >classes/pay.yaml
     http_start
@@ -149,7 +149,7 @@ END
     [ "$(http /v1/policy -X PUT)" = 401 ]
 }
 
-@test "J48: a revoked host loses its lock and its wait, and can be enrolled again" {
+@test "a revoked host loses its lock and its wait, and can be enrolled again" {
     as_host() { HOLDFAST_CONFIG=$D/$1.yaml HOLDFAST_STORE= "${@:2}"; }
     enroll() { arbiter enroll web1 --store="sqlite:$D/state/lock.db" --address="localhost:$port"; }
     local holder waiter ended=0
@@ -179,7 +179,7 @@ END
     as_host web1 lockrun --key=t/n/k -w 60 -- true
 }
 
-@test "a name of another CA is revoked on an open connection, behind a proxy, and for good" {
+@test "revoking a name of an external CA is permanent, and affects open connections and proxies" {
     local watch pem
     foreign_ca
     certificate old x subjectAltName=URI:spiffe://example.org/web1
@@ -201,7 +201,7 @@ END
     gets 403 old /metrics
     certificate new x subjectAltName=URI:spiffe://example.org/web1
 
-    # Each of the two copies is enough.
+    # The revocation is stored in the database and in lock.db.policy. Either copy is enough.
     for loss in 'cp backup lock.db' 'rm lock.db.policy'; do
         arbiter_stop
         $loss

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Reports, on whichever store: tests/arbiter/reports.bats, tests/etcd/arbiter.bats.
+# Helpers for the tests of reports on both stores. Loaded by tests/arbiter/reports.bats and
+# tests/etcd/arbiter.bats.
 
-# reports EXPRESSION OPERAND...: it is true in Python, with the members of the JSON as names.
+# reports EXPRESSION OPERAND...: run `lockctl --json OPERAND...`, and fail unless the Python
+# EXPRESSION is true. Its variables are the members of the JSON.
 reports() {
     lockctl --json "${@:2}" | python3 -c 'import json, sys
 report = json.load(sys.stdin)
@@ -11,7 +13,8 @@ sys.exit(not eval(f"({sys.argv[1]})", report))' "$1"
 
 queue_has() { [ "$(lockctl queue t/n/hot | grep -cw true)" = "$1" ]; }
 
-# One job holds a key, and three wait. One of these is told to give up.
+# Checks the reports while one job holds a key and three jobs wait, of which one is then
+# terminated.
 counts_a_queue() {
     local n started=()
     lockrun --key=t/n/hot -- sh -c "touch $D/held; while [ -e $D/held ]; do sleep 0.1; done" 3>&- &

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl risk and report, with and without an arbiter; their metrics; the alert rules.
+# Tests `lockctl risk` and `lockctl report` with and without an arbiter, the related
+# metrics, and the alert rules.
 load arbiter
 load force
 load reports
@@ -17,16 +18,17 @@ serve() {
     arbiter_start "$@"
     export HOLDFAST_STORE=unix:$socket
 }
-# waiver CLASS DATE [WHY [LINE...]]
+# waiver CLASS DATE [WHY [LINE...]]: write a class file with a waiver that expires on DATE,
+# and with any further LINEs.
 waiver() {
     printf '%s\n' 'purpose: correctness' "waiver: {owner: ops, expires: $2, why: '${3:-NFS}'}" \
         "${@:4}" >"$D/classes/$1.yaml"
 }
-# locks NAMESPACE CLASS: take 12 keys.
+# locks NAMESPACE CLASS: take 12 keys in NAMESPACE.
 locks() { curl -fsS --unix-socket "$socket" "http://a/v1/locks/$1/[1-12]" -d "{\"class\":\"$2\"}"; }
 example() { sed -n "/^$1/,/^\.Ed/p" "$HF_SRC/man/holdfast-reports.7" | sed '$d'; }
 
-@test "correctness needs a fence or a whole waiver" {
+@test "a class with purpose: correctness needs a fence or a complete waiver" {
     lints() {
         echo "{$1}" >"$D/classes/a.yaml"
         lockctl class lint
@@ -89,7 +91,7 @@ example() { sed -n "/^$1/,/^\.Ed/p" "$HF_SRC/man/holdfast-reports.7" | sed '$d';
         $'{namespace="class pay"} 12\n{namespace="t/n"} 12' ]
 }
 
-@test "what clients and class files say stays text" {
+@test "reports escape the texts that come from clients and class files" {
     waiver a 2099-01-01 '</td><script>x</script>'
     serve
     local who='"host":"<img src=x>&\"","program":"\u001b[2J\u202e"'
@@ -148,7 +150,8 @@ assert selectors
 for name, labels in selectors:
     assert re.search(f"^{name}[ {{]", metrics, re.M), name
     for label, value in re.findall(r'(\w+)=~?"(.*?)"', labels):
-        # Prometheus adds the job, and no request has failed here.
+        # Prometheus itself adds the label "job". There is no series with a status 5xx,
+        # because no request has failed in this test.
         if label != "job" and value != "5..":
             assert re.search(f'^{name}.*{label}="({value})"', metrics, re.M), (name, label)
 END

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter is killed and started again while jobs run and others wait.
+# Tests an arbiter that is killed and started again while jobs run and others wait.
 bats_require_minimum_version 1.5.0
 load arbiter
 
-# HF_JOBS=200 for the figure in the manual.
+# The figure in the manual was measured with HF_JOBS=200.
 jobs=${HF_JOBS:-60}
 waiters=$((jobs / 4))
 
 setup() {
     arbiter_setup
     export HOLDFAST_STORE=unix:$socket
-    # Each job notes when it begins and ends; two at once on one key would mix.
+    # Each job logs its start and its end. If two jobs held one key at once, their lines
+    # would interleave.
     cat >"$D/job" <<'END'
 #!/bin/sh
 echo "begin $$" >>"$1"
@@ -33,7 +34,7 @@ job() {
 
 all_have_begun() { [ "$(cat "$D"/ran/* 2>/dev/null | grep -c begin)" -ge "$jobs" ]; }
 
-# No job began before the one before it had ended.
+# Succeeds if on each key every job began only after the previous job had ended.
 never_two_at_once() {
     local file
     for file in "$D"/ran/*; do
@@ -43,8 +44,7 @@ never_two_at_once() {
     done
 }
 
-# Nobody gets a key whose job is running. Fails if a job that was running before and
-# after the try has lost its key.
+# Tries to take the key of each running job. Fails if it gets a key whose job had not ended.
 try_all() {
     local i status last
     for ((i = 0; i < jobs; i++)); do
@@ -57,7 +57,7 @@ try_all() {
     done
 }
 
-@test 'kill -9 of the arbiter: no job dies, nobody gets its key, waiters are served' {
+@test 'after kill -9 of the arbiter no job dies or loses its key, and waiters get their turn' {
     local i pid
     arbiter_start
     for ((i = 0; i < jobs; i++)); do job "k$i" $((12 + i % 8)); done
@@ -84,7 +84,7 @@ try_all() {
     ! grep -v 'renew\|cannot reach\|still valid' "$D/err"
 }
 
-@test "J30: a moved arbiter shows its grace period, and an operator ends it while a job runs" {
+@test "a moved arbiter shows its grace period, and an operator ends it while a job runs" {
     echo 'ttl: {min: 5s, default: 300s, max: 300s}' |
         tee "$D/classes/batch.yaml" >"$D/classes/default.yaml"
     in_grace() { ask GET /readyz | grep -q 'grace period'; }
@@ -108,7 +108,7 @@ try_all() {
     wait "$holder"
 }
 
-@test "J32: a grace period follows if the database and the hidden file are both lost" {
+@test "a grace period follows if the database and the hidden file are both lost" {
     arbiter_start
     answers 201 POST /v1/locks/t/n/k
     arbiter_stop

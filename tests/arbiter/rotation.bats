@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Credentials and classes that change at any time, as SPIRE and Kubernetes change them.
-# HF_CERTIFICATE_SECONDS sets how long a certificate lasts.
+# Tests credentials and classes that are replaced while in use, as SPIRE and Kubernetes
+# replace them. HF_CERTIFICATE_SECONDS sets the lifetime of a certificate.
 load arbiter
 load hosts
 load ../etcd/envoy
@@ -28,7 +28,7 @@ teardown() {
 new_key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
 new_ca() { openssl req -x509 "${new_key[@]}" -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" 2>/dev/null; }
 
-# svid FOLDER NAME CA: a new key, and a certificate with nothing but a SPIFFE ID.
+# svid FOLDER NAME CA: create a new key, and a certificate whose only name is a SPIFFE ID.
 svid() {
     mkdir -p "$1"
     openssl req -new "${new_key[@]}" -subj /O=SPIRE -keyout "$1/key.pem" -out request 2>/dev/null
@@ -39,8 +39,9 @@ svid() {
     cp bundle "$1/ca.pem"
 }
 
-# rotate CA: each party gets its files in another way. Those of the arbiter and of web1 are
-# rewritten, those of Envoy renamed, and web2 has a link that is swapped.
+# rotate CA: give everybody new credentials, each in a different way. The files of the
+# arbiter and of web1 are overwritten, those of Envoy are replaced by rename, and web2 has a
+# symlink that is swapped.
 rotate() {
     local version=web2.$RANDOM$RANDOM
     svid arbiter arbiter "$1"
@@ -60,14 +61,16 @@ serve() {
         --tls-key=arbiter/key.pem --tls-client-ca=arbiter/ca.pem
 }
 
-# settings HOST PORT ID
+# settings HOST PORT ID: write the settings of HOST, which expects the SPIFFE ID $ID/ID of
+# the arbiter on PORT.
 settings() {
     printf '%s\n' "store: https://127.0.0.1:$2" "arbiter_id: $ID/$3" "ca: $D/$1/ca.pem" \
         "certificate: $D/$1/svid.pem" "key: $D/$1/key.pem" >"$1.yaml"
 }
 
-# A CA goes on, whatever the test is waiting for: a rotation at 40 % of each lifetime. The
-# second CA is announced in round 2, signs from round 3, and is alone from round 5.
+# Plays the CA in the background: it rotates all certificates after 40 % of their lifetime.
+# A second CA is added to the trust bundle in round 2, signs from round 3 on, and is the
+# only CA in the bundle from round 5 on.
 authority() {
     local round=0 ca=one
     new_ca two
@@ -135,7 +138,7 @@ authority() {
     exits 78 'needs the setting ca' on web1 lockctl ls
 }
 
-@test "files that do not fit together leave the arbiter its old certificate, and are logged" {
+@test "if key and certificate do not match, the arbiter logs that and keeps its old certificate" {
     lifetime=600 port=$(free_port)
     rotate one
     serve

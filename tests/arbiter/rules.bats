@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Who may lock what: the fields `allow` and `operators` of a class.
+# Tests who may lock which keys: the fields `allow` and `operators` of a class.
 load arbiter
 
 setup() {
@@ -11,7 +11,7 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# as USER COMMAND...: as a user of /etc/passwd, with its own group.
+# as USER COMMAND...: run COMMAND as a user of /etc/passwd, with only its primary group.
 as() {
     local user=$1
     shift
@@ -29,7 +29,7 @@ as() {
     echo "$output"
     [ "$status" = 77 ]
     [[ $output == *'not among those who may lock with class payments'* ]]
-    # Root is nobody special here.
+    # The rule applies to root as well.
     run lockrun --class=payments --key=jobs/pay -- echo ran
     [ "$status" = 77 ]
 }
@@ -48,7 +48,7 @@ as() {
     [ "$(as games bash -c end)" = 204 ]
 }
 
-@test "the embedded store obeys the same rule" {
+@test "the embedded store also enforces the allow list of a class" {
     echo 'allow: [unix:daemon]' >"$D/classes/payments.yaml"
     mkdir -m 1777 "$D/store"
     export HOLDFAST_STORE=$D/store/root HOLDFAST_CLASSES=$D/classes
@@ -60,14 +60,14 @@ as() {
     [ "$output" = ran ]
 }
 
-@test "without --key a lock is that of one host and user, unless the class says fleet" {
+@test "a lock without --key belongs to one host and user, unless the class has scope: fleet" {
     echo 'scope: fleet' >"$D/classes/everywhere.yaml"
     arbiter_start
     [[ $(lockrun --dry-run -- /bin/true) == *local/unix:0/????????/0/default/bin/true* ]]
     [[ $(lockrun --dry-run --class=everywhere -- /bin/true) == *" local/everywhere/bin/true"* ]]
 }
 
-@test "the pages of the refusals leave out no key that begins like another" {
+@test "paging through refused keys skips no key that is a prefix of another" {
     local key page next= seen=
     arbiter_start
     for key in a a a-b a-b; do ask POST /v1/locks/t/n/$key '{}' >/dev/null; done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# An arbiter that is started, used with curl, and ended.
+# Tests the basic life of an arbiter: it is started, used with curl, and stopped.
 load arbiter
 load paused
 
@@ -22,7 +22,7 @@ teardown() { arbiter_teardown; }
     lacks "$D/body" "$token"
 }
 
-@test "SIGTERM ends it, and its locks are there after the next start" {
+@test "SIGTERM ends the arbiter, and its locks still exist after the next start" {
     arbiter_start
     answers 201 POST /v1/locks/team/prod/k
     arbiter_stop

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The configuration file, --check, and what SIGHUP reads again.
+# Tests the arbiter's configuration file, --check, and what SIGHUP reloads.
 load arbiter
 
 setup() { arbiter_setup; }
@@ -57,7 +57,7 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
     rm "$D/classes/bad.yaml" "$D/classes/worse.yaml"
     check --listen=tcp:1
     [[ $output == *'listen: "tcp:1" must be one of'* ]]
-    # It creates nothing.
+    # --check does not create the database.
     [ ! -e "$D/lock.db" ]
 }
 
@@ -67,7 +67,7 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
     answers 200 GET /v1/classes/one | grep -F '"ttl_default_ms":30000'
     echo 'ttl: {default: 40s}' >"$D/classes/one.yaml"
     echo 'ttl: {default: 50s}' >"$D/classes/two.yaml"
-    # Until then, all classes stay as they were.
+    # Before SIGHUP, the changed files have no effect.
     answers 200 GET /v1/classes/one | grep -F '"ttl_default_ms":30000'
     answers 404 GET /v1/classes/two
     echo 'ttl: soon' >"$D/classes/three.yaml"

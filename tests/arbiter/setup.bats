@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# bootstrap, the checks of join and of --check, and lockctl doctor. The suite "hosts" has
-# what needs systemd.
+# Tests `arbiter bootstrap`, the checks of `arbiter join` and of --check, and `lockctl
+# doctor`. The tests that need systemd are in the suite "hosts".
 load arbiter
 
 setup() {
@@ -12,7 +12,7 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# ends STATUS TEXT COMMAND...
+# ends STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 ends() {
     run "${@:3}"
     echo "$status $output"
@@ -20,7 +20,7 @@ ends() {
 }
 keys() { sed -n '/^authority:/,$p' "$1"; }
 
-@test "J70: all servers get the same CAs, also after an interruption" {
+@test "all servers get the same CAs, also after an interruption" {
     ends 0 'would write a.join' arbiter bootstrap main a b c "${own[@]}" --dry-run
     [ ! -e a.join ]
     arbiter bootstrap main a b c "${own[@]}"
@@ -45,7 +45,7 @@ keys() { sed -n '/^authority:/,$p' "$1"; }
     sed -n '/^authority:/,/^etcd/s/^  //p' b.join | cmp - state/tls/authority.pem
 }
 
-@test "join refuses a cut file, and an etcd that is unsafe" {
+@test "join refuses a truncated file, and an etcd that is unsafe" {
     arbiter bootstrap main a b c "${own[@]}"
     head -n -2 a.join >cut.join
     ends 78 'not a whole file' arbiter join --dry-run cut.join
@@ -78,7 +78,7 @@ for fd in map(int, os.listdir("/proc/self/fd")):
         pass'
 }
 
-@test "J70: enroll writes every address, and the host gets past a dead one" {
+@test "enroll writes every address, and the host gets past a dead one" {
     https_start
     echo "arbiters: [localhost:1, localhost:$port]" >arbiter.yaml
     arbiter enroll web1 "${own[@]}" --config=arbiter.yaml --address="localhost:$port"
@@ -91,7 +91,7 @@ for fd in map(int, os.listdir("/proc/self/fd")):
     ends 78 'is not NAME:PORT' arbiter enroll web2 "${own[@]}" --config=arbiter.yaml --address=a:1
 }
 
-@test "doctor: all is well; a certificate expires; no credentials; no arbiter" {
+@test "doctor reports a healthy host, an expiring certificate, missing credentials and a missing arbiter" {
     https_start
     arbiter enroll web1 "${own[@]}" --address="localhost:$port"
     export HOLDFAST_CONFIG=$D/web1.yaml
@@ -109,7 +109,7 @@ assert json.load(sys.stdin)["level"] == "warning"'
     ends 1 'uses no arbiter' lockctl doctor --store="$D/local.db"
 }
 
-@test "doctor: the trail cannot be written" {
+@test "doctor warns if the trail cannot be written" {
     mkdir state/lock.db.trail
     https_start lock.db "unix:$socket"
     within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^warning  trail .*cannot be written"'
@@ -117,7 +117,7 @@ assert json.load(sys.stdin)["level"] == "warning"'
     within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^ok  *trail "'
 }
 
-@test "doctor: the host was revoked" {
+@test "doctor reports that the host was revoked" {
     https_start lock.db "unix:$socket"
     arbiter enroll web1 "${own[@]}" --address="localhost:$port"
     arbiter revoke web1 --listen="unix:$socket"
@@ -131,7 +131,7 @@ assert json.load(sys.stdin)["level"] == "warning"'
     done
 }
 
-@test "J72: --check refuses what a start refuses" {
+@test "--check refuses what a start refuses" {
     for listen in http:0.0.0.0:7421 https:localhost:7420; do
         run arbiter "${own[@]}" --listen=$listen
         ends "$status" "${output##*: }" arbiter --check "${own[@]}" --listen=$listen
@@ -147,7 +147,7 @@ assert json.load(sys.stdin)["level"] == "warning"'
         --listen=https:127.0.0.1:1 --tls-{certificate,key,client-ca}=web1.pem
 }
 
-@test "J72: a reload says that it leaves changed settings alone" {
+@test "a reload says that it leaves changed settings alone" {
     echo 'address: a:1' >arbiter.yaml
     arbiter_start --config=arbiter.yaml
     echo 'address: b:1' >arbiter.yaml
@@ -155,14 +155,14 @@ assert json.load(sys.stdin)["level"] == "warning"'
     within 20 logged 'arbiter.yaml has changed'
 }
 
-@test "J72: store may be a list" {
+@test "the setting store may be a list" {
     echo 'store: [etcd:http://127.0.0.1:1, http://127.0.0.1:2]' >arbiter.yaml
     ends 0 ok arbiter --check --config=arbiter.yaml
     echo 'store: [https://a:1, https://b:2]' >host.yaml
     HOLDFAST_CONFIG=host.yaml ends 0 https://a:1,https://b:2 lockctl config
 }
 
-@test "J73: the OpenAPI pattern takes the keys that the arbiter takes" {
+@test "the OpenAPI pattern takes the keys that the arbiter takes" {
     arbiter_start
     curl -fsS --unix-socket "$socket" http://a/v1/openapi.json >api.json
     pattern=$(grep -o '"pattern":"^([^(][^"]*(/[^"]*"' api.json | head -n 1 | cut -d'"' -f4)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# What SECURITY.md says about a stolen host file, on whichever store: arbiter/stolen.bats and
-# etcd/stolen.bats define `serve`. The thief has the certificate of web3.
+# Checks what SECURITY.md promises if the credentials of a host are stolen. The thief has
+# the certificate of web3. Loaded by arbiter/stolen.bats and etcd/stolen.bats, each of which
+# defines `serve` for its store.
 
 stolen_setup() {
     cd "$D"
@@ -14,11 +15,13 @@ stolen_setup() {
     serve
 }
 
-# member NAME FILE: the first text of that name in the JSON.
+# member NAME FILE: print the first string member NAME of the JSON in FILE.
 member() { grep -o "\"$1\":\"[^\"]*" "$2" | sed -n '1s/.*"//p'; }
-# thief STATUS METHOD PATH [BODY]
+# thief STATUS METHOD PATH [BODY]: send a request with the stolen certificate. The answer
+# must have STATUS.
 thief() { gets "$1" web3 "/v1/$3" -X "$2" ${4:+-d "$4"}; }
-# The records without the times, which change by themselves.
+# Prints all lock records without their ages and remaining times, which change by
+# themselves.
 records() { ask GET /v1/locks | sed -E 's/"(age|remaining)_ms":-?[0-9]+//g'; }
 
 others_holds() {
@@ -52,7 +55,8 @@ others_holds() {
         thief 409 POST locks/$key "{\"grant\":\"$grant\"}"
         thief 403 POST force/$key "{\"token\":\"$token\",\"reason\":\"mine\"}"
     done
-    # The wait, by the id that is shown and by the one that its client has chosen.
+    # Try to cancel the waiter, both by the grant id that lists show and by the real id that
+    # its client has chosen.
     thief 200 GET locks/t/exclusive | grep -o '"kind":"waiter".*' >seen
     for grant in "$(member grant seen)" "$(printf %032d 7)"; do
         https web3 "/v1/locks/t/exclusive?grant=$grant" -X DELETE
@@ -62,7 +66,8 @@ others_holds() {
     diff <(echo "$before") <(echo "$(records)")
 }
 
-# Each request of request.def, well-formed: the status for the thief, and the request.
+# Prints a well-formed example of each request in request.def. The columns are: the status
+# that the thief must get, the method, the route, the path and the body.
 requests() {
     local session=$1 hold=$2 key="\"public_key\":\"$(printf %0130d 7)\""
     cat <<END
@@ -113,7 +118,8 @@ $map_status GET map map
 END
 }
 
-# each_request STATUS: that of GET map, which only etcd has.
+# each_request STATUS: send every request as the thief. STATUS is the one expected for GET
+# map, which only an arbiter on etcd supports.
 each_request() {
     local map_status=$1 status method row path body
     gets 204 web1 /v1/not-started/pay/secret -d '{"class":"pay"}'

@@ -1,13 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter as a service: what it tells systemd, how it stops, what it logs, and the
-# example unit.
+# Tests the arbiter as a systemd service: its notifications, how it stops, what it logs, and
+# the example unit.
 load arbiter
 
 setup() { arbiter_setup; }
 teardown() { arbiter_teardown; }
 
-# Writes what it receives on the socket $D/notify into $D/told, one message a line.
+# Plays systemd's notification socket, $D/notify. Each message becomes a line of $D/told.
 listen_to_it() {
     python3 -c '
 import socket, sys
@@ -23,7 +23,7 @@ with open(sys.argv[2], "w") as told:
 
 told() { grep -q "^$1" "$D/told"; }
 
-@test "it tells systemd when it is ready, alive, reloading and stopping" {
+@test "the arbiter tells systemd when it is ready, alive, reloading and stopping" {
     listen_to_it
     NOTIFY_SOCKET=$D/notify WATCHDOG_USEC=200000 arbiter_start
     within 10 told READY=1
@@ -35,7 +35,7 @@ told() { grep -q "^$1" "$D/told"; }
     within 10 told STOPPING=1
 }
 
-@test "it takes over sockets from systemd" {
+@test "the arbiter takes over sockets from systemd" {
     cat >"$D/pass" <<'END'
 import os, socket, sys
 s = socket.socket(socket.AF_UNIX)
@@ -54,11 +54,11 @@ END
     within 15 logged ready
     answers 200 GET /healthz
     arbiter_stop
-    # The socket belongs to systemd.
+    # The socket belongs to systemd, so the arbiter must not remove it.
     [ -S "$socket" ]
 }
 
-@test "SIGTERM tells those who wait to ask again, and ends it soon" {
+@test "on SIGTERM the arbiter tells waiters to ask again, and exits soon" {
     arbiter_start
     answers 201 POST /v1/locks/a/b/c
     answers 202 POST /v1/locks/a/b/c '{"wait_ms":60000,"grant":"00000000000000000000000000000001"}' &
@@ -93,7 +93,8 @@ has_metric() {
     grep -E '^<6>acquire granted: by=unix:[0-9]+ status=201 us=[0-9]+ key=a/b/c token=[0-9]+$' "$D/log"
     grep -E '^<6>acquire taken: .* status=409 .* key=a/b/c' "$D/log"
     grep -E '^<6>acquire refused: .* status=400 .*why=.*colour' "$D/log"
-    # No ids with which somebody could act for the holder.
+    # The log must contain no session or grant id, with which a reader could act for the
+    # holder.
     lacks "$D/log" '[0-9a-f]{32}'
 }
 
@@ -106,7 +107,7 @@ has_metric() {
     echo "$output"
     [ "$status" = 0 ]
     [[ $output != *holdfast-arbiter* ]]
-    # The highest exposure that is accepted, in tenths.
+    # --threshold is the highest acceptable exposure score, in tenths.
     run systemd-analyze security --offline=true --threshold=15 \
         "$D/holdfast-arbiter.service"
     echo "$output" | tail -n 1

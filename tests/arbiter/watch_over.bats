@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Health, readiness and metrics.
+# Tests the arbiter's endpoints for monitoring: health, readiness and metrics.
 load arbiter
 
 setup() { arbiter_setup; }
@@ -28,7 +28,7 @@ has() { metrics && grep -qxF -- "$1" "$D/metrics"; }
     within 10 has 'holdfast_waiters 1'
 }
 
-@test "a sealed store: alive, but not ready, until its epoch is advanced" {
+@test "an arbiter with a sealed store is alive but not ready, until the epoch is advanced" {
     local revision
     arbiter_start
     within 10 answers 200 GET /readyz
