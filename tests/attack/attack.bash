@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Makes one system call of an otherwise normal lockrun fail. lockrun is static, so a
-# preloaded library would not work: strace makes the nth call of a kind fail. The job
-# itself is not affected. Sourced.
+# Helpers that make one system call of an otherwise normal lockrun fail. lockrun is linked
+# statically, so a preloaded library would not work. Instead, strace makes the nth call of a
+# given kind fail. The job itself is not affected.
 . "${BASH_SOURCE[0]%/*}/../cli/lockrun.bash"
 
 attack_setup() {
@@ -16,7 +16,8 @@ attack_setup() {
     "${L[@]}" -- "${work[@]}"
 }
 
-# The documented exit statuses for failed system calls, and that of the job.
+# Succeeds for the exit statuses that are documented for failed system calls, and for 0, the
+# status of the job.
 is_documented() {
     case $1 in
     0 | 69 | 77 | 78 | 79 | 126) return 0 ;;
@@ -31,9 +32,10 @@ broken() {
     return 1
 }
 
-# After any failure: lockrun reports it, the job ran only if the exit status says so,
-# nothing is left behind, and the next run gets the key with a higher token.
-judge() { # runs-before
+# Checks the outcome of a run with an injected failure: lockrun has reported the failure,
+# the job ran only if the exit status says so, no process is left, and the next run gets the
+# key with a higher token.
+judge() { # $1: how often the job had run before
     local ran highest
     ran=$(($(wc -l <"$tokens") - $1))
     [ "$status" != 124 ] || broken 'it hung' || return
@@ -48,14 +50,14 @@ judge() { # runs-before
         broken 'the token did not rise'
 }
 
-# No process has this test's directory in its command line, or a file of it open. (The
-# guardian has a different command line.)
+# Succeeds if no process has this test's directory in its command line or has a file in it
+# open. The second check finds the guardian, which changes its command line.
 none_is_left() {
     ! pgrep -f -- "$D/" >/dev/null &&
         [ -z "$(find /proc/[0-9]*/fd -lname "$D/*" 2>/dev/null)" ]
 }
 
-judge_end() { # how often the job ran
+judge_end() { # $1: how often the job ran
     [ -z "$must_succeed" ] || [ "$status$(cat "$D/err")" = 0 ] ||
         broken 'the failure should have had no effect' || return
     is_documented "$status" || broken 'this exit status is not documented' || return
@@ -72,23 +74,26 @@ judge_end() { # how often the job ran
     esac
 }
 
-# A failure after execve of the job concerns the job, not lockrun.
+# Succeeds if strace injected the failure after the job's execve. Such a failure hits the
+# job, not lockrun.
 was_in_job() {
     awk '$2 ~ /^execve/ { if (++seen > 1) job[$1] = 1 }
          /INJECTED/ && job[$1] { found = 1 }
          END { exit !found }' "$D/trace"
 }
 
-# The traced lockrun is in the queue, or has ended.
+# Succeeds if the traced lockrun is in the queue or has ended.
 queues_or_ends() {
     gone "$traced" || says '"waiting":1,' lockctl show t/n/k --json
 }
 
-# any NAME ERRNO [FIRST] -- COMMAND...: make each call of NAME fail in turn, starting with
-# the FIRST, until a run makes no further one. With $follow=-f, the nth call of each process
-# fails: lockrun, its guardian and the job. With $waits, another process holds the key and
-# then releases it. With $must_succeed, the failure must have no effect and cause no
-# message. ${by[@]} is a prefix for all commands.
+# any NAME ERRNO [FIRST] -- COMMAND...: run COMMAND repeatedly, and in run number n make the
+# nth call of NAME fail with ERRNO. Starts with n = FIRST, and ends when a run makes fewer
+# than n such calls. These variables modify it:
+#   follow=-f     the nth call fails in each process: lockrun, its guardian and the job
+#   waits         another process holds the key at first, and then releases it
+#   must_succeed  the failure must have no effect and cause no message
+#   by            an array that is put before every command
 any() {
     local name=$1 errno=$2 first=1 n before
     shift 2
@@ -115,14 +120,15 @@ any() {
         judge "$before" || return
         grep -q INJECTED "$D/trace" || break
     done
-    # Some calls are made only if one process is slower than another.
+    # Some calls depend on the timing of the processes. So it is no error if a call that
+    # `each` has seen once is not made again.
     [ "$n" -gt "$first" ] || [ -n "$is_seen" ] ||
         { echo "$name: lockrun makes no such call"; return 1; }
     echo "$name: $((n - first)) tries"
 }
 
-# each -- COMMAND...: `any` for each line in the list of calls that this command makes,
-# except those in $left_out, to save time.
+# each -- COMMAND...: run `any` for each system call in tests/attack/calls that COMMAND
+# makes. The calls in $left_out are skipped to save time.
 each() {
     local name words word count=0 is_seen=yes
     "${by[@]}" strace $follow -o "$D/all" "${@:2}" >/dev/null 2>&1

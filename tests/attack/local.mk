@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# How lockrun behaves when system calls fail.
+# The suite "attack" tests how lockrun behaves when system calls fail, and the security
+# requirements on one machine.
 EXTRA_DIST += tests/attack
 SUITES += attack
 suite_attack = tests/attack

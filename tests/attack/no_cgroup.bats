@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The same for a job without a cgroup, whose processes lockrun follows one by one.
+# Tests failing system calls like run.bats, for a job without a cgroup. lockrun then has to
+# track the job's processes individually.
 bats_require_minimum_version 1.5.0
 . "${BATS_TEST_DIRNAME}/attack.bash"
 setup() { attack_setup; }

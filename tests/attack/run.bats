@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# One system call of a lockrun fails. tests/attack/calls lists the calls and errors.
+# Tests lockrun with one failing system call at a time. tests/attack/calls lists the calls
+# and the errors.
 bats_require_minimum_version 1.5.0
 . "${BATS_TEST_DIRNAME}/attack.bash"
 setup() { attack_setup; }

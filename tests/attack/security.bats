@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 # Security requirements of the tools on one machine. Other suites test more of them: an
-# invalid key is refused and never changed (C23 in tests/cli); symlinks are not followed,
-# and only regular files are opened (tests/unit/test_sqlite_path, tests/cases); a job gets
-# only its own descriptors (C33 and F02 in tests/cli); class files that others can write
-# are ignored (tests/cli); redirects are not followed, and certificates are checked
-# (tests/fence).
+# invalid key is refused and never changed (tests/cli/lockrun_options.bats); symlinks are
+# not followed, and only regular files are opened (tests/unit/test_sqlite_path,
+# tests/cases); a job gets only its own descriptors (tests/cli/lockrun_environment.bats);
+# class files that others can write are ignored (tests/cli); redirects are not followed, and
+# certificates are checked (tests/fence).
 bats_require_minimum_version 1.5.0
 . "${BATS_TEST_DIRNAME}/../cli/lockrun.bash"
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-# The file has no control characters for terminals: no C0 except line ends and tabs, no DEL
-# or C1, and no marks that change the direction of text.
+# is_clean FILE: succeed if FILE has no control characters for terminals: no C0 except
+# newlines and tabs, no DEL or C1, and no marks that change the direction of text.
 is_clean() {
     ! LC_ALL=C grep -aqP '[\x00-\x08\x0b-\x1f\x7f]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]|\xe2\x81[\xa6-\xa9]' "$1" ||
         { LC_ALL=C cat -v "$1"; return 1; }
@@ -41,7 +41,8 @@ evil=$'a\e]0;x\a\e[2J\r\u202eb\u2066\u009bm\x7f\xff'
     [ "$(id -u)" = 0 ] || skip 'only root can give them'
     chmod 755 "$D"
     cp "$(command -v lockrun)" raised
-    # CAP_DAC_OVERRIDE, permitted and effective, as a struct vfs_cap_data.
+    # Give the file CAP_DAC_OVERRIDE, permitted and effective. The bytes are a struct
+    # vfs_cap_data.
     python3 -c 'import os, struct
 os.setxattr("raised", "security.capability",
             struct.pack("<5I", 0x02000001, 1 << 1, 0, 0, 0))' ||

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The same while another process holds the key and then releases it.
+# Tests failing system calls like run.bats, for a lockrun that has to wait: another process
+# holds the key at first, and then releases it.
 bats_require_minimum_version 1.5.0
 . "${BATS_TEST_DIRNAME}/attack.bash"
 setup() { attack_setup; }
@@ -7,7 +8,8 @@ teardown() { lockrun_teardown; }
 
 @test "a waiting lockrun works or fails cleanly if any single system call fails" {
     waits=yes
-    # run.bats covers the system calls before it is in the queue, so start after them.
+    # run.bats covers the system calls that lockrun makes before it joins the queue. The
+    # number in each row skips those calls.
     for row in mknodat:EROFS:1 epoll_ctl:ENOMEM:1 ppoll:ENOMEM:1 \
         getrandom:EIO:3 unlinkat:EACCES:1 openat:EMFILE:12 flock:ENOLCK:16 \
         pread64:EIO:14 pwrite64:ENOSPC:14; do
@@ -16,7 +18,8 @@ teardown() { lockrun_teardown; }
     done
 }
 
-# In another time namespace the holder's lease would seem to have expired long ago.
+# A lockrun in another time namespace has to subtract the namespace's clock offset.
+# Otherwise the holder's lease would seem to have expired long ago.
 @test "if the offset of the clock cannot be read, nothing is granted" {
     local -a there=(unshare --time --fork --monotonic 100000)
     "${there[@]}" true || skip 'no time namespace may be made here'
