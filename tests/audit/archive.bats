@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockaudit archive, verify and import, in a folder and in S3.
+# Tests `lockaudit archive`, `verify` and `import`, with a folder and with S3.
 load ../fence/lib
 . "$HF_SRC/tests/fence/s3.bash"
 . "$HF_SRC/tests/audit/story.bash"
@@ -16,7 +16,8 @@ teardown() {
     lockctl_teardown
 }
 
-# Three segments, which are not in the order of their rows.
+# A history of three segments. The order of the segments differs from the order of their
+# rows.
 three=('01:00 granted 1' '01:10 released 1' '' '02:00 granted 2 at_epoch=2' ''
     '03:00 granted 3 key=t/n/b lineage=b')
 is_same() {
@@ -38,15 +39,15 @@ round_trip() {
     is_same "$1"
 }
 
-@test "a folder gives back the same rows, also to zstd" {
+@test "an archive in a folder gives back the same rows, and zstd can read it" {
     round_trip archive:a
     zstd -dc a/* | cmp - want
 }
 
-@test "so does a real S3 store" {
+@test "an archive in a real S3 store gives back the same rows" {
     need_peers
     weed_start
-    # It answers before it has made the bucket.
+    # SeaweedFS answers requests before it has created the bucket, so wait for the bucket.
     within 60 gives 1 'it is missing' verify s3://fence/audit
     round_trip s3://fence/audit/a
     gives 1 'it is missing' verify s3://fence/audit
@@ -125,7 +126,8 @@ print(*sqlite3.connect("copy.db").execute("SELECT ended_by FROM runs ORDER BY to
 
 @test "a writer that is killed at any step leaves no half segment" {
     story "${three[@]}"
-    # The call that fills the second segment is the first after a segment has its name.
+    # Find the number of the sendfile call that fills the second segment. It is the first
+    # one after linkat has given the first segment its name.
     strace -o trace -e sendfile,linkat lockaudit archive whole
     fill=$(grep -nm 1 ^linkat trace | cut -d : -f 1)
     for step in "sendfile:$fill" fsync:3 linkat:2 unlinkat:2 fsync:4; do

@@ -16,7 +16,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         form = "JSONEachRow" if sql.endswith(b"JSONEachRow") else "TabSeparated"
         try:
             for name, value in urllib.parse.parse_qsl(self.path.partition("?")[2]):
-                if name != "wait_end_of_query":  # belongs to the HTTP server
+                if name != "wait_end_of_query":  # a setting of the HTTP server, not of the engine
                     engine.query(f"SET {name} = {value}")
             status, body = 200, engine.query(sql.decode(), form).bytes()
         except Exception as error:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# An arbiter on one etcd member. Sourced after arbiter.bash and etcd.bash.
+# Helpers that run an arbiter on an etcd cluster of one member. Load this file after
+# arbiter.bash and etcd.bash.
 
 ctl() { "$etcdctl" --command-timeout=60s --endpoints="$etcd_urls" "$@"; }
 revision() { ctl get none -w fields | sed -n 's/^"Revision" : //p'; }
@@ -17,7 +18,8 @@ cycle() { take "$@"; release "$1"; }
 cycles() { "$HF_BUILD/tests/bench/cycles" "$socket" "$@"; }
 prints() { [[ $("${@:2}" 2>&1) == *"$1"* ]]; }
 
-# while_away COMMAND...: another arbiter serves it, and etcd forgets it before ours is back.
+# while_away COMMAND...: make our arbiter miss the changes of COMMAND. An arbiter with
+# another trail serves COMMAND, and etcd is compacted before our arbiter starts again.
 while_away() {
     arbiter_stop
     mkdir -p "$D/other"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""compare.py GRANTS: is the trail on standard input that of tests/bench/cycles? Each grant
-must be there once, followed by its release, and all rows in order."""
+"""compare.py GRANTS: check that the trail on standard input is what tests/bench/cycles must
+have caused. Each of the GRANTS grants must appear once and be followed by its release, and
+all rows must be in order."""
 import json
 import sys
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockaudit who, timeline and check, on real stores and on made-up histories.
+# Tests `lockaudit who`, `timeline` and `check`, on real stores and on made-up histories.
 . "$HF_SRC/tests/audit/story.bash"
 
 setup() { story_setup; }
@@ -26,18 +26,18 @@ on_a_store() {
     gives 0 'no violation*holds 3, keys 2, gaps 0' check
 }
 
-@test "the embedded store answers with nothing set up" {
+@test "who, timeline and check work on the embedded store without any setup" {
     gives 2 'nothing has been locked' who nightly --at '1h ago'
     gives 64 'the history is empty' check
     on_a_store
 }
 
-@test "so does an arbiter" {
+@test "who, timeline and check work through an arbiter" {
     through_arbiter
     on_a_store
 }
 
-@test "times: local, ISO, relative, and those around a change of the clocks" {
+@test "--at accepts local, ISO and relative times, and handles changes of daylight saving time" {
     means() { gives 2 "\"from\":\"$2Z\",\"until\":\"$3Z\"" who k --json --at "$1"; }
     export TZ=CET-1CEST,M3.5.0,M10.5.0/3
     means '2020-06-01 2:13' 2020-06-01T00:13:00.000 '*T00:13:59.999'
@@ -52,14 +52,15 @@ on_a_store() {
     for text in 2020-02-30 24:00 2:1 '02:13 pm' yesterdayy 5 @ 02:13+1; do
         gives 64 'is not a time' who k --at "$text"
     done
-    # A zone in which it is about noon.
+    # Choose a time zone in which it is now about noon, so that "today" cannot change during
+    # the test.
     export TZ=NOON$(($(date -u +%-H) - 12))
     gives 2 "from $(date -d yesterday +%F) 02:13:00" who k --at 'yesterday 02:13'
     gives 2 "from $(date +%F) 02:13:00" who k --at 02:13
     gives 2 "from $(date -d yesterday +%F) 22:13:00" who k --at 22:13
 }
 
-@test "it never says nobody about a time that the history does not cover" {
+@test "who never answers nobody for a time that the history does not cover" {
     story '01:00 watching' '01:10 granted 1' '01:20 released 1' '01:40 granted 2 key=t/n/kk' \
         '03:00 missed' '03:10 granted 3' '03:20 released 3' '04:00 released 2 key=t/n/kk'
     at 00:30 2 'reaches back only to 2020-06-01 01:00:00'
@@ -69,11 +70,11 @@ on_a_store() {
     at 03:30 1 nobody
     at 05:00 2 'nothing about it after'
     gives 0 'on db2' who t/n/kk --at 2020-06-01T02:13
-    # It might have been taken in the gap.
+    # A key that the history never mentions might have been taken during the gap.
     gives 2 'nothing about it' who t/n/other --at 2020-06-01T03:30
 }
 
-@test "holds that begin or end in a gap" {
+@test "who handles holds that begin or end in a gap of the history" {
     story '01:00 watching' '01:10 granted 1' '03:00 missed' '04:00 handed-over 3'
     at 02:13 2 'on db1*its end is not in the history'
     at 03:30 2 'held by somebody whose grant is not in the history'
@@ -81,7 +82,7 @@ on_a_store() {
     at 02:13 0 'on db1'
 }
 
-@test "shares, force, a new epoch, and an expiry that was noticed late" {
+@test "who explains shared holds, a force-release, a new epoch, and an expiry that was noticed late" {
     story '01:00 watching' '01:10 granted '{1,2}' mode=shared' '01:20 released 1 mode=shared' \
         '01:30 forced 2 mode=shared asked_by=a approved_by=b reason=stuck' \
         '02:00 granted 3' '05:00 ended 3' '02:30 granted 4' '02:40 released 4' \
@@ -94,17 +95,17 @@ on_a_store() {
     at 07:30 1 nobody
 }
 
-@test "a key stands for its slots" {
+@test "who also finds the holders of a key's slots" {
     story '01:00 watching at_revision=0' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
     at 02:13 0 'on db1*key    t/n/k/slot-2'
 }
 
-@test "J62: a share that came and went does not prove that there was no older one" {
+@test "a share that came and went does not prove that there was no older one" {
     story '01:00 watching' '01:10 '{granted,released}' 2 mode=shared' '03:00 checkpoint'
     at 02:13 2 'not known'
 }
 
-@test "J62: a command that was never seen may have run under another key" {
+@test "a command that was never seen may have run under another key" {
     lockrun --key k -- true
     gives 2 'other users and hosts' who /bin/true
 }
@@ -145,7 +146,7 @@ on_a_store() {
     at 02:13 2 'gap between'
 }
 
-@test "a clock that was set back during a hold" {
+@test "who says that it cannot tell if the clock was set back during a hold" {
     story '01:00 watching' '02:30 granted 1' '02:00 released 1' '04:00 checkpoint'
     at 02:13 2 'a clock has jumped'
 }
@@ -168,7 +169,7 @@ on_a_store() {
     gives 2 'not known' who k --at "$during"
 }
 
-@test "a new trail is not for everybody, and mistakes are explained" {
+@test "a new sink file is not readable by others, and wrong arguments are explained" {
     lockrun --key k -- lockaudit tail --once --sink trail
     [[ $(stat -c %a trail) == 6?0 ]]
     gives 69 'No such file' tail --once --sink none/trail
@@ -193,7 +194,7 @@ on_a_store() {
     within 30 eval 'lockaudit timeline k | grep "false .*!"'
 }
 
-@test "the timeline as text, and as SVG that no name can break" {
+@test "the timeline is drawn as text and as SVG, and names cannot break the SVG" {
     story '01:00 watching' '01:30 granted 1' '02:00 queued 2 token=0' '03:00 ended 1' \
         '03:00 granted 2 since_ms=03:00' '04:00 released 2 since_ms=03:00' '05:00 checkpoint'
     window=(--since 2020-06-01 --until 2020-06-01T04:30)
@@ -215,13 +216,13 @@ END
     grep -F '&#60;script&#62;&#38;\x1b' svg
 }
 
-@test "export begins at a time" {
+@test "export --since leaves out earlier rows" {
     story '01:00 watching' '01:10 granted 1' '01:30 ended 1' '01:40 granted 3'
     gives 0 '' export --since 2020-06-01T01:30
     [ "${#lines[@]}" = 2 ]
 }
 
-@test "the incident of the documentation" {
+@test "the example incident of the documentation can be reproduced" {
     "$HF_SRC/docs/make-incident" --svg >svg
     grep 'died or lost its lease' svg
     grep 'released, exit 0' svg

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For tests on made-up histories. Sourced.
+# Helpers for tests on made-up histories.
 . "$HF_SRC/tests/cli/lockctl.bash"
 
 story_setup() {
@@ -9,14 +9,16 @@ story_setup() {
     [ -x "$HF_BUILD/lockrun-https" ] || skip 'configured --without-curl'
 }
 
-# story [LINE...]: make these lines of story.py, or those of standard input, the trail.
+# story [LINE...]: write an archive from the LINEs, or from standard input, and make
+# lockaudit read it. story.py describes the format of the lines.
 story() {
     rm -rf story
     if (($#)); then printf '%s\n' "$@"; else cat; fi | python3 "$HF_SRC/tests/audit/story.py" story
     export HOLDFAST_AUDIT=archive:$D/story
 }
 
-# gives STATUS PATTERN ARGUMENT...: what lockaudit does.
+# gives STATUS PATTERN ARGUMENT...: `lockaudit ARGUMENT...` must exit with STATUS and print
+# something that matches PATTERN.
 gives() {
     run lockaudit "${@:3}"
     echo "$status: $output"

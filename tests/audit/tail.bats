@@ -1,8 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockaudit tail: every change once, in order, with its cause; or a row that says otherwise.
-# HF_AUDIT_CHANGES=1000000 HF_AUDIT_KILLS=200 makes the tests "killed" long, and
-# HF_AUDIT_CHANGES=500000 the test "a sink that is away".
+# Tests `lockaudit tail`. It must copy every change once, in order and with its cause, or
+# else write a row that marks the gap.
+#
+# For a long run of the tests "a tail that is killed...", set HF_AUDIT_CHANGES=1000000 and
+# HF_AUDIT_KILLS=200. For the test "a sink that is away...", set HF_AUDIT_CHANGES=500000.
 load ../arbiter/arbiter
 load ../arbiter/force
 load ../etcd/etcd
@@ -32,7 +34,8 @@ metric() { sed -n "s/^holdfast_audit_$1{.*} //p" "$D/metrics"; }
 has_gaps() { lockaudit export | lockaudit check - | grep "^no violation.*gaps $1\$"; }
 is_complete() { lockaudit export | python3 "$BATS_TEST_DIRNAME/compare.py" "$1"; }
 
-# trail_is CHANGE[:CAUSE][:END OF KEY]...
+# trail_is CHANGE[:CAUSE][:END-OF-KEY]...: the sink must have exactly these rows, apart from
+# checkpoints and changes of the policy.
 trail_is() {
     local is
     is=$(lockaudit export "${prefix-}" | grep -Ev '"(checkpoint|policy)"' | sed -E \
@@ -41,7 +44,7 @@ trail_is() {
     [ "$is" = "$*" ]
 }
 
-@test "the embedded store needs nothing but a file" {
+@test "tail copies the embedded store into a file without any setup" {
     export HOLDFAST_STORE=$D/lock.db
     exits 69 'has not been used yet' lockaudit tail --once
     lockrun --key=a -- true
@@ -57,7 +60,7 @@ trail_is() {
     exits 64 'use only a-z' lockaudit tail --name='"'
 }
 
-@test "an arbiter on SQLite, which restarts; a sink gets all keys or none" {
+@test "tail follows an arbiter on SQLite across a restart, and a sink gets all keys or none" {
     force_setup
     arbiter_start
     cycle t/n/a
@@ -90,7 +93,7 @@ trail_is() {
     done
 }
 
-@test "five causes, and the same rows in SQLite, ClickHouse 18 and ClickHouse 26" {
+@test "five causes of an end are recorded, with the same rows in SQLite and ClickHouse 18 and 26" {
     force_setup
     begin --config="$D/arbiter.yaml"
     answers 201 POST /v1/locks/t/n/dead '{"ttl_ms":5000}'
@@ -120,7 +123,7 @@ trail_is() {
         sed -E '/"checkpoint"/d; s/"(time|time_ms|seen_ms|earliest_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
         diff "$D/file" "$D/$sink"
         [ $sink != file ] || continue
-        # The insert of a tail that was killed arrives late.
+        # Insert the same rows again, as if the INSERT of a killed tail had arrived late.
         sql "INSERT INTO holdfast_audit FORMAT JSONEachRow
             $(sed 's/"time":[^,]*,//; s/"seen_ms":/&1/' "$D/rows")"
         lockaudit export | diff "$D/rows" -
@@ -129,7 +132,8 @@ trail_is() {
     done
 }
 
-# Kills it at random moments while changes are made.
+# Kills `lockaudit tail` at random moments while locks change, and then checks that the sink
+# is complete.
 killed() {
     local kills=${HF_AUDIT_KILLS:-10} grants load began status
     grants=$((${HF_AUDIT_CHANGES:-9000} / 2 / kills))
@@ -147,16 +151,16 @@ killed() {
         [ $status = 137 ]
         wait "$load"
     done
-    # Two at once do no harm either.
+    # Two tails that run at the same time must not duplicate rows either.
     began=$SECONDS
     follow
     lockaudit tail --once
     echo "# $((2 * grants * kills)) changes, $kills kills in $began s; caught up in $((SECONDS - began)) s" >&3
     is_complete $((grants * kills))
 }
-@test "killed again and again: SQLite" { killed; }
-@test "killed again and again: ClickHouse 18" { house_start 18; killed; }
-@test "killed again and again: ClickHouse 26" { house_start 26; killed; }
+@test "a tail that is killed repeatedly copies each change once into SQLite" { killed; }
+@test "a tail that is killed repeatedly copies each change once into ClickHouse 18" { house_start 18; killed; }
+@test "a tail that is killed repeatedly copies each change once into ClickHouse 26" { house_start 26; killed; }
 
 @test "a sink that is away for several compactions misses nothing" {
     local grants=$((${HF_AUDIT_CHANGES:-3000} / 6)) old
@@ -177,7 +181,7 @@ killed() {
     is_complete $((3 * grants))
 }
 
-@test "ClickHouse with a password, which loses rows that it has accepted" {
+@test "tail logs in to ClickHouse with a password, and copes if ClickHouse loses accepted rows" {
     arbiter_start
     house_start 18
     cycle t/n/a
@@ -200,7 +204,7 @@ killed() {
     lockrun --key=t/n/a -- true
     take t/n/dead
     answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
-    # This failure hands its key over.
+    # The next failed job hands its key directly to a waiter.
     take t/n/a
     lockrun --key=t/n/a -w 120 -- true 3>&- &
     job=$!
@@ -220,7 +224,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     done
 }
 
-@test "a trail that was wiped leaves no gap in a complete sink, which still tells who" {
+@test "wiping the arbiter's trail leaves no gap in a complete sink, which still names the holder" {
     begin
     during=$(lockrun --key=t/n/k -- date +@%s.%3N)
     ctl put other x
@@ -236,7 +240,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     HOLDFAST_AUDIT= exits 2 'reaches back only' lockaudit who t/n/k --at "$during"
 }
 
-@test "a gap in the arbiter's trail is one in the sink" {
+@test "a gap in the arbiter's trail is also a gap in the sink" {
     begin
     take t/n/a
     lockaudit tail --once
@@ -271,12 +275,13 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     exits 0 '"ended"' ask GET "/v1/events?after=$((at - 1))&until=$at"
 }
 
-@test "a hold that etcd gives no end for is sure up to the change before" {
+@test "a hold whose end has no time is certain only up to the previous change" {
     begin
     take t/n/a
     during=$(date +@%s.%3N)
     lockrun --key=t/n/b -- true
-    # No arbiter that keeps this trail sees the release when it happens.
+    # Let an arbiter with another trail serve the release, so that our trail has no time for
+    # it.
     lockaudit tail --once
     arbiter_stop
     serve --etcd-state="$(mktemp -d -p "$D")"
@@ -291,7 +296,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     done
 }
 
-@test "J63: a restore is recorded, also by a tail that was away until revisions had repeated" {
+@test "a restore is recorded, also by a tail that was away until revisions had repeated" {
     local -a options expected
     begin
     take t/n/a
@@ -320,16 +325,17 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     trail_is "${expected[@]}"
     has_gaps 1
     [ "$(lockctl history t/n/a --json | grep -o '"token"' | wc -l)" = 1 ]
-    # The snapshot has a, which was free by then, and not b, which was held.
+    # In the snapshot, key a is held although it had been released before the restore, and
+    # key b is missing although it was held.
     exits 2 'gap between' lockaudit who t/n/a --at "$lost"
     HOLDFAST_AUDIT= exits 2 'gap between' lockaudit who t/n/a --at "$lost"
-    # J63: the hold that was running is shown, and nobody knows how it ended.
+    # The hold that was running at the restore is shown, with an unknown end.
     exits 0 '"state":"unknown"' lockctl history t/n/b --json
     exits 0 '"state":"released"' lockctl history t/n/a --json
     exits 0 '"runs":1,"failures":0' lockctl jobs t/n/a --json
 }
 
-@test "one revision with more changes than an answer holds" {
+@test "tail and watch handle a revision with more changes than fit into one answer" {
     local long
     begin
     long=$(printf '%0100d' 0)
@@ -364,7 +370,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     cycle t/n/k
     cycle e/n/k
     HOLDFAST_AUDIT= exits 0 'holds 1,' lockaudit check --cluster=b
-    # etcd has no time for this release.
+    # etcd stores no time for this release.
     HOLDFAST_AUDIT= exits 1 nobody lockaudit who e/n/k
     clusters() { lockaudit export | grep '"key"' | grep -o '"cluster":".' | cut -c12 | sort | xargs; }
     lockaudit tail --once --cluster=b

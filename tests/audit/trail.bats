@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The trail beside each arbiter: nothing to set up, right or "not known", and it costs no lock.
-# HF_AUDIT_CHANGES=1000000 makes the test "many changes" long; it prints its times.
+# Tests the trail, the file in which each arbiter records who held which lock. It must work
+# without any setup, its answers must be either right or "not known", and its failures must
+# not affect locks. For a long run of the test "after many changes...", which prints its
+# timings, set HF_AUDIT_CHANGES=1000000.
 load ../arbiter/arbiter
 load ../arbiter/force
 load ../etcd/etcd
@@ -27,10 +29,11 @@ teardown() {
 
 now() { date +@%s.%3N; }
 has_metric() { ask GET /metrics | grep -x "holdfast_trail_$1"; }
-# The trail has seen the store after this.
+# Waits until the trail has caught up with the store. `lockctl jobs` waits for that.
 settle() { lockctl jobs >/dev/null; }
 
-# on_https NAME: one more arbiter, with the CA of all others. It is added to $addresses.
+# on_https NAME: start another arbiter on HTTPS, with the same CA as the others, and add it
+# to $addresses.
 on_https() {
     local port=$(free_port)
     mkdir -p "$D/$1"
@@ -51,7 +54,7 @@ make_certificate() {
 }
 from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
 
-@test "J60: a crashed job stays failed after a compaction, also with an arbiter started by hand" {
+@test "a crashed job stays failed after a compaction, also with an arbiter started by hand" {
     by_hand() { arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"; }
     cluster c
     by_hand
@@ -70,7 +73,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]
 }
 
-@test "J62: a grant id that is used twice, and a job that starts late" {
+@test "who names the right holder if a grant id is used twice, or a job starts late" {
     local grant='"grant":"11111111111111111111111111111111"' first during
     begin
     take t/n/a "$grant"
@@ -79,7 +82,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     release t/n/a
     cycle t/n/a "$grant"
     exits 0 "token  $first" lockaudit who t/n/a --at "$during"
-    # How long a job ran is only what its client says.
+    # The run time in a release is only the client's claim, and must not shorten the hold.
     take t/n/b
     during=$(now)
     answers 204 DELETE "/v1/locks/t/n/b?token=$token&outcome=exit&ran_ms=0"
@@ -87,7 +90,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 1 nobody lockaudit who t/n/b
 }
 
-@test "J62: an arbiter whose clock is wrong" {
+@test "who says that it cannot tell if the arbiter's clock is wrong" {
     local ahead during
     cluster c
     for ahead in 20 -20; do
@@ -119,7 +122,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 0 '"change":"granted"' answers 200 GET /v1/trail
 }
 
-@test "the wrong clock of another arbiter moves no hold" {
+@test "the wrong clock of another arbiter does not shift the times of a hold" {
     local before
     begin
     cycle t/n/other
@@ -134,7 +137,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 1 nobody lockaudit who t/n/k --at "$before"
 }
 
-# hand_over KEY N: releases the key to N jobs that wait for it.
+# hand_over KEY N: start N jobs that wait for KEY, release the key, and wait for the jobs.
 hand_over() {
     local jobs=()
     has_waiters() { [ "$(ask GET "/v1/locks?prefix=$1" | grep -o '"waiter"' | wc -l)" = "$2" ]; }
@@ -147,7 +150,7 @@ hand_over() {
     wait "${jobs[@]}"
 }
 
-@test "a holder from a gap, who shows only when it hands over, is not nobody" {
+@test "who does not answer nobody for a hold that began in a gap and appears only in a hand-over" {
     local during
     begin
     while_away take t/n/k
@@ -159,7 +162,7 @@ hand_over() {
     exits 2 'grant is not in the history' lockaudit who t/n/ --at "$during"
 }
 
-@test "a waiter with the grant id of the holder invents no earlier holder" {
+@test "a waiter with the holder's grant id does not make the trail invent an earlier holder" {
     local before
     begin
     settle
@@ -220,14 +223,14 @@ hand_over() {
     within 60 lockctl history t/n/k
 }
 
-@test "a damaged row costs that row, and no question costs the trail" {
+@test "a damaged row affects only the answers that need it, and the trail stays in use" {
     local first second
     begin
     first=$(lockrun --key=t/n/k -- date +@%s.%3N)
     second=$(lockrun --key=t/n/k --note=victim -- date +@%s.%3N)
     settle
     arbiter_stop
-    # The key in the row changes, and that in the indexes does not.
+    # Flip a bit of the key in one row, but not in the indexes.
     python3 -c 'import sqlite3, sys; sqlite3.connect(sys.argv[1]).execute("PRAGMA wal_checkpoint")
 data = bytearray(open(sys.argv[1], "rb").read())
 data[data.rindex(b"t/n/ksucceeded", 0, data.index(b"victim"))] ^= 1
@@ -241,7 +244,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lacks "$D/log" damaged
 }
 
-@test "jobs after a hand-over and a trim keeps the trail" {
+@test "lockctl jobs still counts a failure after a hand-over and a trim of the trail" {
     force_setup
     begin --trail-size=1
     as nobody lockrun --key=t/n/k -- sh -c 'until lockctl queue t/n/k | grep -q next; do sleep 0.1; done
@@ -256,7 +259,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lacks "$D/log" damaged
 }
 
-@test "a job that fails while etcd elects a leader has failed" {
+@test "a job that fails while etcd elects a leader is recorded as failed" {
     local job leader
     etcd_cluster c 3 --unsafe-no-fsync
     serve
@@ -331,7 +334,8 @@ open(sys.argv[1], "wb").write(data)' "$trail"
         within 10 prints taken-back lockaudit export
     }
     begin
-    # The arbiter waits two seconds for its client, which a busy machine may exceed.
+    # The arbiter waits two seconds for the client. A busy machine may exceed that, so try
+    # up to three times.
     loses_waiter || loses_waiter || loses_waiter
     lockctl jobs --check
     exits 0 't/n/k  ok' lockctl jobs
@@ -351,7 +355,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 0 'that one arbiter has refused are not counted' from_afar lockctl jobs
 }
 
-@test "an older copy of the embedded store does not say nobody" {
+@test "who does not answer nobody from an older copy of the embedded store" {
     local during
     export HOLDFAST_STORE=$D/lock.db
     lockrun --key=t/n/k -- true
@@ -361,7 +365,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 69 'older copy' lockaudit who t/n/k --at "$during"
 }
 
-@test "J64: any host gets the whole answer, with cron's PATH, from the arbiter without a gap" {
+@test "any host gets the whole answer from the arbiter whose trail has no gap, even with cron's PATH" {
     local during
     make_certificate
     cluster c
@@ -384,7 +388,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
 }
 
-@test "J61: after a gap an older success is unknown, --check says so, and jobs stay expected" {
+@test "after a gap an older success is unknown, --check says so, and jobs stay expected" {
     cluster c
     on_etcd() { arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
         --etcd-state="$D/state" --listen="unix:$socket"; }
@@ -407,7 +411,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 0 't/n/k  ok' lockctl jobs t/n/k
 }
 
-@test "while etcd is away, the trail tells the past, and says where it ends" {
+@test "while etcd is away, the trail answers for the past and says where it ends" {
     local during expected asked=()
     begin
     during=$(lockrun --key=t/n/k -- date +@%s.%3N)
@@ -415,7 +419,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     settle
     etcd_kill c 0
     within 60 answers 503 GET /readyz
-    # Each waits for etcd first.
+    # Each command first waits for etcd to time out, so run them in parallel.
     lockaudit who t/n/k --at "$during" &>"$D/past" 3>&- &
     asked+=($!)
     lockaudit who t/n/k &>"$D/free" 3>&- &
@@ -447,7 +451,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 1 't/n/k: its last run failed' lockctl jobs --check
 }
 
-@test "a job that is expected writes only its success, and a new cluster is told to init" {
+@test "a run of an expected job writes only its success, and a new cluster advises cluster init" {
     cluster c
     serve
     exits 1 'lockctl cluster init' lockctl jobs --check
@@ -508,7 +512,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 0 ok lockctl history t/n/k
 }
 
-@test "old rows go, and the time before them is not known" {
+@test "old rows are deleted, and who says that it does not know that time" {
     local during
     begin
     during=$(lockrun --key=t/n/k -- date +@%s.%3N)
@@ -539,7 +543,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     begin
     curl -sf -Z --parallel-max 16 --unix-socket "$socket" -d '{"ttl_ms":600000}' \
         'http://arbiter/v1/locks/t/n/k-[1-6000]' >/dev/null
-    # The record of this waiter comes behind all those keys, and its holder before them.
+    # In the store's order, the 6,000 keys lie between the holder of t/n/k and this waiter.
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
     waits_for t/n/k 1
     pids+=($!)
@@ -551,7 +555,7 @@ holds = {hold["key"]: hold["waiting"] for hold in json.load(sys.stdin)["holds"]}
 assert len(holds) == 6001 and holds["t/n/k"] == 1'
 }
 
-@test "many changes: questions from another host do not read etcd's history, and a job lives" {
+@test "after many changes, questions from another host do not read etcd's history, and a job keeps its lock" {
     local grants=$((${HF_AUDIT_CHANGES:-2000} / 2)) during key job old session
     timed() {
         local began=${EPOCHREALTIME/./}
