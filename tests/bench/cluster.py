@@ -44,7 +44,8 @@ def spread(values):
 
 
 def row(what, ours, theirs=None, most=None, least=None):
-    """With `theirs`, the target is for the ratio."""
+    """Prints a row of the table. With `theirs`, the target applies to the ratio
+    ours/theirs."""
     if any(map(math.isnan, ours + (theirs or []))):
         print(f"| {what} | {spread(ours)} | {spread(theirs)} | | | no comparison |", flush=True)
         return
@@ -58,7 +59,8 @@ def row(what, ours, theirs=None, most=None, least=None):
 
 
 def interleaved(measure, subjects):
-    """The results of each subject, after a round to warm up. A failure is NaN."""
+    """Measures the subjects in alternating order, and returns the results of each without
+    the first round, which warms up. A failed measurement is NaN."""
     results = {subject: [] for subject in subjects}
     for n in range(args.rounds + 1):
         for subject in subjects if n % 2 else reversed(subjects):
@@ -89,7 +91,8 @@ def arbiter_cpu():
 
 
 def cycles(clients, grants):
-    """For each figure: the rounds through the arbiter, and those with raw etcd."""
+    """Runs tests/bench/cycles. For each figure, returns the results through the arbiter and
+    those with raw etcd."""
     def measure(place):
         cpu, count, own = etcd_cpu(), commits(urls[0]), arbiter_cpu()
         figures = subprocess.check_output([f"{programs}/cycles",
@@ -122,7 +125,8 @@ def spawn(tool, n):
 
 
 def run_jobs(tool, count):
-    """A tool that fails, or needs more than a minute, is not tried with so many again."""
+    """Runs `count` jobs at once. If the tool fails or needs more than a minute, it is not
+    tried again with this count."""
     def give_up(*_):
         failed.add((tool, count))
         for pid in pids:
@@ -146,7 +150,7 @@ def run_jobs(tool, count):
 def notice():
     hold = client.acquire("bench/watch/k")
     watcher.send("GET", f"events?prefix=bench/watch/&after={int(hold['token']) % 2**48}")
-    client.ask(200, "GET", "epoch")  # the watch has begun
+    client.ask(200, "GET", "epoch")  # a round trip, after which the watch has begun
     client.send_release("bench/watch/k", hold)
     took = ms(watcher.receive, 200)
     client.receive(204)
@@ -154,7 +158,8 @@ def notice():
 
 
 def bytes_of_waiter(count):
-    """How much the arbiter grows for each. The scenes before have filled its caches."""
+    """Returns by how many bytes the arbiter grows for each waiter. The earlier scenes have
+    already filled its caches."""
     def memory():
         with open(f"/proc/{args.pids[3]}/status") as file:
             return 1024 * int(file.read().split("RssAnon:")[1].split()[0])
@@ -170,7 +175,7 @@ def bytes_of_waiter(count):
     waiters = selectors.DefaultSelector()
     client.acquire("bench/queue/k")
     for step in range(25):
-        if step == 5:  # what it needs only while they arrive is there now
+        if step == 5:  # by now the arbiter has its buffers for arriving requests
             before = memory()
         new = [Client(arbiter) for _ in range(count // 20)]
         for waiter in new:
@@ -240,7 +245,7 @@ row("leader killed (once): s until the first grant", [ms(insist, "bench/new/k") 
 holds = client.ask(200, "PUT", f"sessions/{session}", holds=holds)["holds"]
 row("leader killed (once): holds lost", [sum(not hold.get("stands") for hold in holds)], most=0)
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-crowd = min(25 * args.size, 10000)  # with fewer, the steps in which tables grow would decide
+crowd = min(25 * args.size, 10000)  # with fewer, the steps in which tables grow distort it
 row(f"bytes in the arbiter for each of {crowd:,} idle waiters, Unix socket",
     [bytes_of_waiter(crowd)], most=2048)
 
@@ -249,7 +254,8 @@ head("One job under lockrun, by the store of the arbiter and the way to it.",
 for tool, times in wall.items():
     print(f"| {tool} | {spread(times)} | {spread([a / b for a, b in zip(times, wall['flock'])])} |")
 
-# Both etcd and the arbiter apply changes in one thread, so each gets half a core at most.
+# Both etcd and the arbiter apply changes in a single thread, so the sizing allows each at
+# most half a core.
 member, own = statistics.median(many["cpu"][0]) / 6, statistics.median(many["arbiter"][0]) / 2
 head(f"Sizing, from {member:.0f} µs on each member and {own:.0f} µs in an arbiter for a write "
      "(a grant or a release).", "writes/s", "cores on each member, with one shard",

@@ -4,11 +4,11 @@ EXTRA_PROGRAMS += tests/bench/bench
 tests_bench_bench_SOURCES = tests/bench/bench.c
 tests_bench_bench_LDADD =
 EXTRA_DIST += tests/bench/run tests/bench/pg_guard
-# What many waiting clients cost: `./dev bench core`.
+# The cost of many waiting clients in the core: `./dev bench core`.
 EXTRA_PROGRAMS += tests/bench/core
 tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
 tests_bench_core_LDADD = src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
-# Arbiters beside raw etcd, etcdctl lock and flock: `./dev bench cluster`.
+# Arbiters compared with raw etcd, etcdctl lock and flock: `./dev bench cluster`.
 EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
 # Very many sessions: `./dev bench scale`.
 EXTRA_DIST += tests/bench/scale tests/bench/scale.bash tests/bench/load tests/bench/plot.py

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The scenes of tests/bench/scale. tests/etcd/scale.bats plays some at a small size.
-# Sourced after arbiter.bash and etcd.bash, with set -e.
+# The scenes of tests/bench/scale, some of which tests/etcd/scale.bats runs at a small size.
+# Load this file after arbiter.bash and etcd.bash, with set -e.
 
 generator=$HF_BUILD/tests/bench/load-generator
 build_generator() {
@@ -9,7 +9,7 @@ build_generator() {
         -trimpath -o "$generator" .
 }
 
-# serve NAME [URL]: an arbiter on the socket $D/NAME, which the tools use from now on.
+# serve NAME [URL]: start an arbiter on the socket $D/NAME, and make the tools use it.
 serve() {
     socket=$D/$1
     mkdir -p "$D/$1.state"
@@ -49,7 +49,9 @@ timekeepers() {
         grep -o '"keeper":"[0-9]*"' | sort -u
 }
 
-# failover SESSIONS TTL: an arbiter is killed, with a tenth as many clients again.
+# failover SESSIONS TTL: kill one of two arbiters under SESSIONS sessions, which must all
+# survive. The clients of another SESSIONS/10 sessions die with the arbiter, and their keys
+# must become free.
 failover() {
     local keeper killed adopted
     serve second
@@ -71,12 +73,14 @@ failover() {
     none_lost living
 }
 
-# overload SESSIONS SECONDS: more and more clients come, and etcd is slow for that long.
+# overload SESSIONS SECONDS: make etcd slow for SECONDS while more and more clients arrive.
+# The arbiter must refuse new clients and lose no session.
 overload() {
     generate relay relay "$etcd_urls" 600ms
     within 30 test -s "$D/relay.out"
     serve only "$(<"$D/relay.out")"
-    # As many connections as real clients have, or slow renewals queue in the generator.
+    # Use one connection per session, like real clients. Otherwise slow renewals would queue
+    # up inside the generator.
     generate old hold -sessions "$1" -connections "$1" -holds 1 "$socket"
     is_ready old
     kill -USR1 "${load_pid[relay]}"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Runs empty jobs under locks of the Go client, each with a key and a session of its own and
-// with its outcome, and prints jobs/s. "load mutex" does the same with the client of etcd.
+// Runs empty jobs under locks of the Go client, and prints jobs/s. Each job has a key and a
+// session of its own, and reports its outcome. "load mutex" does the same with etcd's
+// client.
 //
 //	go-client SOCKET CLIENTS JOBS
 package main

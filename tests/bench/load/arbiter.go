@@ -2,6 +2,8 @@
 
 package main
 
+// The load on arbiters: the command "load hold".
+
 import (
 	"bufio"
 	"bytes"
@@ -22,15 +24,16 @@ type connection struct {
 	reader *bufio.Reader
 }
 
-// The idle connections to each arbiter; nil is one that may be opened. net/http would
-// need more of the two processors than the arbiter does.
+// pools has the idle connections to each arbiter; a nil entry is a connection that has not
+// been opened yet. net/http is not used, because it would need more CPU time than the
+// arbiter that is being measured.
 var pools []chan *connection
 
 func request(method, path, body string) []byte {
 	return fmt.Appendf(nil, "%s /v1/%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", method, path, len(body), body)
 }
 
-// call returns the status, or 0 if there was no answer.
+// call sends a request to an arbiter. The status is 0 if there was no answer.
 func call(arbiter int, request []byte) (status int, answer []byte) {
 	c := <-pools[arbiter]
 	defer func() { pools[arbiter] <- c }()
@@ -68,7 +71,8 @@ type grant struct {
 	sent                  time.Time
 }
 
-// acquire insists. `member` names the session, or the TTL of a new one.
+// acquire asks one arbiter after the other until the key is granted. member is the JSON
+// member that names the session, or the TTL of a new session.
 func acquire(key, member string) grant {
 	g := grant{key: key}
 	body := fmt.Sprintf(`{%s,"grant":"%032x"}`, member, rand.Uint64())
@@ -89,7 +93,8 @@ func acquire(key, member string) grant {
 	}
 }
 
-// renew stays with the arbiter that answers, and checks one hold, as lockrun does.
+// renew keeps renewing the session of g. Like lockrun, it names one hold in each renewal,
+// and stays with an arbiter for as long as that answers.
 func renew(g grant) {
 	body := fmt.Sprintf(`{"holds":[{"key":%q,"token":%q,"grant":%q}]}`, g.key, g.Token, g.Grant)
 	renewal := request("PUT", "sessions/"+g.Session, body)
@@ -111,7 +116,7 @@ func renew(g grant) {
 }
 
 func hold() {
-	runtime.GOMAXPROCS(1) // a second thread would mostly spin, at the cost of the servers
+	runtime.GOMAXPROCS(1) // a second thread would mostly spin, and take CPU from the servers
 	for range flag.Args() {
 		pool := make(chan *connection, *connections)
 		for range cap(pool) {

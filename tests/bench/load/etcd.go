@@ -2,6 +2,8 @@
 
 package main
 
+// The load on etcd itself, for comparison, and the relay that slows etcd down.
+
 import (
 	"context"
 	"flag"
@@ -26,7 +28,8 @@ func connect() *etcd.Client {
 	return must(etcd.New(etcd.Config{Endpoints: []string{flag.Arg(0)}}))
 }
 
-// lockedJob is what a job costs with etcd's own recipe: a lease, a mutex, and their end.
+// lockedJob does what one job needs with etcd's own recipe: it gets a lease, locks a mutex,
+// and revokes the lease.
 func lockedJob(client *etcd.Client, key string) {
 	start := time.Now()
 	session := must(concurrency.NewSession(client))
@@ -61,7 +64,8 @@ func mutex() {
 	fmt.Println(float64(jobs) / time.Since(start).Seconds())
 }
 
-// Each SIGUSR1 switches the delay of etcd's answers on or off.
+// relay is a TCP proxy in front of etcd. Each SIGUSR1 switches a delay of etcd's answers on
+// or off.
 func relay() {
 	type piece struct {
 		due  time.Time

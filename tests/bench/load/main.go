@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Load for tests/bench/scale, tests/bench/cluster and tests/etcd/scale.bats.
+// A load generator for tests/bench/scale, tests/bench/cluster and tests/etcd/scale.bats.
 //
 //	load hold [OPTION...] SOCKET...  hold and renew locks through arbiters
 //	load leases [OPTION...] URL      the same with plain etcd leases
 //	load mutex URL CLIENTS JOBS      jobs under the mutex of etcd's client; prints jobs/s
 //	load relay URL DELAY             prints a URL of etcd that is slow after SIGUSR1
 //
-// The first two print "ready" when everything is held, a line of figures after each
-// SIGUSR1, and end on SIGTERM: with status 1 if a session was lost.
+// "hold" and "leases" print "ready" when all locks are held, and a line of figures after
+// each SIGUSR1. They exit on SIGTERM, with status 1 if a session was lost.
 package main
 
 import (
@@ -54,7 +54,7 @@ func (l *latencies) since(start time.Time) {
 	l.ms = append(l.ms, time.Since(start).Seconds()*1000)
 }
 
-// take returns the median and the 99th percentile, and begins anew.
+// take returns the median and the 99th percentile, and clears the samples.
 func (l *latencies) take() string {
 	l.Lock()
 	ms := l.ms
@@ -67,7 +67,7 @@ func (l *latencies) take() string {
 	return fmt.Sprintf("%.1f %.1f", ms[len(ms)/2], ms[len(ms)*99/100])
 }
 
-// each calls do(0) to do(count-1), from so many clients at once.
+// each calls do(0) to do(count-1), in as many goroutines as there are clients.
 func each(clients, count int, do func(int)) {
 	var next atomic.Int64
 	var all sync.WaitGroup
@@ -85,7 +85,8 @@ func each(clients, count int, do func(int)) {
 
 // sustain opens all sessions, and then runs 20 short jobs a second.
 func sustain(open func(int), job func()) {
-	// Collecting 42,000 stacks takes 200 ms, which would show as the server's latency.
+	// Avoid garbage collection: scanning 42,000 goroutine stacks takes 200 ms, which would
+	// be measured as latency of the server.
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(2 << 30)
 	signals := make(chan os.Signal, 4)
