@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Hosts have cgroup version 2 only, together with version 1, in another place, read-only,
-# or not at all. lockrun must work in each case. The tests use their own mount namespace.
+# Tests lockrun with each layout of cgroups that hosts have: version 2 only, together with
+# version 1, mounted elsewhere, read-only, or none at all. The tests use their own mount
+# namespace.
 load ../cli/lockrun
 
 setup() {
@@ -19,8 +20,9 @@ END
 }
 teardown() { lockrun_teardown; }
 
-# among MOUNTS [CLEANUP]: run a job after these mounts. It hides a child process, which
-# must be killed with it. The mounts disappear with the namespace.
+# among MOUNTS [CLEANUP]: run the shell commands MOUNTS in a new mount namespace, and then a
+# job that starts a detached child. When --max-run ends the job, the child must be killed
+# too.
 among() {
     rm -f up session group
     runs unshare -m bash -eu -c "$1"'
@@ -42,23 +44,23 @@ has_no_group() {
 }
 hide='mount -t tmpfs hidden /sys/fs/cgroup; '
 
-@test "only version 2" {
+@test "the job gets a cgroup on a host with only version 2" {
     among 'mount -t cgroup2 cgroup2 /sys/fs/cgroup; '
     has_group_in "/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup | sed 's|^/$||')"
 }
 
-@test "version 2 together with version 1" {
+@test "the job gets a cgroup on a host with both version 1 and version 2" {
     among "${hide}mkdir /sys/fs/cgroup/unified; mount -t cgroup2 cgroup2 /sys/fs/cgroup/unified; "
     has_group_in "/sys/fs/cgroup/unified$(sed -n 's/^0:://p' /proc/self/cgroup | sed 's|^/$||')"
 }
 
-@test "version 2 mounted elsewhere, in a path with a blank" {
+@test "the job gets a cgroup if version 2 is mounted elsewhere, in a path with a space" {
     mkdir 'else where'
     among "${hide}mount -t cgroup2 cgroup2 '$D/else where'; "
     has_group_in "$D/else where$(sed -n 's/^0:://p' /proc/self/cgroup | sed 's|^/$||')"
 }
 
-@test "version 2, of which only a part is visible" {
+@test "the job gets a cgroup if only a subtree of version 2 is visible" {
     mkdir whole
     among "${hide}mount -t cgroup2 cgroup2 '$D/whole'; mkdir '$D/whole/hf-test-$$'
         echo \$\$ >'$D/whole/hf-test-$$/cgroup.procs'
@@ -68,19 +70,19 @@ hide='mount -t tmpfs hidden /sys/fs/cgroup; '
     has_group_in /sys/fs/cgroup
 }
 
-@test "read-only, as in many containers" {
+@test "the job runs without a cgroup if cgroups are read-only, as in many containers" {
     among "mount -t cgroup2 -o ro cgroup2 /sys/fs/cgroup; mount -o remount,ro,bind /sys/fs/cgroup; "
     has_no_group 'mkdir: Read-only file system'
 }
 
-@test "only version 1, and no cgroups at all" {
+@test "the job runs without a cgroup on a host with only version 1, or with no cgroups" {
     among "$hide"
     has_no_group 'no cgroup v2 mount'
     among "${hide}mkdir /sys/fs/cgroup/memory; mount -t tmpfs fake /sys/fs/cgroup/memory; "
     has_no_group 'no cgroup v2 mount'
 }
 
-@test "a user who cannot create a cgroup" {
+@test "the job runs without a cgroup for a user who may not create one" {
     chown 65534:65534 . store
     rm -f up
     runs as_nobody lockrun --key t/n/k --verbose --max-run 4s --grace 200ms -- sh job "$D/mark"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# F13: programs that delete old files, while a job is running. Nobody else may get the
-# key because of that, and the job must end normally.
+# Tests what happens when a program that deletes old files cleans the store while a job is
+# running. Nobody else may get the key as a result, and the job must end normally.
 load ../cli/lockrun
 
 setup() { lockrun_setup; }
@@ -24,7 +24,7 @@ is_renewed() {
     within 20 has_moved "$now"
 }
 
-@test "F13: deleting old files does not affect a job whose lease is renewed" {
+@test "deleting old files does not affect a job whose lease is renewed" {
     runs_long "${L[@]}" --ttl 15s --
     find store -exec touch -h -d '40 days ago' {} +
     is_renewed
@@ -76,7 +76,7 @@ END
     [[ $output == *'job 3'* ]] && [[ $output != *BAD* ]] || { echo "$output"; return 1; }
 }
 
-@test "F13: systemd-tmpfiles spares the files listed in our example; without it, still nobody gets the key" {
+@test "systemd-tmpfiles spares the files listed in our example; without it, still nobody gets the key" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     command -v systemd-tmpfiles >/dev/null || skip 'no systemd-tmpfiles here'

@@ -1,8 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# F01: jobs that close all inherited descriptors, including the lock on the session file.
-# The key is free only when their processes are gone, even if lockrun or its guardian has
-# been killed.
+# Tests jobs that close all inherited descriptors, including the one that holds the lock on
+# the session file. The key must become free only when their processes are gone, even if
+# lockrun or its guardian has been killed.
+#
+# One case cannot be handled: lockrun and its guardian are both killed, and the job has no
+# cgroup. Then nothing can find such a process, and only a fence refuses what it writes
+# after the lease.
 load ../guardian/guardian
 
 setup() {
@@ -14,9 +18,10 @@ teardown() {
     guardian_teardown
 }
 
-# A child process in its own session, without inherited descriptors, writes lines. Its
-# parent closes its descriptors and stays, or exits.
-furnish_f01() {
+# Writes the scripts of the jobs. In each, a child in its own session and without inherited
+# descriptors keeps appending lines to a file. Its parent either closes its descriptors and
+# stays, or exits.
+write_jobs() {
     cat >"$D/job.py" <<'END'
 import os, subprocess, sys, time
 beat = 'while [ ! -e "$0.stop" ]; do echo >>"$0"; sleep 0.05; done'
@@ -62,15 +67,16 @@ alone() {
 
 killed() {
     local kind
-    furnish_f01
+    write_jobs
     for kind in go stay shell; do
         beats_of "$kind" "$kind" 60s
         kill -9 "$started"
-        # Long before the TTL, but not while one of the job's processes is running.
+        # The key must be free long before the TTL ends, but not while a process of the job
+        # is running.
         alone "$kind" -w 20
     done
 }
-@test "F01: if lockrun is killed and its job has no descriptors, the key is free when the processes are gone" {
+@test "if lockrun is killed and its job has no descriptors, the key is free when the processes are gone" {
     each_way killed
 }
 
@@ -82,9 +88,9 @@ both_killed() {
     [ "$status" = 75 ] || { echo "$1: $status $output"; return 1; }
     alone "$1" -w 40
 }
-@test "F01: if lockrun and its guardian are killed, the next holder first kills the job's cgroup" {
+@test "if lockrun and its guardian are killed, the next holder first kills the job's cgroup" {
     [ "$(id -u)" = 0 ] || skip 'only root may make a cgroup here'
-    furnish_f01
+    write_jobs
     both=()
     for kind in go stay shell; do
         both_killed "$kind" &
@@ -93,7 +99,7 @@ both_killed() {
     for one in "${both[@]}"; do wait "$one"; done
 }
 
-@test "F01: the same with sudo, which also closes descriptors" {
+@test "if lockrun is killed, a job under sudo, which closes descriptors, ends before the key is free" {
     [ "$(id -u)" = 0 ] || skip 'only root may call sudo here'
     command -v sudo >/dev/null || skip 'no sudo here'
     launch sudo --ttl 60s --grace 200ms -- sudo -n sh -c \

@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Many processes at the same time: all get their turn, in order.
+# Tests many lockruns at the same time: all must get their turn, in order.
 load ../cli/lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-@test "C26: 1,000 starts in one second with different keys: all run" {
+@test "1,000 jobs that start at once with different keys all run" {
     ulimit -n 1024
     children=()
     for n in {1..1000}; do
@@ -16,12 +16,12 @@ teardown() { lockrun_teardown; }
     for n in {1..1000}; do
         wait "${children[n - 1]}" || { cat "err.$n"; false; }
     done
-    # Each one got its own token.
+    # Each job got a different token.
     [ "$(cat out.* | sort -u | wc -l)" = 1000 ]
     [ -z "$(cat err.*)" ]
 }
 
-@test "C26: 1,000 starts with one key and a wait: all run, one at a time" {
+@test "1,000 jobs that wait for one key all run, one at a time" {
     ulimit -n 1024
     children=()
     for n in {1..1000}; do
@@ -39,8 +39,8 @@ teardown() { lockrun_teardown; }
     [ -z "$(cat err.*)" ]
 }
 
-# HF_CROWD=2000 is the full size.
-@test "G05: behind a crowd of waiters the job lives, other keys work, and all are served in order" {
+# Set HF_CROWD=2000 to run this test at its full size.
+@test "a crowd of waiters does not harm the holder or other keys, and is served in order" {
     crowd=${HF_CROWD:-150}
     holds a t/n/k
     holder=$started
@@ -52,7 +52,8 @@ teardown() { lockrun_teardown; }
     within 120 says "\"waiting\":$crowd," lockctl show t/n/k --json
     lockctl queue t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
     lockrun -n --key t/n/other -- true
-    # To name the holder, lockrun reads neither the queue nor the leases in it.
+    # To name the holder, lockrun must not read the queue or the waiters' leases. So it
+    # makes few transactions, each of which ends with LOCK_UN.
     ASAN_OPTIONS=detect_leaks=0 runs strace -o calls -e flock lockrun -n --key t/n/k -- true
     [[ $output == *"; $crowd waiting;"* ]]
     [ "$(grep -c LOCK_UN calls)" -lt 30 ]
@@ -82,7 +83,7 @@ teardown() { lockrun_teardown; }
     [ "$(cat order)" = "$(seq 32)" ]
 }
 
-@test "F31: an attempt with -n never overtakes waiters" {
+@test "an attempt with -n never overtakes waiters" {
     holds a t/n/k
     holder=$started
     children=()
@@ -106,11 +107,11 @@ teardown() { lockrun_teardown; }
     [ "$(head -n 5 order | tr '\n' ' ')" = 'w1 w2 w3 w4 w5 ' ]
 }
 
-@test "F26: if lockrun is killed while it starts the job, nothing is left running, in 150 rounds" {
+@test "if lockrun is killed while it starts the job, nothing is left running, in 150 rounds" {
     for n in {1..150}; do
         lockrun --key t/n/k --ttl 5s -- sleep "7${n}77" 2>/dev/null 3>&- &
         child=$!
-        # At a random moment between the start and the first steps of the job.
+        # Kill lockrun at a random moment between its start and the first steps of the job.
         sleep "0.00$((RANDOM % 10))"
         kill -9 "$child" 2>/dev/null || :
         wait "$child" 2>/dev/null || :

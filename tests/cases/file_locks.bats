@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# F12: file systems whose locks always succeed, always fail, or hang. lockrun must not
-# run the job there, and one line must name the store.
+# Tests stores on file systems whose locks always succeed, always fail, or hang. lockrun
+# must not run the job there, and must print one line that names the store.
 load ../cli/lockrun
 
 setup() { lockrun_setup; }
@@ -52,7 +52,7 @@ int main(int count, char **words)
 END
     ${CC:-cc} -o locks locks.c || skip 'no C compiler here'
     ./locks flock 0 true || skip 'no filters of system calls here'
-    # Check that it works.
+    # Check that ./locks itself works.
     ./locks flock 0 flock -n locks.c flock -n locks.c true
     ! ./locks flock 37 flock -n locks.c true
 }
@@ -67,20 +67,20 @@ refused_with() { # SENTENCE WORD...
     [ ! -e ran ]
 }
 
-@test "F12: a flock that always succeeds is detected, before and after the first run" {
+@test "a flock that always succeeds is detected, before and after the first run" {
     make_locks
     refused_with 'file locks do not work here (two opens of the file both got the lock)' ./locks flock 0
     "${L[@]}" -- true
     refused_with 'file locks do not work here (two opens of the file both got the lock)' ./locks flock 0
 }
 
-@test "F12: a flock that always fails gives 69 and the reason" {
+@test "a flock that always fails gives 69 and the reason" {
     make_locks
     refused_with 'No locks available' ./locks flock 37
     refused_with 'locks do not work' ./locks flock 38
 }
 
-@test "F12: if fcntl locks always succeed or fail, the lock still excludes others, or nothing runs" {
+@test "if fcntl locks always succeed or fail, the lock still excludes others, or nothing runs" {
     make_locks
     holds a t/n/k
     for number in 0 37; do
@@ -91,7 +91,7 @@ refused_with() { # SENTENCE WORD...
     ends a "$started"
 }
 
-@test "F12: a mount whose server does not answer soon gives 69, and lockrun does not hang" {
+@test "a mount whose server does not answer soon gives 69, and lockrun does not hang" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     command -v python3 >/dev/null || skip 'no python3 here'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'

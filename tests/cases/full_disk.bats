@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# C15: on a full disk no job starts without a lease, none is killed, and the key is
-# released, or lockrun reports that it is not.
+# Tests a store on a full disk. No job may start without a lease, and no running job may be
+# killed. The key must be released, or else lockrun must report that it was not.
 load ../cli/lockrun
 
 setup() {
@@ -22,7 +22,7 @@ teardown() {
 
 fill() { dd if=/dev/zero of=small/fill bs=4k 2>/dev/null || :; }
 
-@test "C15: full before the first run: 69, the message has the path, and the job does not run" {
+@test "if the disk is full before the first run, lockrun exits with 69, names the path, and runs no job" {
     fill
     runs "${L[@]}" -- touch ran
     [ "$status" = 69 ]
@@ -31,7 +31,7 @@ fill() { dd if=/dev/zero of=small/fill bs=4k 2>/dev/null || :; }
     [ ! -e ran ]
 }
 
-@test "C15: full before a later run: the job has a lease, or does not start" {
+@test "if the disk is full before a later run, the job has a lease or does not start" {
     "${L[@]}" -- true
     fill
     runs "${L[@]}" -- sh -c 'touch ran; [ -n "$LOCK_TOKEN" ] && [ -e "$LOCK_STATE" ]'
@@ -44,7 +44,7 @@ fill() { dd if=/dev/zero of=small/fill bs=4k 2>/dev/null || :; }
     fi
 }
 
-@test "C15: full during the job: the job is not killed, and the key is free afterwards" {
+@test "if the disk fills up during a job, the job is not killed and the key is free afterwards" {
     begins --ttl 15s -- sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state; while [ ! -e stop ]; do sleep 0.05; done; exit 3'
     appears state
     file=$(cat state)

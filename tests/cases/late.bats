@@ -1,13 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Processes that continue after their lease has expired: a waiter that must not run its
-# job, and a holder that must not release the lock of another one.
+# Tests processes that continue after their lease has expired: a waiter must not run its
+# job, and a former holder must not release the lock of the next holder.
 load ../cli/lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-@test "F09: a waiter that was stopped beyond its lease does not run alongside the next one" {
+@test "a waiter that was stopped beyond its lease does not run alongside the next one" {
     holds a t/n/k
     holder=$started
     begins --ttl 5s -w 60 -- sh -c 'mkdir inside && echo "w $LOCK_TOKEN" >>order && rmdir inside'
@@ -21,7 +21,8 @@ teardown() { lockrun_teardown; }
     echo "n $(token_of t/n/k)" >>order
     mkdir inside
     kill -CONT "$waiter"
-    # It is back in the queue, or has exited with 69, but does not run its job.
+    # The waiter must be back in the queue or have exited with 69. It must not run its job
+    # now.
     is_out() { gone "$waiter" || says '"waiting":1,' lockctl show t/n/k --json; }
     within 15 is_out
     rmdir inside
@@ -40,7 +41,7 @@ teardown() { lockrun_teardown; }
     is_free
 }
 
-@test "F17: a holder that lost its key does not release the key of the next holder" {
+@test "a holder that lost its key does not release the key of the next holder" {
     setsid lockrun --key t/n/k --ttl 5s -- sh -c 'touch up; while [ ! -e go ]; do sleep 0.05; done' 2>err 3>&- &
     first=$!
     pids+=("$first")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The default place of the store. The tests use their own mount namespace, so that they
-# neither see nor change the stores of this machine.
+# Tests the default location of the store. The tests use their own mount namespace, so that
+# they neither see nor change the stores of this machine.
 load ../cli/lockrun
 
 setup() {
@@ -11,7 +11,8 @@ setup() {
     unset HOLDFAST_STORE HOLDFAST_CLASSES
     chmod 755 .
     command=$(command -v lockrun)
-    # New directories in the places where stores and session files are.
+    # This script mounts empty file systems over the default locations of stores and session
+    # files.
     cat >fresh <<'END'
 for place in /var/lib /var/tmp /run /dev/shm; do
     mount -t tmpfs -o mode=${mode:-755} fresh "$place"
@@ -21,25 +22,25 @@ END
 }
 teardown() { lockrun_teardown; }
 
-# inside SCRIPT ARGUMENT...: run a script in such a namespace.
+# inside SCRIPT ARGUMENT...: run SCRIPT in a mount namespace with these empty file systems.
 inside() {
     local script=$1
     shift
     unshare -m bash -eu -c '. ./fresh; '"$script" x "$@"
 }
 
-@test "F03: a user has one store, in every environment" {
+@test "a user has one store, in every environment" {
     cat >ways <<'END'
 as="$2"
-run() { $as "$@" -n --key t/n/f03 -- echo BAD; }
+run() { $as "$@" -n --key t/n/same -- echo BAD; }
 XDG_RUNTIME_DIR=/run/user/0 XDG_STATE_HOME=$PWD/st XDG_DATA_HOME=$PWD/da \
-    $as "$1" --key t/n/f03 -- sh -c 'echo >"$1/ready"; read -r x <"$1/end"' x "$PWD" &
+    $as "$1" --key t/n/same -- sh -c 'echo >"$1/ready"; read -r x <"$1/end"' x "$PWD" &
 read -r _ <ready
-status=0; $as env -i "$1" -n --key t/n/f03 -- echo BAD || status=$?; echo "empty $status"
-status=0; $as env -i HOME="$PWD" "$1" -n --key t/n/f03 -- echo BAD || status=$?; echo "home $status"
-status=0; $as env -i HOME=/nonexistent TMPDIR="$PWD" "$1" -n --key t/n/f03 -- echo BAD || status=$?; echo "tmpdir $status"
-status=0; $as env XDG_RUNTIME_DIR=/elsewhere "$1" -n --key t/n/f03 -- echo BAD || status=$?; echo "xdg $status"
-status=0; (cd / && $as setsid -w "$1" -n --key t/n/f03 -- echo BAD) || status=$?; echo "root folder $status"
+status=0; $as env -i "$1" -n --key t/n/same -- echo BAD || status=$?; echo "empty $status"
+status=0; $as env -i HOME="$PWD" "$1" -n --key t/n/same -- echo BAD || status=$?; echo "home $status"
+status=0; $as env -i HOME=/nonexistent TMPDIR="$PWD" "$1" -n --key t/n/same -- echo BAD || status=$?; echo "tmpdir $status"
+status=0; $as env XDG_RUNTIME_DIR=/elsewhere "$1" -n --key t/n/same -- echo BAD || status=$?; echo "xdg $status"
+status=0; (cd / && $as setsid -w "$1" -n --key t/n/same -- echo BAD) || status=$?; echo "root folder $status"
 echo >end
 wait
 END
@@ -52,7 +53,7 @@ END
     done
 }
 
-@test "F03: --verbose reports which variable has changed the place of the store" {
+@test "--verbose reports which variable has changed the place of the store" {
     runs inside 'HOLDFAST_STORE=$PWD/moved "$1" --verbose --key t/n/k -- true' "$command"
     [ "$status" = 0 ]
     [[ $output == *"the store is $D/moved, named by HOLDFAST_STORE"* ]]
@@ -61,7 +62,7 @@ END
     [[ $output != *'named by'* ]]
 }
 
-@test "C12: the minimal environment of cron is enough, as root and as a user" {
+@test "the minimal environment of cron is enough, as root and as a user" {
     for as in '' 'setpriv --reuid 65534 --regid 65534 --clear-groups'; do
         runs inside 'cd /; exec $2 env -i "$1" --class=batch -- true </dev/null' "$command" "$as"
         [ "$status" = 0 ] || { echo "$as: $output"; false; }
@@ -69,7 +70,7 @@ END
     done
 }
 
-@test "C16: if a directory is read-only, one line names it and HOLDFAST_STORE, and the job does not run" {
+@test "if a directory is read-only, one line names it and HOLDFAST_STORE, and the job does not run" {
     # One directory at a time, then all together; as root and as a user.
     for as in '' 'setpriv --reuid 65534 --regid 65534 --clear-groups'; do
         for places in /var/lib /var/tmp /run /dev/shm '/var/lib /var/tmp /run /dev/shm'; do
@@ -88,7 +89,7 @@ END
     [ "$status" != 0 ]
 }
 
-@test "C08: a store that the user cannot read gives 77 or 69, never 75" {
+@test "a store that the user cannot read gives 77 or 69, never 75" {
     mkdir -m 700 locked
     runs setpriv --reuid 65534 --regid 65534 --clear-groups "$command" "--store=$D/locked/db" --key t/n/k -- true
     [[ $status == 77 || $status == 69 ]]
@@ -142,7 +143,7 @@ with sqlite3.connect("place/other.db") as db:
     [ "$(stat -c %s place/disk)" = 1048576 ]
 }
 
-@test "a file in the place of the mark that is not one is not changed; an incomplete mark is replaced" {
+@test "a foreign file with the name of the store's mark file is left alone, but an incomplete mark is replaced" {
     mkdir place
     echo 'a page to read on' >place/book.mark
     for words in 'lockrun --key k -- touch ran' 'lockrun --dry-run -- true' \
@@ -199,7 +200,8 @@ END
 member='setpriv --reuid 65534 --regid 100 --clear-groups' store=/var/lib/holdfast/lock.db
 install -d -m 2770 -g 100 /var/lib/holdfast
 $member "$1" "--store=$store" --key t/n/first -- echo first
-# Root does not name the store, and both find the sessions of the other.
+# Root uses the store by default and the member by --store. Each must see the other's
+# session.
 for holder in '' "$member"; do
     $holder "$1" ${holder:+"--store=$store"} --key t/n/k -- sh -c 'echo >"$1/ready"; read -r x <"$1/end"' x "$PWD" &
     read -r _ <ready
@@ -220,7 +222,7 @@ END
     done
 }
 
-@test "G08: a unit with PrivateTmp and a crontab share their locks, and say nothing about it" {
+@test "a unit with PrivateTmp and a crontab share their locks, and say nothing about it" {
     chmod 777 .
     cat >both <<'END'
 as="setpriv --reuid 65534 --regid 65534 --clear-groups $1"
@@ -240,7 +242,8 @@ END
     [ "$status:$output" = 0: ] || { echo "$status $output"; false; }
 }
 
-# with_users: run standard input while user 65534 holds t/k and 4242 has failed at it.
+# with_users: run the script on standard input while user 65534 holds t/k in its own store,
+# and after user 4242 has had a failed run of t/k.
 with_users() {
     cp "$command" lockrun
     cat - /dev/fd/4 4<&0 >script <<'END'
@@ -264,7 +267,7 @@ lockctl jobs t/due 2>&1 | grep 'no job is known'
 END
 }
 
-@test "G61: root sees the locks and runs of all users, and creates nothing" {
+@test "root sees the locks and runs of all users, and creates nothing" {
     with_users <<'END'
 find /var/tmp /var/lib /dev/shm /run >before
 COLUMNS=60 lockctl ls | grep '^t/k  live .* nobody '
@@ -282,7 +285,7 @@ as 65534 lockrun --key t/k -n -E 0 true
 END
 }
 
-@test "G61: a user's store is read with that user's rights, and cannot hide the others" {
+@test "a user's store is read with that user's rights, and cannot hide the others" {
     with_users <<'END'
 lockrun --key t/secret true
 cd /var/tmp

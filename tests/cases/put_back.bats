@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The files of a store are put back from a copy, deleted or blocked, while jobs run.
+# Tests stores whose files are restored from a copy, deleted or locked while jobs run.
 load ../cli/lockrun
 
 setup() { lockrun_setup; }
@@ -21,7 +21,7 @@ job_ends_well() {
     [ "$status" = 3 ] || { echo "$status"; cat err; false; }
 }
 
-@test "G01, G07: whatever is put back or deleted, a job keeps its key, and the next one follows at once" {
+@test "whichever files are restored or deleted, a job keeps its key, and the next job follows at once" {
     for way in "${WAYS[@]}"; do
         echo "$way"
         rm -rf old up stop
@@ -36,7 +36,7 @@ job_ends_well() {
     done
 }
 
-@test "G02: tokens rise when a new store is put back" {
+@test "tokens rise when a new store is put back" {
     for way in "${WAYS[@]}"; do
         echo "$way"
         rm -rf old store/*
@@ -49,7 +49,7 @@ job_ends_well() {
     done
 }
 
-@test "G03, G07: another user in another container waits until the holder has claimed its key" {
+@test "another user in another container waits until the holder has claimed its key" {
     [ "$(id -u)" = 0 ] || skip 'only root can change users'
     unshare -pf --mount-proc true 2>/dev/null || skip 'no namespaces here'
     other=(unshare -pf --mount-proc setpriv --reuid 65534 --regid 65534 --clear-groups)
@@ -109,7 +109,8 @@ print("locked", flush=True)
 time.sleep(300)' >stranger 3>&- &
     pids+=("$!")
     within 20 grep -q locked stranger
-    # Without a view of all processes, nobody can tell whose they are.
+    # Outside the initial pid namespace, lockrun cannot tell whose file locks these are, and
+    # has to assume a holder.
     if [ "$(readlink /proc/self/ns/pid)" != 'pid:[4026531836]' ]; then
         is_kept_out
         return
@@ -125,7 +126,7 @@ time.sleep(300)' >stranger 3>&- &
     job_ends_well
 }
 
-@test "G05, G06: a job lives while nobody can get into the store, also after it has waited" {
+@test "a job keeps running while the store is locked by another process, also if it had to wait for its key" {
     holds a t/n/k
     holder=$started
     begins --ttl 5s -w 60 -- "${JOB[@]}"

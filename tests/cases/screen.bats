@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# C32: full-screen programs and password prompts work as without lockrun. The tests use
-# tmux to type and to read the screen.
+# Tests that full-screen programs and password prompts work as they do without lockrun. The
+# tests use tmux to type and to read the screen.
 load ../cli/lockrun
 load ../cli/terminal
 
@@ -28,7 +28,7 @@ pages() {
     types Space
     shows 'line 45'
     screen >"$D/seen.2"
-    # Stop it and continue.
+    # Suspend the pager with ^Z, and continue it with fg.
     types C-z
     shows Stopped
     types 'fg' Enter
@@ -39,21 +39,21 @@ pages() {
     cmp "$D/stty.1" "$D/stty.2"
 }
 
-@test "C32: a pager works, with ^Z and fg, and leaves the terminal unchanged" {
+@test "a pager works, with ^Z and fg, and leaves the terminal unchanged" {
     command -v more >/dev/null || skip 'no pager here'
     seq -f 'line %g' 200 >"$D/text"
     pages more "$D/text"
     mkdir without
     mv seen.* without
     pages lockrun --key t/n/k -- more "$D/text"
-    # The first line is the command that was typed.
+    # Compare without the first line, which is the command that was typed.
     for n in 1 2; do
         diff <(tail -n 25 "without/seen.$n") <(tail -n 25 "seen.$n")
     done
     within 10 is_free
 }
 
-@test "C32: a password prompt does not show what is typed, and ^C ends it" {
+@test "a password prompt does not show what is typed, and ^C ends it" {
     command -v python3 >/dev/null || skip 'no python3 here'
     cat >ask.py <<'END'
 import getpass

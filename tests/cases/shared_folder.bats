@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A directory that users share (C17, F29): its members use the same locks, and files that
-# others have put there are neither followed nor removed.
+# Tests a store in a directory that a group shares. Its members must use the same locks, and
+# lockrun must neither follow nor remove files that others have put there.
 load ../cli/lockrun
 
 group=60100
@@ -37,8 +37,8 @@ share() {
     chmod "${1-3770}" shared
 }
 
-# fits USER...: while one of them holds the key, all others find it taken. Then each of them
-# can get it, with any umask.
+# fits USER...: let each USER hold the key in turn, and check that all of them find it
+# taken. Then check that each can get the key, with any umask.
 fits() {
     local user holder
     for holder in "$@"; do
@@ -66,7 +66,7 @@ fits() {
     done
 }
 
-@test "F29: members of a sticky group directory and root exclude each other, in any order" {
+@test "members of a sticky group directory and root exclude each other, in any order" {
     for order in "${member[0]} ${member[1]} 0" "${member[1]} 0 ${member[0]}" "0 ${member[0]} ${member[1]}"; do
         share
         fits $order
@@ -75,7 +75,7 @@ fits() {
     fits "${member[0]}" "${member[1]}" 0
 }
 
-@test "C17: two members of the group can use the store, another user gets an error with its path" {
+@test "two members of the group can use the store, another user gets an error with its path" {
     share
     fits "${member[0]}" "${member[1]}"
     runs locks "$third" -- touch ran
@@ -91,7 +91,7 @@ fits() {
     fits "${member[0]}" "${member[1]}"
 }
 
-@test "F29: existing files are opened without O_CREAT, which the kernel may refuse" {
+@test "existing files are opened without O_CREAT, which the kernel may refuse" {
     command -v strace >/dev/null || skip 'no strace here'
     share
     locks "${member[0]}" -- true
@@ -102,7 +102,7 @@ fits() {
     ! grep O_CREAT trace | grep -v O_EXCL
 }
 
-@test "C17: a directory in which anybody may rename and delete files is refused" {
+@test "a directory in which anybody may rename and delete files is refused" {
     share 777
     runs locks "${member[0]}" -- touch ran
     [ "$status" = 77 ] || { echo "$status: $output"; false; }
@@ -142,11 +142,12 @@ comes_out() {
         [ -z "$(ls victims)" ] || { echo "$1: it was followed"; return 1; }
 }
 
-@test "C17: symlinks, directories, pipes and files in the place of the store are not followed, and nothing hangs" {
+@test "symlinks, directories, pipes and files in the place of the store are not followed, and nothing hangs" {
     mkdir -m 777 victims runs
     echo precious >victim
     chmod 666 victim
-    # Created by a member in the group's directory, and by anybody in one like /tmp.
+    # The file is planted by a member in the group's directory, and by an outsider in a
+    # directory like /tmp.
     for row in "3770 ${member[1]}" "1777 $third"; do
         read -r mode user <<<"$row"
         for name in db db.run db.mark db-journal; do

@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The holder, the store, or all traces of them disappear without notice.
+# Tests what happens when the holder, the store, or all traces of both suddenly disappear.
 load ../cli/lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-@test "C13: after kill -9 of the whole process group the key is free immediately, and the next token is higher" {
+@test "after kill -9 of the whole process group the key is free immediately, and the next token is higher" {
     setsid env --default-signal=INT,QUIT lockrun --key t/n/k --ttl 600s -- \
         sh -c 'echo "$LOCK_TOKEN" >up.new; sleep 300 & mv up.new up; wait' 2>err 3>&- &
     started=$!
@@ -19,8 +19,9 @@ teardown() { lockrun_teardown; }
     [ "$output" -gt "$(cat up)" ]
 }
 
-# rebooted LINE: run the line with another boot id, and with a steady clock that began at
-# another time. The offset of that clock is hidden, because Holdfast would subtract it.
+# rebooted LINE: run the shell line as if after a reboot: with another boot id, and with a
+# monotonic clock that began at another time. The offset of the time namespace is hidden,
+# because Holdfast would subtract it.
 rebooted() {
     echo 'monotonic 0 0' >offsets
     unshare -m --time --monotonic 100 --fork sh -ec '
@@ -29,7 +30,7 @@ rebooted() {
         '"$1"
 }
 
-@test "C13: after a reboot the key is free immediately, and the next token is higher" {
+@test "after a reboot the key is free immediately, and the next token is higher" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     # This user has no cgroup, so after the holder and its guardian were killed only a
@@ -44,7 +45,8 @@ rebooted() {
     runs as_nobody lockrun -n --key t/n/k -- true
     [ "$status" = 75 ] || { echo "$status $output"; false; }
     cat /proc/sys/kernel/random/uuid >boot_id
-    # lockctl reports this whether the session files have survived the reboot or not.
+    # lockctl must report the holder as dead, whether or not the session files have survived
+    # the reboot.
     for run in kept gone; do
         runs rebooted "[ $run = kept ] || mount -t tmpfs none $HOLDFAST_STORE.run
             exec lockctl show t/n/k"
@@ -56,7 +58,7 @@ rebooted() {
     [ "$output" -gt "$(cat up)" ]
 }
 
-@test "C14: if the store or the session files are deleted while a job runs, there are never two holders" {
+@test "if the store or the session files are deleted while a job runs, there are never two holders" {
     for what in store/db 'store/db.run' 'store/db store/db.run store/db.mark store/db-journal'; do
         rm -rf store up stop
         mkdir -m 700 store
@@ -76,8 +78,9 @@ rebooted() {
     done
 }
 
-@test "C14: if the store and the session files are deleted, running jobs keep their leases" {
-    # Some find the loss themselves; for others a second lockrun has repaired the store.
+@test "if the store and the session files are deleted, running jobs keep their leases" {
+    # In the rounds "some" and "all", the running lockrun discovers the loss itself. In the
+    # other two, a second lockrun repairs the store first.
     local job=()
     declare -A what=([some]='db db.run' [all]='db db.run db.mark db-journal'
         [repaired]='db db.run' [renewed]='db db.run db.mark db-journal')
@@ -112,7 +115,7 @@ rebooted() {
     grep -q 'was damaged and has been replaced; the old file is kept as' err
 }
 
-@test "C14: if the store and all session files are lost, nothing is granted until it is safe, and the message says when" {
+@test "if the store and all session files are lost, nothing is granted until it is safe, and the message says when" {
     begins --ttl 600s -- sh -c 'touch up; exec sleep 300'
     appears up
     rm -r store/db store/db.run
@@ -122,7 +125,7 @@ rebooted() {
     [ ! -e ran ]
 }
 
-@test "F24: after a container was killed, the next one gets its key" {
+@test "after a container was killed, the next one gets its key" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     mkdir -m 700 ns
     unshare -Urpf --mount-proc lockrun "--store=$D/ns/db" --key t/n/k --ttl 6s -- \
@@ -132,7 +135,7 @@ rebooted() {
     appears up
     kill -9 $(cat "/proc/$started"/task/*/children)
     within 10 none_runs "$D/mark"
-    # At the latest when the lease has expired.
+    # The key must be free at the latest when the lease has expired.
     runs lockrun "--store=$D/ns/db" --key t/n/k -w 30 -- true
     [ "$status" = 0 ]
 }
