@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Completion in the real shells, with the files as installed.
+# Tests completion in real shells, with the completion files that are installed.
 load lockctl
 load terminal
 
@@ -42,7 +42,7 @@ lines_complete() {
     completes 'lockctl class ls --classes=/proc/uptim' 'lockctl class ls --classes=/proc/uptime'
 }
 
-@test "bash" {
+@test "bash completes commands, options, keys and classes" {
     terminal env PS1='ready$ ' bash --norc
     shows 'ready$'
     types ". $made/lockctl; . $made/lockrun; clear" Enter
@@ -50,7 +50,7 @@ lines_complete() {
     lines_complete
 }
 
-@test "zsh" {
+@test "zsh completes commands, options, keys and classes" {
     mkdir "$D/functions"
     cp "$made/_lockctl" "$made/_lockrun" "$D/functions"
     cat >"$D/home/.zshrc" <<END
@@ -65,7 +65,7 @@ END
     lines_complete
 }
 
-@test "fish" {
+@test "fish completes commands, options, keys and classes" {
     run env HOME="$D/home" fish --no-config -c "
         source $made/lockctl.fish
         source $made/lockrun.fish

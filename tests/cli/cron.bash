@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runs lines of examples/*.crontab, and recipes, like cron. Sourced; $D is the directory of
-# the test.
+# Helpers that run the lines of examples/*.crontab and the recipes of the manuals as cron
+# would. $D must be the directory of the test.
 . "$HF_SRC/tests/lib/recipe.bash"
 
 # as_cron CRONTAB WORD [NAME=VALUE...]: run the only line of that crontab that contains
@@ -42,14 +42,16 @@ in_cron() {
     return "${PIPESTATUS[0]}"
 }
 
-# program PATH [LINE...]: a job that appends its name to $D/ran, and then runs the lines.
+# program PATH [LINE...]: create a script that appends its name to $D/ran, and then runs the
+# LINEs.
 program() {
     mkdir -p "$(dirname "$D/$1")"
     printf '%s\n' '#!/bin/sh' "echo ${1##*/} >>'$D/ran'" "${@:2}" >"$D/$1"
     chmod +x "$D/$1"
 }
 
-# have_run NAME...: exactly these jobs have run since the last call, in this order.
+# have_run NAME...: check that exactly these jobs have run since the last call, in this
+# order.
 have_run() {
     local ran
     ran=$(cat "$D/ran" 2>/dev/null | xargs)

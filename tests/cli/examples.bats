@@ -51,7 +51,7 @@ ends_first() {
     while read -r file; do
         case $file in README.md | local.mk) continue ;; esac
         name=${file#systemd/}
-        # The files in each of these folders are one example.
+        # Each of these two folders counts as a single example.
         case $file in ansible/* | kubernetes/*) name=examples/${file%%/*} file=${file%%/*}/ ;; esac
         grep -qrF -- "$name" "$HF_SRC/tests" "$HF_SRC/dev" || { echo "no test names $file"; false; }
         grep -qF -- "\`$file\`" "$examples/README.md" || { echo "README.md does not name $file"; false; }
@@ -103,7 +103,7 @@ ends_first() {
 }
 
 @test "plain.crontab: a job that runs for too long is stopped, with everything that it started" {
-    # The unchanged line, except for its two hours.
+    # Use the line of the example, but with a limit of 500 ms instead of two hours.
     mkdir copy
     sed 's/--max-run=2h --grace=30s/--max-run=500ms --grace=200ms/' "$examples/plain.crontab" >copy/plain.crontab
     ! cmp -s copy/plain.crontab "$examples/plain.crontab" || false
@@ -141,7 +141,7 @@ ends_first() {
 }
 
 @test "plain.crontab: a job with --jitter runs" {
-    # With a shorter delay than the 30 s of the example.
+    # Shorten the example's delay of 30 s.
     mkdir -p copy tree
     sed 's/--jitter=30s/--jitter=100ms/' "$examples/plain.crontab" >copy/plain.crontab
     ! cmp -s copy/plain.crontab "$examples/plain.crontab" || false
@@ -182,7 +182,7 @@ starts_unit() {
         setsid -w "${words[@]}" </dev/null
 }
 
-@test "J50: systemd: of two copies of scheduler.service one runs, and none without an arbiter" {
+@test "systemd: of two copies of scheduler.service one runs, and none without an arbiter" {
     units
     HOLDFAST_STORE=$D/store/own run starts_unit units/scheduler.service
     [ "$status" = 78 ]
@@ -230,7 +230,7 @@ starts_unit() {
     done
 }
 
-@test "G63: systemd: a job that ends at SIGTERM is no failure of the unit" {
+@test "systemd: a job that ends at SIGTERM is no failure of the unit" {
     units
     holds a report
     kill -TERM "$started"
@@ -252,7 +252,7 @@ END
     starts_unit units/report.service 2>err 3>&- &
     runner=$!
     appears up
-    # "mixed" sends SIGTERM only to the main process.
+    # With KillMode=mixed, systemd sends SIGTERM only to the main process.
     main=$(pgrep -x -P "$(pgrep -x -P "$runner" setsid || echo "$runner")" lockrun)
     pids+=("$main")
     kill -TERM "$main"
@@ -353,7 +353,7 @@ has_namespaces() {
 @test "loop.sh: starts no step if the lock may be lost during it, and none without a lock" {
     mkdir many
     touch many/{a,b}
-    # Longer than any TTL of this class.
+    # This STEP is longer than any TTL of the class, so the lease can never cover it.
     STEP=1h runs "${L[@]}" -- "$examples/loop.sh" many touch ran
     [ "$status" = 3 ]
     [[ $output == *'the lock may be lost within 1h: stopping before many/a' ]]
@@ -408,7 +408,8 @@ END
 }
 
 @test "backup.sh: a failed backup leaves no files, even if its gzip is slow" {
-    # tar does not wait for gzip. The key is already held, so strace sees all processes.
+    # tar does not wait for its gzip. The outer lockrun already holds the key, so that
+    # strace can follow all processes of the script.
     TMPDIR=$D runs lockrun --key=site/backup/data -- strace -f -qq -o trace \
         -e trace=?creat -e inject=?creat:delay_enter=500000 \
         "$examples/backup.sh" "$D/none" "$D/data.tar.gz"
@@ -418,7 +419,7 @@ END
 
 @test "backup.sh: a process that outlived its lease takes the lock again" {
     mkdir data
-    # Its environment still has all variables of the old lease.
+    # The environment of the leftover process still has all variables of the old lease.
     mkfifo go
     lockrun --key=site/backup/data --leftover=leave -- \
         sh -c '(read -r x <go; WAIT=200ms "$@" >late.out 2>&1; echo $? >late) &' x \

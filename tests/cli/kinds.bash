@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-# Slots, cluster cron and lockctl acquire: what must work on every store. Sourced.
+# The scenarios of --slots, --cluster-cron and `lockctl acquire` that must work on every
+# store.
 . "${BASH_SOURCE[0]%/*}/lockrun.bash"
 . "${BASH_SOURCE[0]%/*}/cron.bash"
 
-# "${ON[@]}" HOST COMMAND...: run it under another host name.
+# "${ON[@]}" HOST COMMAND...: run COMMAND with the host name HOST.
 ON=(unshare --uts sh -c 'hostname "$0" && exec "$@"')
 unshare --uts true 2>/dev/null || ON=(unshare --map-root-user "${ON[@]:1}")
 needs_hosts() { "${ON[@]}" one true 2>/dev/null || skip 'no namespaces here'; }
 
-# wants NAME HOST OPTION...: a job that writes its slot to NAME, and runs until NAME.end
-# exists.
+# wants NAME HOST OPTION...: start a job on HOST that waits for a slot, writes its number to
+# the file NAME, and runs until NAME.end exists.
 wants() {
     needs_hosts
     "${ON[@]}" "$2" lockrun --key t/n/k -w 5m "${@:3}" -- sh -c \
@@ -20,7 +21,7 @@ wants() {
 gets() { within 60 test -s "$1" && [ "$(cat "$1")" = "$2" ]; }
 in_line() { within 60 says " $1 waiting for the next" lockctl show t/n/k; }
 
-# exits STATUS TEXT COMMAND...
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
     runs "${@:3}"
     [[ $status == "$1" && $output == *"$2"* ]] || { echo "$status: $output"; return 1; }
@@ -48,7 +49,8 @@ slots_in_order() {
     gets d 1
 }
 
-# mkdir fails if a slot or a host is used twice at a time.
+# Runs many jobs on three slots and four hosts. Each job creates directories named after its
+# slot and its host, so mkdir fails if either is used twice at a time.
 slots_in_a_crowd() {
     local i jobs=()
     needs_hosts
@@ -103,7 +105,8 @@ one_run_for_each_tick() {
     within 60 next_tick
 }
 
-# script LINE [OPTION...]: a shell, $script, that runs LINE, acquires t/n/k and stays.
+# script LINE [OPTION...]: start a shell that runs LINE, acquires t/n/k, and keeps running.
+# Its pid is in $script.
 script() {
     sh -c "$1"'
         lock=$(lockctl acquire t/n/k --pid=$$ "$@") || exit

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The tools as users run them, one subject per .bats file. tests/cases has problems
-# that users had with similar tools, numbered as in docs/internals/cases.md.
+# The suite "cli" tests the tools as users run them, with one subject per .bats file.
+# tests/cases reproduces problems that users have reported with similar tools.
 EXTRA_DIST += tests/cli tests/cases
 SUITES += cli
 jobs_cli = waits

@@ -1,8 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockaudit check: each rule refuses what it should, and no more.
+# Tests `lockaudit check`: each of its rules must refuse the histories that break it, and no
+# others.
 
-# is VERDICT 'CHANGE TOKEN [MEMBERS]'...: the output for these changes of a key begins so.
+# is VERDICT 'CHANGE TOKEN [MEMBERS]'...: check a history with these changes of one key. The
+# output must begin with VERDICT.
 is() {
     local verdict=$1 change token more
     shift
@@ -28,7 +30,7 @@ share() { printf '"mode":"shared","grant":"%032d"' "$1"; }
         "ended 1 $(share 1)" 'handed-over 2'
 }
 
-@test "tokens rise, also across a gap, and revisions within one" {
+@test "tokens must rise even across a gap, and revisions only between gaps" {
     is 'line 3: token' 'granted 2' 'ended 2' 'granted 2'
     is 'line 3: token' 'granted 2' missed 'granted 1'
     is 'line 2: token' "granted 1 $(share 1)" "granted 1 $(share 1)"
@@ -59,7 +61,7 @@ share() { printf '"mode":"shared","grant":"%032d"' "$1"; }
     done
 }
 
-@test "it reads what lockctl watch prints" {
+@test "check reads what lockctl watch prints" {
     cd "$BATS_TEST_TMPDIR"
     mkdir -m 700 store
     export HOLDFAST_STORE=$PWD/store/lock.db

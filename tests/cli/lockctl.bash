@@ -9,7 +9,8 @@ lockctl_setup() {
     unset NO_COLOR COLUMNS LOCK_KEY LOCK_SESSION
     export TZ=UTC
     pids=()
-    # What the tools print: the store, its first epoch, the start of unnamed keys.
+    # Values that the tools print: the store, its first epoch, and the prefix of keys
+    # without --key.
     PLACE=$D/store/db EPOCH=1 OWN=local/default
     arbiter_pid=
     [ -z "${HF_THROUGH_ARBITER-}" ] || through_arbiter
@@ -21,7 +22,8 @@ through_arbiter() {
     PLACE=unix:$D/arbiter.socket EPOCH=100
     mkdir -p "$D/arbiter"
     : >"$D/arbiter/log"
-    # Not a child of the test, which may wait for all of those.
+    # The arbiter must not be a child of the test, because some tests wait for all their
+    # children.
     arbiter_pid=$(arbiter --store="sqlite:$D/arbiter/db" --listen="$PLACE" \
         --classes="$HOLDFAST_CLASSES" >>"$D/arbiter/log" 2>&1 3>&- & echo $!)
     within 30 grep -q ready "$D/arbiter/log" || { cat "$D/arbiter/log"; return 1; }
@@ -34,11 +36,11 @@ kill_arbiter() {
 }
 is_embedded() { [[ $PLACE != unix:* ]]; }
 
-# Between these two, no request succeeds.
+# No request succeeds after break_store, until mend_store is called.
 break_store() { if is_embedded; then mv "$D/store" "$D/store.away"; else kill_arbiter; fi; }
 mend_store() { if is_embedded; then mv "$D/store.away" "$D/store"; else through_arbiter; fi; }
 
-# After a class file was added or changed.
+# Call this after adding or changing a class file.
 reload_classes() { [[ $HOLDFAST_STORE != unix:* ]] || lockctl policy apply >/dev/null; }
 
 # Creates a store that has been used, for commands that only read.
@@ -53,7 +55,7 @@ lockctl_teardown() {
     for pid in "${pids[@]}"; do
         within 15 gone "$pid" || kill -9 "$pid"
     done 2>/dev/null
-    # Last, because jobs that end still need it.
+    # Kill the arbiter last, because the jobs need it to release their keys.
     kill_arbiter
     rm -rf "$D"
 }
@@ -68,7 +70,7 @@ within() {
     done
 }
 
-# The process does not exist, or is a zombie.
+# gone PID: succeed if the process does not exist or is a zombie.
 gone() { [[ ! -e /proc/$1 || $(cat "/proc/$1/stat" 2>/dev/null) == *') Z '* ]]; }
 
 # starts NAME ARGUMENT...: start a lockrun in the background. Its pid is in $started,
@@ -110,7 +112,7 @@ waits() {
     within 10 says "\"waiting\":$((before + 1))," lockctl show "$key" --json
 }
 
-# The token under which KEY is held.
+# token_of KEY: print the token with which KEY is held.
 token_of() {
     lockctl show "$1" | sed -n 's/^token  *\([0-9]*\) .*/\1/p' | head -n 1
 }

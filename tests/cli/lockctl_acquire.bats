@@ -1,11 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl acquire: a hold for a shell script.
+# Tests `lockctl acquire`, which takes a lock for a shell script.
 load kinds
 
 setup() { lockrun_setup; }
 
-# What acquire has started must end with its script.
+# Succeeds if no watcher process of this test's `lockctl acquire` is left. It must end with
+# its script.
 no_watcher() {
     local pid
     for pid in $(grep -lsx holdfast-watch /proc/[0-9]*/comm); do
@@ -24,7 +25,7 @@ its_keeper() { lockctl show t/n/k | sed -n 's/.* \([0-9]*\) holdfast-keeper.*/\1
 
 @test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }
 
-@test "a failure is not lost in eval" {
+@test "if acquire fails, the eval of its output fails too" {
     holds a t/n/k
     exits 75 'is held by' sh -c 'eval "$(lockctl acquire t/n/k --pid=$$)"'
     exits 64 'needs --pid' sh -c 'eval "$(lockctl acquire t/n/k)"'
@@ -34,7 +35,7 @@ its_keeper() { lockctl show t/n/k | sed -n 's/.* \([0-9]*\) holdfast-keeper.*/\1
     exits 64 'only lockctl acquire' lockctl keeper
 }
 
-@test "it keeps no pipe of its caller open, and prints JSON" {
+@test "acquire keeps no pipe of its caller open, and prints JSON" {
     exits 0 '"LOCK_SLOT":"1"}' timeout 60 sh -c \
         'echo "$(lockctl acquire t/n/k --slots=2 --json --pid=$$ 2>&1 7>&1 <&-)"'
     "${L[@]}" --slots=1 -w 1m true

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl class ls, lint, show.
+# Tests `lockctl class ls`, `class lint` and `class show`.
 load lockctl
 
 setup() { lockctl_setup; }

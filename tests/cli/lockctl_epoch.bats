@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl epoch show, advance.
+# Tests `lockctl epoch show` and `epoch advance`.
 load lockctl
 
 setup() { lockctl_setup; }

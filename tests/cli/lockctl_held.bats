@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl held and config.
+# Tests `lockctl held` and `lockctl config`.
 load lockctl
 
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
-@test "held: 0 while a job of this host holds the key, 1 before, elsewhere and after its death" {
+@test "held exits with 0 while a job of this host holds the key, and with 1 before, elsewhere and after its death" {
     a_store
     run lockctl held t/n/k
     [ "$status $output" = '1 t/n/k is not held by this host' ]
@@ -22,7 +22,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 1 ]
 }
 
-@test "held: 2 if nobody answers, 64 for an invalid key" {
+@test "held exits with 2 if the store does not answer, and with 64 for an invalid key" {
     run lockctl held t/n/k --json --store="unix:$D/none"
     [ "$status" = 2 ]
     [[ ${lines[0]} == 'lockctl: cannot tell: '* ]]
@@ -45,7 +45,7 @@ teardown() { lockctl_teardown; }
     done
 }
 
-@test "config says where each value comes from, and prints no key" {
+@test "config says where each value comes from, and prints no secret" {
     export HOLDFAST_CONFIG=$D/host.yaml
     printf 'store: https://localhost:1\nca: /etc/ca.pem\nkey: "-----BEGIN secret"\n' >"$D/host.yaml"
     echo 'proxy: http://me:secret@proxy:3128' >>"$D/host.yaml"

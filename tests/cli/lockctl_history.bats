@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl history: who held a key, since when, and how it ended.
+# Tests `lockctl history`: who held a key, since when, and how the hold ended.
 load lockctl
 
 setup() { lockctl_setup; }
@@ -9,14 +9,15 @@ teardown() { lockctl_teardown; }
 time='20[0-9-]+T[0-9:]+Z'
 now() { date -u +%FT%TZ; }
 
-# ended_between FROM TO: the oldest hold or wait of t/n/k did.
+# ended_between FROM TO: succeed if the oldest hold or wait of t/n/k ended between these
+# times.
 ended_between() {
     local ended
     ended=$(lockctl history t/n/k --json | grep -o '"ended":"[^"]*"' | head -n 1 | cut -d '"' -f 4)
     [[ -n $ended && ! $ended < $1 && ! $ended > $2 ]]
 }
 
-# The states of a key's holds and waits, oldest first: "released live".
+# Prints the states of a key's holds and waits, oldest first, as in "released live ".
 states() {
     lockctl history "$@" --json |
         grep -o '"state":"[^"]*"' | cut -d '"' -f 4 | tr '\n' ' '
@@ -134,7 +135,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl history t/n/k -n 2
     [ "${#lines[@]}" = 3 ]
     [[ ${lines[1]} == *two && ${lines[2]} == *three ]]
-    # One that began before that time, and was still held then, counts.
+    # --since includes a hold that began before that time and was still held then.
     run lockctl history t/n/k --since 3s
     [[ ${#lines[@]} = 4 && ${lines[1]} == *long && ${lines[2]} == *two ]]
     run lockctl history t/n/k --since 1h
@@ -143,7 +144,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     [ "${#lines[@]}" = 2 ]
 }
 
-@test "if there is nothing, it says how far back the store remembers" {
+@test "an empty history says how far back the store remembers" {
     lockrun --key t/n/k -- true
     run lockctl history t/n/other
     [ "$status" = 0 ]
@@ -160,7 +161,8 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl show t/n/k
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it' ]
     [[ ${lines[2]} =~ ^last\ held\ /[^\ ]*/true,\ started\ by\ $(id -un)\ on\ $(hostname)\ at\ $time\ \(pid\ [0-9]+\)\;\ ok,\ ran\ [0-9.]+s,\ waited\ [0-9.]+s$ ]]
-    # After the loss of this directory, revisions may jump.
+    # Revisions may jump after the directory of session files is lost. show must still find
+    # the last holder.
     ! is_embedded || rm -r "$D/store/db.run"
     lockrun --key t/n/other -- true
     run lockctl show t/n/k

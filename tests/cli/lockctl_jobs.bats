@@ -1,15 +1,15 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# How runs ended: lockctl jobs, history and show.
+# Tests how `lockctl jobs`, `history` and `show` report the outcome of runs.
 load lockctl
 
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
-# values NAME: all values of a JSON member on standard input, in one line.
+# values NAME: print all values of the JSON member NAME on standard input, in one line.
 values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' '; }
 
-@test "G60: history and show tell how each run ended" {
+@test "history and show tell how each run ended" {
     lockrun --key k -- true
     run lockrun --key k -c 'exit 137'
     run lockrun --key k -c 'kill -9 $$'
@@ -136,7 +136,7 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     [ "$(lockctl jobs --json | values refused)" = 1 ]
 }
 
-@test "G65: lists fit 80 columns, and times are local" {
+@test "lists fit 80 columns, and times are local" {
     key=jobs/a-name-that-is-as-long-as-the-path-of-a-command/fetch-mail
     run lockrun --key $key --max-run 1ms -- sleep 60
     holds a $key

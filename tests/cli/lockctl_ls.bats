@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl ls, and behaviour that all commands of lockctl share.
+# Tests `lockctl ls`, and the behaviour that all commands of lockctl share.
 load lockctl
 
 setup() { lockctl_setup; }
@@ -113,7 +113,7 @@ teardown() { lockctl_teardown; }
     [ "${output%$'\r'}" = "lockctl: no key that starts with t/n/ is held in $PLACE; other users have stores of their own" ]
     run script -qec 'lockctl ls --json' /dev/null
     [[ $output != *lockctl:* ]]
-    # One line is enough.
+    # If the store does not exist, ls prints only that, and not also "nothing is held".
     run script -qec "lockctl ls --store $D/none" /dev/null
     [ "${output%$'\r'}" = "lockctl: no store at $D/none: nothing has been locked there" ]
 }

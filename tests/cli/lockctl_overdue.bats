@@ -1,12 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The job that did not run: lockrun --expect-every, lockctl jobs --check, lockctl forget.
+# Tests how a job that did not run is detected: `lockrun --expect-every`, `lockctl jobs
+# --check` and `lockctl forget`.
 load lockctl
 
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
-# reports PATTERN: --check fails, and prints that.
+# reports PATTERN: `lockctl jobs --check` must exit with 1 and print PATTERN.
 reports() {
     run lockctl jobs --check
     echo "$output"
@@ -18,7 +19,7 @@ is_silent() {
     [[ $status == 0 && -z $output ]]
 }
 
-@test "J61: a job whose crontab line was removed is overdue, until it runs or is forgotten" {
+@test "a job whose crontab line was removed is overdue, until it runs or is forgotten" {
     run lockrun --key t/a -- false
     lockrun --key t/z --expect-every 1s -- true
     within 30 reports 't/z: overdue, no success for * (expected every 1s); it was never started'
@@ -26,7 +27,7 @@ is_silent() {
     [[ ${lines[1]} == 't/z  overdue '* && ${lines[2]} == 't/a  exit 1 '* ]]
     says '"overdue":true' lockctl jobs --json
     lockrun --key t/a -- true
-    # Somebody who only borrows the key is not the job.
+    # A run of the same key without --expect-every does not count as the expected job.
     lockrun --key t/z -- true
     reports 'had no --expect-every'
     says 'would forget t/z' lockctl forget --dry-run t/z
@@ -42,7 +43,7 @@ is_silent() {
     reports 't/z: its last run failed'
 }
 
-@test "J61: runs that are skipped behind a hung holder are overdue, and it is named" {
+@test "a job whose runs are skipped behind a hung holder is overdue, and the holder is named" {
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
     within 30 reports "k: overdue*skipped, because the lock was held by *(pid $started)"
@@ -53,7 +54,7 @@ is_silent() {
     within 30 reports 'k: overdue*still going on'
 }
 
-@test "a frozen job is overdue, and one whose command is missing" {
+@test "a job is overdue if its key is frozen or its command is missing" {
     lockctl freeze t/ --until 1h --why 'moving house'
     run lockrun --key t/cold --expect-every 1s -- true
     lockrun --key u/gone --expect-every 1s -- "$D/none" || :
@@ -79,7 +80,9 @@ is_silent() {
 }
 
 @test "forget does not hide that a run fails afterwards" {
-    # The sleep makes up for the time that the grant was on its way.
+    # The job sleeps for as long as has passed since lockrun was called. That makes up for
+    # the time that the grant needed to reach lockrun, so the recorded end is later than the
+    # forget.
     run lockrun --key t/k -- sh -c \
         'lockctl forget t/k; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
     [ "$status" = 3 ]
@@ -89,7 +92,8 @@ is_silent() {
 }
 
 @test "of shared runs, the one that ends last counts" {
-    # jobs waits for the trail, so that the ends get different times there.
+    # `lockctl jobs` waits for the trail, so that the two runs get different end times in
+    # it.
     run lockrun --key t/k --shared -- sh -c \
         'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/k --shared true
         lockctl jobs; sleep 0.05; exit 4'
@@ -157,7 +161,8 @@ is_silent() {
     began=$(date +%s%3N)
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
-    # The sleep makes up for the time that the grant was on its way.
+    # Sleep for as long as has passed since the start. That makes up for the time that the
+    # grant needed to reach lockrun, so the recorded end is later than the skipped run.
     sleep $(($(date +%s%3N) - began + 20))e-3
     ends a "$started"
     is_embedded || { kill_arbiter; through_arbiter; }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl queue: the waiters of a key, in order.
+# Tests `lockctl queue`, which lists the waiters of a key in order.
 load lockctl
 
 setup() { lockctl_setup; }

@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl release: ends one grant, which its token identifies (F17, F23).
+# Tests `lockctl release`, which ends the one grant that a token identifies.
 load lockctl
 
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
-@test "F17: an old token changes nothing, and the message names the current grant" {
+@test "an old token changes nothing, and the message names the current grant" {
     holds a t/n/k
     old=$(token_of t/n/k)
     ends a "$started"
@@ -78,7 +78,7 @@ teardown() { lockctl_teardown; }
             [[ $output == "lockctl: $D/store belongs to another user (owner 65534, "*'): run this command as that user, or '* ]]
         done
     done
-    # A look is harmless.
+    # A command that only reads works on the store of another user.
     run lockctl show t/n/k
     [ "$status" = 0 ]
 }
@@ -101,7 +101,7 @@ teardown() { lockctl_teardown; }
     holds a t/n/k -s
     leaves_unproved t/n/k -s
     run lockctl show t/n/k --json
-    # The token of the holder with pid $started.
+    # Extract the token of the holder whose pid is $started.
     token=${output%%"\"pid\":$started,"*}
     token=${token##*'"token":"'}
     token=${token%%'"'*}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl shell: prompt, completion and history.
+# Tests `lockctl shell`: its prompt, completion and history.
 load lockctl
 load terminal
 

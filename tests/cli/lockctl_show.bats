@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl show: who holds a key, who waits, and one sentence that explains why.
+# Tests `lockctl show`: who holds a key, who waits, and the sentence that explains its
+# state.
 load lockctl
 
 setup() { lockctl_setup; }
@@ -44,7 +45,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     echo >"$D/end"
 }
 
-@test "C23: an invalid key is refused, and its control characters do not reach the terminal" {
+@test "an invalid key is refused, and its control characters do not reach the terminal" {
     a_store
     long=$(printf 'x%.0s' {1..200})
     for key in 'a b' $'a\nb' $'a\eb' 'а/b/c' 'a/../b' 'a//b' 'a/' '' \
@@ -59,7 +60,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [ "${lines[0]}" = 'key       local/default/-rf' ]
 }
 
-@test "C34: show prints host, user, pid, program, note and start of the holder" {
+@test "show prints host, user, pid, program, note and start of the holder" {
     holds a t/n/k --note 'nightly work'
     run lockctl show t/n/k
     [ "$status" = 0 ]
@@ -103,7 +104,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [ "$(token_of t/n/k)" = "$(cat "$D/token")" ]
 }
 
-@test "F11: arguments of a command are not shown to anybody" {
+@test "arguments of a command are not shown to anybody" {
     mkfifo "$D/ready"
     starts a --key t/n/k -- sh -c 'echo >"$1"; exec sleep 300' x "$D/ready" \
         --password=hunter2
@@ -181,7 +182,7 @@ END
     read -r left <"$D/ready"
     token=$(token_of t/n/k)
     kills_both "$started"
-    # A zombie counts as gone, too.
+    # A lockrun that is a zombie also counts as gone.
     within 10 says ", but pid $started, which renewed its lease, is gone" why t/n/k
     # Wait until the shell has replaced itself with sleep.
     within 10 says "processes $left sleep" lockctl show t/n/k
@@ -210,8 +211,7 @@ END
     [ "${#lines[@]}" = 2 ]
     run lockctl show "$its"
     [[ $output != *'see also'* ]]
-    # A key is listed once, whoever waits for it; and one that is waited for is
-    # not held.
+    # A key is listed only once, even if it also has a waiter.
     waits b "$its"
     run lockctl show backup
     [ "${#lines[@]}" = 3 ]
@@ -251,7 +251,7 @@ END
     [ "${lines[0]}" = "key       $key" ] || { echo "$output"; false; }
     run lockctl show "$D/script"
     [[ ${lines[1]} == *"but $key is held" ]] || { echo "$output"; false; }
-    # With two such lines it cannot tell which one is meant.
+    # With two jobs of the same interpreter, show cannot tell which key is meant.
     mkdir "$D/2"
     mkfifo "$D/2/up" "$D/2/end"
     lockrun -- /bin/bash "$D/script" "$D/2" 3>&- &
@@ -263,7 +263,7 @@ END
     wait
 }
 
-@test "G30: a holder that /proc hides is not called gone" {
+@test "a holder that /proc hides is not called gone" {
     [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     holds a t/n/k

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl top: a list that updates itself on the terminal, and plain text.
+# Tests `lockctl top`, both as a live list on a terminal and as plain text.
 load lockctl
 load terminal
 
@@ -21,7 +21,8 @@ top_in_shell() {
     shows 'q quit'
 }
 
-# The shell is back, and the terminal has its old settings, cursor and line wrapping.
+# Checks that the shell is back, and that the terminal has its old settings, cursor and line
+# wrapping.
 restored() {
     shows_not 'q quit'
     types "stty -a >$D/after; echo 'back'again" Enter

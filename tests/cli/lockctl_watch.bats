@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl watch: one line for each change, with its cause.
+# Tests `lockctl watch`, which prints one line for each change, with its cause.
 load lockctl
 
 setup() { lockctl_setup; }
@@ -19,7 +19,7 @@ watches() {
     fi
 }
 
-# The events in the output of --json, in order: "granted released".
+# Prints the events in the output of --json, in order, as in "granted released ".
 changes() { sed -n 's/.*"change":"\([^"]*\)".*/\1/p' "$D/seen" | tr '\n' ' '; }
 changes_are() { [ "$(changes)" = "watching $* " ]; }
 

@@ -51,7 +51,7 @@ none_runs() { [ -z "$(running "$1")" ]; }
 children_of() { cat "/proc/$1"/task/*/children 2>/dev/null; }
 is_free() { lockrun -n --key t/n/k --skip -- touch "$D/was_free" && [ -e "$D/was_free" ]; }
 
-# Check the file system, not lockrun's messages: the cgroup of the job is removed.
+# Checks in the file system, not in lockrun's messages, that the job's cgroup was removed.
 no_cgroup_is_left() {
     local session=$1 place
     for place in /sys/fs/cgroup /sys/fs/cgroup/unified; do

@@ -1,12 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# When the lock is taken: waiting, exit statuses, and the line about the holder.
+# Tests lockrun when the lock is taken: waiting, exit statuses, and the message about the
+# holder.
 load lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-@test "C34: one line names program, pid, user, host, start, note, and a command for details" {
+@test "one line names program, pid, user, host, start, note, and a command for details" {
     holds a t/n/k --note 'nightly work'
     runs "${L[@]}" -n -- touch ran
     [ "$status" = 75 ]
@@ -26,7 +27,7 @@ teardown() { lockrun_teardown; }
     runs "${L[@]}" -n --on-busy 'echo $LOCK_HOLDER_SINCE >told' -- true
     within 30 grep -q 'Z$' told
     [[ $output == *" since $(date -d "$(cat told)" +%FT%T)-03:30 ("* ]]
-    mkfifo zone # opening it would block
+    mkfifo zone # opening this as a time zone file would block
     TZ=:$D/zone timeout -s KILL 60 lockrun --key t/n/free -- true
 }
 
@@ -53,7 +54,7 @@ teardown() { lockrun_teardown; }
     ends a "$started"
 }
 
-@test "F11: arguments of the holder's command are not shown, except the script of a shell" {
+@test "arguments of the holder's command are not shown, except the script of a shell" {
     mkfifo ready end
     printf 'echo >ready\nread -r x <end\n' >work.sh
     begins -- sh work.sh --password=hunter2
@@ -85,7 +86,7 @@ teardown() { lockrun_teardown; }
     ended "$started"
 }
 
-@test "F06: busy gives 75 with -n, 0 and no output with --skip, or the status of -E; the job never runs" {
+@test "busy gives 75 with -n, 0 and no output with --skip, or the status of -E; the job never runs" {
     holds a t/n/k
     for row in '75 1 -n' '0 0 -n --skip' '0 1 -n -E 0' '99 1 -n -E 99' \
         '0 0 -w 0.2 --skip' '75 1 -w 0.2' '99 1 -w 0.2 -E 99' '75 1'; do
@@ -104,7 +105,7 @@ teardown() { lockrun_teardown; }
     done
 }
 
-@test "C07: a wait that times out gives 75, and not before its time" {
+@test "a wait that times out gives 75, and not before its time" {
     holds a t/n/k
     before=$EPOCHREALTIME
     runs "${L[@]}" -w 1 -- touch ran
@@ -157,7 +158,7 @@ teardown() { lockrun_teardown; }
     begins --watch -- touch ran
     watcher=$started
     within 10 grep -q 'waiting: t/n/k is held by .* note "first"' err
-    # It checks every second, but prints nothing as long as nothing changes.
+    # --watch checks every second, but prints nothing while the holder stays the same.
     sleep 2.2
     [ "$(wc -l <err)" = 1 ]
     ends a "$first"
@@ -185,14 +186,14 @@ teardown() { lockrun_teardown; }
     [ -e ran ]
 }
 
-@test "G22: after a skipped run, -E keeps what follows && from running" {
+@test "after a skipped run, -E keeps what follows && from running" {
     holds a t/n/k
     for words in '--skip -E 3' '-E 3 --skip'; do
         runs "${L[@]}" -n $words -- touch ran
         [ "$status" = 3 ]
         [ -z "$output" ]
     done
-    # As the manual translates `flock -n F prune && create`.
+    # Use the manual's translation of `flock -n F prune && create`.
     line=$(sed -n 's/^\.It flock -n F cmd Ta lockrun \(.*\) --key=NAME -- cmd$/\1/p' \
         "$HF_SRC/man/lockrun.1.in")
     [ -n "$line" ]
@@ -218,7 +219,8 @@ teardown() { lockrun_teardown; }
     runs "${L[@]}" -w 0.3 -- true
     [ "$status" = 75 ]
     [[ $output == *'(number 2 in line)'* ]]
-    # Without a wait there is no place.
+    # A run that does not wait has no place in the queue, so it reports only the number of
+    # waiters.
     runs "${L[@]}" -n -- true
     [ "$status" = 75 ]
     [[ $output == *'; 1 waiting;'* ]]
@@ -227,7 +229,7 @@ teardown() { lockrun_teardown; }
     [[ $output == *'; 1 waiting;'* ]]
 }
 
-@test "F14: a holder in another pid namespace is reported as such" {
+@test "a holder in another pid namespace is reported as such" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     mkdir ns
     mkfifo ready end

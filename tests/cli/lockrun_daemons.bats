@@ -1,11 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A daemon that the job has started does not keep the lock. Any other leftover process does.
+# Tests that a daemon which the job has started does not keep the lock, and that any other
+# leftover process does.
 load lockrun
 
 setup() {
     lockrun_setup
-    # leave WHAT...: leaves a process behind that has done these things, and exits with 3.
+    # ./leave WHAT...: exits with 3 and leaves a process behind, which has given up each
+    # WHAT (session, descriptors, output) as a daemon does.
     cat >leave <<'END'
 #!/usr/bin/env python3
 import os, sys, time
@@ -59,7 +61,7 @@ leaves_a_daemon() {
         stop_leftover
     done
 }
-@test "a daemon goes on running, and the key is free without a word" {
+@test "a daemon goes on running, and the key is free without a message" {
     with_and_without leaves_a_daemon
 }
 
@@ -120,7 +122,8 @@ leaves_a_daemon() {
     cd repository
     git config gc.autoPackLimit 1
     for n in 1 2; do git hash-object -w --stdin <<<$n | git pack-objects -q .git/objects/pack/pack; done
-    # This command runs in the background part, and holds it up.
+    # git gc runs `git repack` after it has gone into the background. This wrapper makes
+    # that wait.
     mkdir "$D/git-core"
     ln -s "$(git --exec-path)"/* "$D/git-core"
     rm "$D/git-core/git"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What the job inherits: environment, descriptors, standard streams and signal
-# dispositions. Everything that the caller passed on, plus what belongs to the lease.
+# Tests what the job inherits: environment, descriptors, standard streams and signal
+# dispositions. It must get everything that the caller passed on, plus what belongs to the
+# lease.
 load lockrun
 load ../lib/recipe
 
@@ -19,7 +20,7 @@ teardown() { lockrun_teardown; }
     [[ $LOCK_STATE == /* && $LOCK_STORE == "$PLACE" ]]
 }
 
-@test "C04: each LOCK_* variable occurs once, with the new value" {
+@test "each LOCK_* variable occurs once, with the new value" {
     LOCK_TOKEN=1 LOCK_KEY=x LOCK_STATE=/x LOCK_EPOCH=9 LOCK_OTHER=mine \
         "${L[@]}" -- env >env
     for name in TOKEN KEY CLASS SESSION EPOCH REVISION STATE STORE; do
@@ -36,7 +37,7 @@ teardown() { lockrun_teardown; }
     [ "$b" -gt "$a" ]
 }
 
-@test "F08: the rest of the environment is unchanged, even bytes that are not text" {
+@test "the rest of the environment is unchanged, even bytes that are not text" {
     env -i A=1 LOCKFILE=x HOLDFAST_STORE="$HOLDFAST_STORE" HOLDFAST_TEST=1 LC_ALL=C \
         $'B=\303\274' "BAD=$(printf '\377')" EMPTY= "PATH=$PATH" sh -c '
         env -0 | sort -z >a
@@ -47,7 +48,7 @@ teardown() { lockrun_teardown; }
     [ "$(tr '\0' '\n' <b | grep -ac '^LOCK_[A-Z]*=')" = 8 ]
 }
 
-@test "F08: environment entries without a name or without = do no harm" {
+@test "environment entries without a name or without = do no harm" {
     cat >odd.c <<'END'
 #include <unistd.h>
 int main(int count, char **words)
@@ -67,7 +68,7 @@ END
     ! grep -qx LOCK_TOKEN=7 env
 }
 
-@test "F10: sudo removes the variables of the lease, and the command in the manual keeps them" {
+@test "sudo removes the variables of the lease, and the command in the manual keeps them" {
     [ "$(id -u)" = 0 ] || skip 'only root may call sudo here'
     command -v sudo >/dev/null || skip 'no sudo here'
     held=$(command -v lockfence)
@@ -81,7 +82,7 @@ END
     "${L[@]}" -- $line -n "$held" held
 }
 
-@test "C12: works without HOME, terminal or PATH, and in the root directory" {
+@test "lockrun works without HOME, terminal or PATH, and in the root directory" {
     command=$(command -v lockrun)
     cd /
     run env -i HOLDFAST_STORE="$HOLDFAST_STORE" "$command" --class=batch -- true
@@ -95,7 +96,7 @@ END
     [ "$status" = 0 ]
 }
 
-@test "C03: the job reads standard input" {
+@test "the job reads standard input" {
     [ "$(printf hi | "${L[@]}" -- cat)" = hi ]
     printf 'one\ntwo\n' >lines
     { "${L[@]}" -- sh -c 'read -r x; echo $x'; cat; } <lines >out || true
@@ -109,7 +110,7 @@ open_in() {
 }
 
 # bats test_tags=embedded:files
-@test "C33: the job inherits the caller's descriptors, and with high numbers the session file and the marker" {
+@test "the job inherits the caller's descriptors, and with high numbers the session file and the marker" {
     open_in plain env
     open_in held "${L[@]}" --
     extra=$(comm -13 plain held | head -n 1)
@@ -120,7 +121,7 @@ open_in() {
     [ "$(head -n 1 names)" = "$(tail -n 1 names)" ]
 }
 
-@test "F02: the caller's descriptors reach the job with the same numbers" {
+@test "the caller's descriptors reach the job with the same numbers" {
     [ "$("${L[@]}" -- cat <(echo one) <(echo two))" = $'one\ntwo' ]
     exec 7>seven
     "${L[@]}" -- sh -c 'echo x >&7'
@@ -128,7 +129,7 @@ open_in() {
     [ "$(cat seven)" = x ]
 }
 
-@test "F02: a make below lockrun can use make's jobserver" {
+@test "a make below lockrun can use make's jobserver" {
     command -v make >/dev/null || skip 'no make here'
     mkfifo both
     # a and b wait for each other, so make only finishes if it runs both in parallel.
@@ -145,7 +146,7 @@ END
     [[ $output != *'jobserver unavailable'* ]]
 }
 
-@test "F02: a job that closes all inherited descriptors still keeps the key" {
+@test "a job that closes all inherited descriptors still keeps the key" {
     mkfifo ready end
     begins -- bash -c 'exec 3>/dev/null 4>/dev/null 9>/dev/null; for f in /proc/self/fd/*; do f=${f##*/}; [ "$f" -le 2 ] || eval "exec $f>&-"; done; echo >ready; read -r x <end'
     read -r _ <ready
@@ -177,7 +178,7 @@ END
 # The signal dispositions and the signal mask of a program, as the kernel reports them.
 signals_of() { "$@" grep -E '^Sig(Ign|Blk|Cgt)' /proc/self/status; }
 
-@test "F50: the job inherits the signal dispositions and the mask of lockrun" {
+@test "the job inherits the signal dispositions and the mask of lockrun" {
     [ "$(signals_of "${L[@]}" --)" = "$(signals_of env)" ]
     for ignored in HUP 'PIPE USR1' CHLD 'INT QUIT TERM'; do
         [ "$(trap '' $ignored; signals_of "${L[@]}" --)" = "$(trap '' $ignored; signals_of env)" ]

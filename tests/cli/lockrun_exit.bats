@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Exit statuses: that of the command is passed on, and a command that cannot run has
-# its own. In both cases the key is free immediately.
+# Tests lockrun's exit statuses: that of the command is passed on, and a command that cannot
+# be run has a status of its own. In both cases the key is free immediately.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -20,7 +20,7 @@ exits() {
     [ "$status" = 0 ]
 }
 
-@test "C05: the exit status of the command is passed on unchanged" {
+@test "the exit status of the command is passed on unchanged" {
     for code in 0 1 2 63 64 69 75 77 79 124 126 127 128 200 255; do
         runs "${L[@]}" -- sh -c "exit $code"
         [ "$status" = "$code" ]
@@ -28,14 +28,14 @@ exits() {
     done
 }
 
-@test "C05: death by signal n gives 128+n" {
+@test "death by signal n gives 128+n" {
     for number in 1 2 3 6 9 10 12 13 14 15 31 34 64; do
         run "${L[@]}" -- sh -c "ulimit -c 0; kill -$number \$\$"
         [ "$status" = $((128 + number)) ] || { echo "$number: $status"; false; }
     done
 }
 
-@test "C25: a command that does not exist gives 127, as in sh" {
+@test "a command that does not exist gives 127, as in sh" {
     for name in none-such-here ./none none/such "$D/none" ''; do
         exits 127 "$name" -- "$name"
         status=0
@@ -45,7 +45,7 @@ exits() {
     exits 127 'Not a directory' -- /etc/passwd/x
 }
 
-@test "C25: a file that is not executable and a directory give 126, as with env" {
+@test "a file that is not executable and a directory give 126, as with env" {
     touch plain
     mkdir folder
     [ "$(id -u)" = 0 ] || chmod 644 plain
@@ -62,7 +62,7 @@ exits() {
     [[ $output == 'lockrun: '*'Permission denied' ]]
 }
 
-@test "C25: a file without #! runs in /bin/sh, with its arguments" {
+@test "a file without #! runs in /bin/sh, with its arguments" {
     printf 'echo "$# $1 $2"; exit 3\n' >script
     chmod +x script
     run "${L[@]}" -- ./script 'a b' c
@@ -73,7 +73,7 @@ exits() {
     [ "$output" = '2 a b c' ]
 }
 
-@test "C25: a missing interpreter is reported, also if the cause is a carriage return" {
+@test "a missing interpreter is reported, also if the cause is a carriage return" {
     printf '#!/none/such -x\n' >script
     printf '#!/bin/sh\r\necho hi\r\n' >crlf
     chmod +x script crlf
@@ -84,7 +84,7 @@ exits() {
     [ "$status" = 127 ]
 }
 
-@test "C25: if the first match in PATH cannot run, the next one does" {
+@test "if the first match in PATH cannot run, the next one does" {
     mkdir a b
     printf '#!/bin/sh\necho b\n' >b/tool
     touch a/tool
@@ -104,7 +104,7 @@ exits() {
     ends a "$started"
 }
 
-@test "F11: too many arguments give 126, and the message says how much lockrun added" {
+@test "too many arguments give 126, and the message says how much lockrun added" {
     command -v python3 >/dev/null || skip 'no python3 here'
     # Find the limit at which lockrun still starts but the job does not.
     cat >many.py <<'END'
@@ -139,7 +139,7 @@ END
     [ "$status" = 0 ]
 }
 
-@test "C08: a store that cannot be used gives 69 or 77, never 75, and the message has its path" {
+@test "a store that cannot be used gives 69 or 77, never 75, and the message has its path" {
     mkdir "$D/file.d"
     touch "$D/plain"
     for place in "$D/none/such/db" "$D/plain/db" "$D/file.d"; do
@@ -187,7 +187,7 @@ END
     [ "$output" = 'lockrun: ./job: its absolute path is longer than 4095 bytes' ]
 }
 
-@test "G28: if pidfd_open is refused, the message names the call and the kernel that has it" {
+@test "if pidfd_open is refused, the message names the call and the kernel that has it" {
     command -v strace >/dev/null || skip 'needs strace'
     runs strace -f -qq -o trace -e trace=pidfd_open -e inject=pidfd_open:error=EPERM \
         lockrun --key t/n/k -- touch ran
@@ -198,7 +198,7 @@ END
 }
 
 # bats test_tags=embedded:files
-@test "G29: where /proc shows only processes, the message names the path and the setting" {
+@test "where /proc shows only processes, the message names the path and the setting" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     runs unshare --mount sh -c 'mount -t proc -o subset=pid proc /proc && exec "$@"' sh "${L[@]}" -- touch ran

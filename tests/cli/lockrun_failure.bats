@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Being told when something is wrong: --on-failure, --output-on-failure and --log.
+# Tests the options that report failures: --on-failure, --output-on-failure and --log.
 load lockctl
 
 setup() {
@@ -12,7 +12,7 @@ teardown() { lockctl_teardown; }
 
 hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told'
 
-@test "G62: --on-failure runs for each kind of failure, and for nothing else" {
+@test "--on-failure runs for each kind of failure, and for nothing else" {
     lockrun "$hook" --key t/k -- true
     holds a t/held
     run lockrun "$hook" --key t/held -- true
@@ -31,7 +31,7 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     [ "$output" = free ]
 }
 
-@test "G62: --output-on-failure prints both streams in order, only after a failure" {
+@test "--output-on-failure prints both streams in order, only after a failure" {
     run lockrun --output-on-failure -c 'echo a; echo b >&2'
     [ "$status:$output" = 0: ]
     run lockrun --output-on-failure -c 'echo a; echo b >/dev/stderr; echo c; exit 3'
@@ -80,13 +80,14 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     within 30 test -e wrote
 }
 
-@test "G62: holdfast.yaml sets them for all jobs, and options override it" {
+@test "holdfast.yaml sets these options for all jobs, and options override it" {
     printf 'on_failure: echo hook; lockrun false; true\noutput_on_failure: true\n' >holdfast.yaml
     [ "$(lockrun false 2>&1 | grep -v 'printed nothing')" = hook ]
     [ -z "$(lockrun --on-failure= false 2>&1 | grep -v 'printed nothing')" ]
     [ -z "$(lockrun echo a 2>&1)" ]
     [ "$(lockrun --output-always echo a 2>&1)" = a ]
-    # Data and logs are not swallowed.
+    # Output that the caller redirects is data or a log, so the setting does not hold it
+    # back.
     [ "$(lockrun echo a)" = a ]
     lockrun echo a >log 2>&1
     [ -s log ]
@@ -96,7 +97,7 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     [[ $status = 0 && $output == *'holdfast.yaml:1:6: log must be one of'* ]]
 }
 
-@test "G62: --log writes one entry for a refused or failed run" {
+@test "--log writes one entry for a refused or failed run" {
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     holds a t/held --note $'x\nPRIORITY=0'
     echo 'log: journal' >holdfast.yaml

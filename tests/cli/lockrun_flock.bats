@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Options that flock(1) has too mean the same in lockrun: each test runs both.
+# Tests that the options which lockrun shares with flock(1) mean the same in both. Each test
+# runs both tools.
 load lockrun
 load ../lib/recipe
 
@@ -16,7 +17,8 @@ END
 }
 teardown() { lockrun_teardown; }
 
-# held MODE: jobs hold t/n/k and the file `lock`, until let_go.
+# held MODE: start a lockrun that holds t/n/k and a flock that holds the file `lock`, until
+# let_go is called.
 held() {
     holds a t/n/k --class both "$1"
     mkfifo b.ready b.end
@@ -57,7 +59,7 @@ both() {
     cmp out.flock out.lockrun
 }
 
-@test "G34: -n --nb --nonblock --nonblocking: do not wait; -E sets the exit status" {
+@test "-n --nb --nonblock --nonblocking: do not wait; -E sets the exit status" {
     both 0 -n -- echo free
     held -x
     for letter in -n --nb --nonblock --nonblocking; do
@@ -211,7 +213,8 @@ status_of() {
     within 10 says 75 bash -c 'flock -n -E 75 lock true; echo $?'
     while IFS=$'\t' read -r theirs mine; do
         status_of "$theirs" 4 >wanted
-        # It waits, or exits because the lock is taken.
+        # The flock line either waits until the timeout (124), or exits with 1 because the
+        # lock is taken.
         grep -qxE '(1|124) ' wanted
         status_of "$mine" 4 | cmp - wanted || { echo "$mine"; false; }
     done < <(section | sed -n 's/^\.It \(flock .*\) Ta \(.*\)/\1\t\2/p')
@@ -279,7 +282,7 @@ status_of() {
     within 20 test -s late
     [ "$(cat late)" = 1 ] || { cat late late.out; false; }
     ends b "$started"
-    # Under its own lock it joins that.
+    # If the script already runs under its own lock, it joins that lock.
     run lockrun --key name -- ./script
     [ "$status $output" = '3 local/default/name 0:' ]
     # Under another lock the script takes its own.

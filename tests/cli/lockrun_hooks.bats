@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# --on-busy, --on-doubt and --on-lost: shell lines that lockrun runs on an event.
+# Tests --on-busy, --on-doubt and --on-lost: shell lines that lockrun runs when an event
+# occurs.
 load lockrun
 
 setup() {
@@ -24,7 +25,7 @@ runs_on() {
 }
 value() { sed -n "s/^$2=//p" "$1"; }
 
-@test "F06: --on-busy gets the holder, with or without --skip and -E" {
+@test "--on-busy gets the holder, with or without --skip and -E" {
     holds a t/n/k --note 'nightly work'
     runs "${L[@]}" -n --on-busy 'sh tells busy' -- touch ran
     [ "$status" = 75 ]
@@ -134,7 +135,7 @@ value() { sed -n "s/^$2=//p" "$1"; }
     [ -n "$(value doubt LOCK_REASON)" ]
     ! grep -q '^LOCK_STATUS=' doubt || false
     within 10 grep -q '^state held' "$(cat state)"
-    # It runs again the next time that renewals fail.
+    # The line runs again the next time that renewals fail.
     rm doubt
     break_store
     appears doubt
@@ -150,7 +151,8 @@ value() { sed -n "s/^$2=//p" "$1"; }
     flock --no-fork "$D/store/db" sleep 300 3>&- &
     pids+=("$!")
     echo "$!" >stray
-    # A renewal needs the lock only if there is something to repair.
+    # A renewal needs the store's file lock only if there is something to repair, so delete
+    # the mark file.
     while flock -n "$D/store/db" true; do sleep 0.02; done
     rm "$D/store/db.mark"
     appears doubt
@@ -228,7 +230,7 @@ END
     mend_store
 }
 
-@test "F25: --on-lost also runs when --max-run has stopped the job" {
+@test "--on-lost also runs when --max-run has stopped the job" {
     runs "${L[@]}" --max-run 500ms --grace 200ms --on-lost 'sh tells lost' -- sleep 300
     [ "$status" = 124 ]
     [ "$(value lost LOCK_STATUS)" = 124 ]

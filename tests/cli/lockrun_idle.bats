@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Waiting costs no CPU time: neither lockrun nor its guardian may poll busily,
-# whatever they wait for.
+# Tests that waiting costs no CPU time: neither lockrun nor its guardian may poll in a busy
+# loop, whatever they wait for.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -15,7 +15,8 @@ ticks_of() {
     echo $((${12} + ${13}))
 }
 
-# sleeps: lockrun $started and its guardian use less than a tenth of the CPU time.
+# sleeps: check that the lockrun $started and its guardian each use less than a tenth of a
+# processor.
 sleeps() {
     local both=("$started") pid before=() at=0
     for pid in $(children_of "$started"); do
@@ -48,7 +49,7 @@ job_runs() {
     kill "$started"
     ended "$started"
 }
-@test "while a job runs" { with_and_without job_runs; }
+@test "lockrun uses no CPU while a job runs" { with_and_without job_runs; }
 
 leftovers_run() {
     works -- sh -c 'setsid sh -c "echo \$\$ >up; exec sleep 300" & while [ ! -s up ]; do sleep 0.01; done'
@@ -57,7 +58,7 @@ leftovers_run() {
     kill "$(cat up)"
     ended "$started"
 }
-@test "while it waits for leftover processes" { with_and_without leftovers_run; }
+@test "lockrun uses no CPU while it waits for leftover processes" { with_and_without leftovers_run; }
 
 deaf_job() {
     works -- sh -c 'trap "" TERM; echo >up; exec sleep 300'
@@ -66,7 +67,7 @@ deaf_job() {
     kill -9 "$started"
     ended "$started"
 }
-@test "while a job ignores SIGTERM" { with_and_without deaf_job; }
+@test "lockrun uses no CPU while a job ignores SIGTERM" { with_and_without deaf_job; }
 
 its_guardian() {
     works --grace 10s -- sh -c 'trap "" TERM; echo $$ >up; exec sleep 300'
@@ -78,11 +79,11 @@ its_guardian() {
     kill -9 "$(cat up)"
     within 10 gone "$guardian"
 }
-@test "while the guardian of a killed lockrun waits for the grace period" {
+@test "the guardian of a killed lockrun uses no CPU while it waits for the grace period" {
     with_and_without its_guardian
 }
 
-@test "while it waits in the queue, with or without --watch" {
+@test "lockrun uses no CPU while it waits in the queue, with or without --watch" {
     holds h t/n/k
     starts a --key t/n/k -w 60 -- true
     within 10 says '"waiting":1,' lockctl show t/n/k --json
@@ -104,9 +105,9 @@ stopped_job() {
     kill "$started"
     ended "$started"
 }
-@test "while the job is stopped" { with_and_without stopped_job; }
+@test "lockrun uses no CPU while the job is stopped" { with_and_without stopped_job; }
 
-@test "while it waits for an --on-busy line" {
+@test "lockrun uses no CPU while it waits for an --on-busy line" {
     holds h t/n/k
     works -n --on-busy 'echo >up; sleep 20' -- true
     sleeps
@@ -114,7 +115,7 @@ stopped_job() {
     echo >"$D/h.end"
 }
 
-@test "while it cannot renew the lease because the store is missing" {
+@test "lockrun uses no CPU while it cannot renew the lease because the store is missing" {
     works --ttl 30s -- sh -c 'echo >up; exec sleep 300'
     break_store
     sleep 11
@@ -123,7 +124,7 @@ stopped_job() {
     kill "$started"
 }
 
-@test "while it waits because of --jitter" {
+@test "lockrun uses no CPU while it waits because of --jitter" {
     starts a --key t/n/k --jitter 24h -- true
     sleep 0.3
     sleeps

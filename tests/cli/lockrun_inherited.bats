@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What a caller passes to the command through descriptors, and through variables that
-# name a process: sockets of a service manager, make's jobserver. lockrun must not get
-# in the way, and its guardian must not keep any of it open.
+# Tests what a caller passes to the command through descriptors and through variables that
+# name a process, such as the sockets of a service manager and make's jobserver. lockrun
+# must pass these on, and its guardian must not keep any of them open.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -56,7 +56,7 @@ END
     pids+=("$started")
 }
 
-@test "C33: the command can use sockets and a watchdog that were passed to lockrun" {
+@test "the command can use sockets and a watchdog that were passed to lockrun" {
     takes_sockets
     manager lockrun --key t/n/k -- python3 service.py
     appears up
@@ -67,7 +67,7 @@ END
     [ ! -s err ]
 }
 
-@test "C33: the same with systemd-socket-activate" {
+@test "the command can use a socket from systemd-socket-activate" {
     takes_sockets
     command -v systemd-socket-activate >/dev/null || skip 'no systemd-socket-activate here'
     # systemd-socket-activate needs an absolute path.
@@ -85,7 +85,7 @@ END
     [ "$status" = 0 ] || { cat err; false; }
 }
 
-@test "C33: the guardian keeps no socket of the caller open, and none is open after the job" {
+@test "the guardian keeps no socket of the caller open, and none is open after the job" {
     takes_sockets
     manager lockrun --key t/n/k -- python3 service.py
     appears up
@@ -99,7 +99,7 @@ END
     grep -q ConnectionRefused refused
 }
 
-@test "C33: LISTEN_PID and WATCHDOG_PID are also right for a script without #!" {
+@test "LISTEN_PID and WATCHDOG_PID are also right for a script without #!" {
     printf 'echo "$LISTEN_PID $WATCHDOG_PID $$"\n' >script
     chmod +x script
     read -r listen watchdog own <<<"$(sh -c 'LISTEN_PID=$$ WATCHDOG_PID=$$ exec lockrun --key t/n/k -- ./script')"
@@ -107,7 +107,7 @@ END
     [ "$watchdog" = "$own" ]
 }
 
-@test "C33: variables that name another process are not changed" {
+@test "variables that name another process are not changed" {
     for pid in 1 "$$" 0 '' 99999999999 "x$$"; do
         [ "$(LISTEN_PID=$pid LISTEN_PIDFDID=5 WATCHDOG_PID=$pid "${L[@]}" -- \
             sh -c 'echo "$LISTEN_PID $LISTEN_PIDFDID $WATCHDOG_PID"')" = "$pid 5 $pid" ]
@@ -117,7 +117,7 @@ END
 }
 
 # bats test_tags=embedded:files
-@test "F02: descriptors with numbers as high as that of the session file keep them" {
+@test "descriptors with numbers as high as that of the session file keep them" {
     ulimit -n 1024
     exec 700>a 701>b 1000>c
     "${L[@]}" -- bash -c 'echo 700 >&700; echo 701 >&701; echo 1000 >&1000; readlink "/proc/$$/fd/"*; :' >links
@@ -126,7 +126,7 @@ END
     [ "$(grep -c "^$D/store/" links)" = 1 ]
 }
 
-@test "F02: makes below lockrun share one jobserver: two jobs run in parallel, never three" {
+@test "makes below lockrun share one jobserver: two jobs run in parallel, never three" {
     command -v make >/dev/null || skip 'no make here'
     # one.1 and two.1 wait for each other, which proves that two run in parallel.
     mkfifo meeting
@@ -149,7 +149,7 @@ END
 }
 
 # bats test_tags=embedded:files
-@test "F02: the descriptors in MAKEFLAGS are open and have the same numbers" {
+@test "the descriptors in MAKEFLAGS are open and have the same numbers" {
     command -v make >/dev/null || skip 'no make here'
     cat >Makefile <<'END'
 all:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# --json: one JSON object per event and line, on standard error or another descriptor.
+# Tests `lockrun --json`, which prints one JSON object per event and line, on standard error
+# or another descriptor.
 load lockrun
 
 setup() {
@@ -54,7 +55,7 @@ runs_on() {
     [[ $(of ended time) =~ ^\"20[0-9-]{8}T[0-9:]{8}\.[0-9]{3}Z\"$ ]]
 }
 
-@test "C05, F06: the cause tells a job's exit status 75 from a taken lock" {
+@test "the cause tells a job's exit status 75 from a taken lock" {
     runs "${L[@]}" --json -- sh -c 'exit 75'
     [ "$status" = 75 ]
     [[ ${lines[-1]} == *'"status":75,"cause":"command","job_status":75}' ]]
@@ -85,7 +86,7 @@ runs_on() {
     [[ $output == *'"event":"stopping"'*'"kill_in_ms":100}'* ]]
 }
 
-@test "C34: the holder has the same members as in lockctl show --json" {
+@test "the holder has the same members as in lockctl show --json" {
     holds a t/n/k --note $'a "quoted"\n\xff note'
     status=0
     "${L[@]}" --json -n -- true 2>err || status=$?
@@ -227,7 +228,7 @@ END
     [ "$(events err)" = 'granted started command_ended leftovers released ended' ]
 }
 
-@test "C11: a reader that is stopped or gone does not block lockrun, and lost events are counted" {
+@test "a reader that is stopped or gone does not block lockrun, and lost events are counted" {
     mkfifo pipe
     exec 8<>pipe
     # Fill the pipe so that writers would block. The first events are then lost, because
@@ -242,7 +243,7 @@ END
     read -t 5 -ru 8 line
     [[ $line == *'"event":"released","key":"t/n/k"}' ]]
     exec 8>&-
-    # Without any reader:
+    # lockrun must also survive if the pipe has no reader at all.
     status=0
     "${L[@]}" --json -- sh -c 'exit 3' 2> >(exec true) || status=$?
     [ "$status" = 3 ]

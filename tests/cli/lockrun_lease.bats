@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun renews the lease for as long as the job runs. If it cannot, the job is gone
-# before anybody else can get the key.
+# Tests that lockrun renews the lease for as long as the job runs. If it cannot, the job
+# must be gone before anybody else can get the key.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -20,7 +20,7 @@ runs_on() {
     file=$(cat state)
 }
 
-@test "F18: the lease is renewed for as long as the job runs" {
+@test "the lease is renewed for as long as the job runs" {
     runs_on --ttl 12s
     first=$(deadline_ms "$file")
     within 20 moved "$file" "$first"
@@ -91,7 +91,7 @@ END
     [ ! -s err ]
 }
 
-@test "the next one gets the key only when the job is gone" {
+@test "the next job gets the key only when the job is gone" {
     cat >job <<'END'
 trap '' TERM
 echo "$LOCK_STATE" >state.new; mv state.new state
@@ -122,7 +122,7 @@ END
     mend_store
 }
 
-@test "F19: the TTL of a waiter does not shorten that of the holder" {
+@test "the TTL of a waiter does not shorten that of the holder" {
     runs_on --ttl 60s
     kill -STOP "$started"
     runs "${L[@]}" --ttl 5s -w 7 -- touch ran
@@ -142,7 +142,7 @@ tree_of() {
 }
 
 # bats test_tags=embedded:late
-@test "F28: everything was stopped beyond the TTL, but nobody took the key: the job continues" {
+@test "a job that was stopped beyond its TTL continues if nobody has taken the key" {
     runs_on --ttl 5s
     exec 8<"$file"
     told=$(deadline_ms /proc/self/fd/8)
@@ -157,7 +157,7 @@ tree_of() {
     [ "$status" = 3 ]
 }
 
-@test "F28: if the key was taken meanwhile, the job is killed immediately and lockrun exits with 79" {
+@test "if the key was taken meanwhile, the job is killed immediately and lockrun exits with 79" {
     cat >job <<'END'
 echo "$LOCK_STATE" >state.new; mv state.new state
 while :; do echo one >>order; sleep 0.02; done
@@ -175,7 +175,7 @@ END
     [ "$(sed -n '/two/,$p' order | grep -c one)" -le 5 ]
 }
 
-@test "C19: if only lockrun is stopped, the job is dead by the deadline" {
+@test "if only lockrun is stopped, the job is dead by the deadline" {
     cat >job <<'END'
 echo $$ >pid
 echo "$LOCK_STATE" >state.new; mv state.new state
@@ -197,7 +197,7 @@ END
     [ "$status" = 79 ]
 }
 
-@test "C11: a reader that is stopped or gone prevents no renewal, and does not kill lockrun" {
+@test "a reader that is stopped or gone prevents no renewal, and does not kill lockrun" {
     mkfifo pipe
     begins_into() {
         env --default-signal=INT,QUIT lockrun --key t/n/k --verbose --ttl 12s -- \
@@ -235,7 +235,7 @@ END
     kill -9 "$started" "$job"
     within 10 gone "$job"
     within 10 gone "$started"
-    # As soon as the guardian has noticed, that is, without waiting for the TTL.
+    # The key is free as soon as the guardian has noticed, long before the TTL ends.
     after=$("${L[@]}" -w 5 -- sh -c 'echo $LOCK_TOKEN')
     [ "$after" -gt "$token" ]
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# --leftover: what happens to processes that outlive the command. For the default
-# see lockrun_tree.bats.
+# Tests --leftover, which decides what happens to processes that outlive the command.
+# lockrun_tree.bats tests the default.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -44,7 +44,7 @@ leaves_them() {
     touch stop
     within 10 gone "$(left)"
 }
-@test "C09: with leave, the key is free immediately and leftover processes are left alone" {
+@test "with leave, the key is free immediately and leftover processes are left alone" {
     with_and_without leaves_them
 }
 
@@ -71,12 +71,12 @@ END
     [ "$status" = 3 ]
     [ -z "$output" ] || { echo "$output"; false; }
     none_runs "$mark"
-    # It got SIGTERM once, then SIGKILL.
+    # The leftover process got SIGTERM once, and then SIGKILL.
     [ "$(cat termed)" = asked ]
     runs ${AS-} lockrun --key t/n/k -n -- true
     [ "$status" = 0 ]
 }
-@test "C09: with kill, leftover processes get SIGTERM, after the grace period SIGKILL, and the exit status is that of the command" {
+@test "with kill, leftover processes get SIGTERM, after the grace period SIGKILL, and the exit status is that of the command" {
     with_and_without kills_them
 }
 
@@ -148,7 +148,7 @@ lets_go_alone() {
     ends_unseen 60s
     kill -9 "$started"
     within 10 gone "$started"
-    # Now, not after the TTL; and the leftover process is not killed.
+    # The key is free at once, not after the TTL, and the leftover process is not killed.
     runs ${AS-} lockrun --key t/n/k -w 5 -- true
     [ "$status" = 0 ]
     beats

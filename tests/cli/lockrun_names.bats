@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A job gets the lock that was meant, or none: after a mistake in the name of a store, a file
-# or a class directory, and when a machine changes its name or has containers.
+# Tests that a job gets either the intended lock or none: after a mistake in the name of a
+# store, a file or a class directory, and when a machine changes its name or runs
+# containers.
 load kinds
 
 setup() { lockrun_setup; }
@@ -14,7 +15,7 @@ refuses() {
     exits 78 "$1" lockctl "${@:2}" ls
 }
 
-@test "a configuration file that is missing, or leaves the store in doubt, runs nothing" {
+@test "lockrun runs nothing if its configuration file is missing or does not clearly name a store" {
     unset HOLDFAST_STORE
     export HOLDFAST_CONFIG=$D/host.yaml
     refuses 'host.yaml does not exist; correct or unset HOLDFAST_CONFIG'
@@ -31,7 +32,7 @@ refuses() {
     done
 }
 
-@test "the same for the machine's own file, if it is a dangling link or ends in .yml" {
+@test "lockrun runs nothing if the file in /etc/holdfast is a dangling link or ends in .yml" {
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     unset HOLDFAST_STORE
     with_etc() { unshare -m sh -c 'mount --bind etc /etc && exec lockrun --dry-run true'; }
@@ -58,7 +59,7 @@ refuses() {
     exits 78 'only files that end in .yaml' lockrun --class=batch true
 }
 
-@test "a line does not run beside itself after the host was renamed" {
+@test "a cron line does not overlap with itself after the host was renamed" {
     needs_hosts
     [ -n "$arbiter_pid" ] || through_arbiter
     program job.sh 'exec sleep 300'

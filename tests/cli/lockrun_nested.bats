@@ -1,12 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A key that is locked again by its own job; --hold-min and --jitter.
+# Tests a job that locks its own key again (--nested), and the options --hold-min and
+# --jitter.
 load lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-@test "C10: locking the same key again inside the job is refused immediately, with or without a wait" {
+@test "locking the same key again inside the job is refused immediately, with or without a wait" {
     for how in -n "-w 60" "-w forever"; do
         run timeout 20 "${L[@]}" -- lockrun --key t/n/k $how -- touch ran
         [ "$status" = 64 ]
@@ -16,7 +17,7 @@ teardown() { lockrun_teardown; }
     is_free
 }
 
-@test "C10: without the environment variables, the outer lockrun is found among the parent processes" {
+@test "without the environment variables, the outer lockrun is found among the parent processes" {
     run timeout 20 "${L[@]}" -- env -i HOLDFAST_STORE="$HOLDFAST_STORE" PATH="$PATH" \
         lockrun --key t/n/k -w 60 -- true
     [ "$status" = 64 ]
@@ -24,13 +25,13 @@ teardown() { lockrun_teardown; }
     [ "$status" = 64 ]
 }
 
-@test "C10: another key inside the job is a separate lock" {
+@test "another key inside the job is a separate lock" {
     run "${L[@]}" -- lockrun --key t/n/other -- sh -c 'echo $LOCK_KEY'
     [ "$status" = 0 ]
     [ "$output" = t/n/other ]
 }
 
-@test "C10: with --nested=join the command runs under the outer lock, with its token" {
+@test "with --nested=join the command runs under the outer lock, with its token" {
     run "${L[@]}" -- sh -c 'echo $LOCK_TOKEN; exec lockrun --key t/n/k --nested=join -w 9 -- \
         sh -c "echo \$LOCK_TOKEN \$LOCK_KEY; exit 7"'
     [ "$status" = 7 ]
@@ -43,7 +44,7 @@ teardown() { lockrun_teardown; }
     [ "$status" = 0 ]
 }
 
-@test "C10: --nested=join with -x does not join a shared lock" {
+@test "--nested=join with -x does not join a shared lock" {
     runs timeout 20 "${L[@]}" -s -- lockrun -x --key t/n/k --nested=join -w 9 -- touch ran
     [ "$status" = 64 ]
     [[ $output == *'is held (shared) by the lockrun (pid '*'use -x for both, or -s for both' ]] || { echo "$output"; false; }
@@ -52,7 +53,7 @@ teardown() { lockrun_teardown; }
     [ "$output" = joined ]
 }
 
-@test "C10: the outer lockrun is also found among several shared holders" {
+@test "the outer lockrun is also found among several shared holders" {
     begins -s -- sh -c 'touch began; exec sleep 60'
     appears began
     for how in -n '-w 60'; do
@@ -63,7 +64,7 @@ teardown() { lockrun_teardown; }
     [ ! -e ran ]
 }
 
-@test "C10: a shared lock inside a shared one works, even if an exclusive waiter is in between" {
+@test "a shared lock inside a shared one works, even if an exclusive waiter is in between" {
     begins -s -- sh -c 'touch began; while [ ! -e go ]; do sleep 0.1; done
         exec lockrun -s --key t/n/k -w 60 -- touch ran'
     inner=$started
@@ -78,7 +79,7 @@ teardown() { lockrun_teardown; }
     [ "$status" = 0 ]
 }
 
-@test "C10: options that have no effect on a joined lock are reported" {
+@test "options that have no effect on a joined lock are reported" {
     runs "${L[@]}" -- lockrun --key t/n/k --nested=join --max-run=1h --on-lost=true \
         --leftover=kill --hold-min 1s -- echo joined
     [ "$status" = 0 ]
@@ -102,12 +103,12 @@ teardown() { lockrun_teardown; }
     [ "$status" = 64 ]
 }
 
-@test "G23: only a command inside a job may join its lock, not one that has its variables" {
+@test "only a command inside a job may join its lock, not one that has its variables" {
     for mode in -x -s; do
         begins $mode -- sh -c 'env | grep ^LOCK_ >variables; touch began; exec sleep 60'
         outer=$started
         appears began
-        # With -s, a writer in the queue keeps others from sharing.
+        # With -s, this exclusive waiter keeps later readers from simply sharing the key.
         begins -x -w 60 -- true
         within 20 eval 'lockctl queue t/n/k | grep -q "$started"'
         for how in "-n $mode" "-n $mode --nested=join" "-w 60 $mode --nested=join"; do
@@ -125,8 +126,10 @@ teardown() { lockrun_teardown; }
 }
 
 # bats test_tags=embedded:proof
-@test "G09: when the outer lockrun has ended the job, the key of the inner one is free at once" {
-    # The inner guardian is spared for 20 ms. If it gets no processor, the lease has to expire.
+@test "when the outer lockrun has ended the job, the key of the inner one is free at once" {
+    # The outer lockrun gives the inner guardian 20 ms before it kills that too. On a busy
+    # machine the guardian may not run in that time, and then the lease has to expire. So
+    # try several times.
     for try in {1..8}; do
         runs timeout 60 "${L[@]}" --max-run=1s --grace=1s -- lockrun --key t/n/inner$try -- \
             sh -c 'trap "" TERM; touch up$0; sleep 99; sleep 99' $try
@@ -136,7 +139,7 @@ teardown() { lockrun_teardown; }
     false
 }
 
-@test "C20, F22: --hold-min keeps the key taken after the job, but lockrun exits immediately" {
+@test "--hold-min keeps the key taken after the job, but lockrun exits immediately" {
     run "${L[@]}" --hold-min 30s -- true
     [ "$status" = 0 ]
     run "${L[@]}" -n -- touch ran
@@ -170,7 +173,7 @@ teardown() { lockrun_teardown; }
     "${L[@]}" -- true
 }
 
-@test "F22: --hold-min still counts after kill -9 of everything" {
+@test "--hold-min still counts after kill -9 of everything" {
     begins --ttl 5s --hold-min 10s -- sh -c 'touch began; exec sleep 60'
     appears began
     kill -9 "$started" $(pgrep -P "$started") 2>/dev/null || :
@@ -181,7 +184,7 @@ teardown() { lockrun_teardown; }
     [ "$status" = 0 ]
 }
 
-@test "F21: a job started twice within a second runs once" {
+@test "a job started twice within a second runs once" {
     for round in {1..50}; do
         "${L[@]}" --key "t/n/r$round" -n --skip --hold-min 30s -- sh -c "echo $round >>log" &
         "${L[@]}" --key "t/n/r$round" -n --skip --hold-min 30s -- sh -c "echo $round >>log" &
@@ -206,7 +209,8 @@ teardown() { lockrun_teardown; }
 @test "in a pid namespace that has the /proc of another one, strangers are not mistaken for the outer lockrun" {
     unshare --pid --fork true 2>/dev/null || skip 'no pid namespaces here'
     mkfifo ready end
-    # The holder is process 2 there. In this /proc, process 2 is the parent of many others.
+    # The holder is process 2 of the new namespace. In the outer /proc, process 2 is the
+    # parent of many other processes.
     cat >there <<'END'
 lockrun --key t/n/ns -- sh -c 'echo >ready; read -r x <end; touch first' &
 read -r x <ready
@@ -220,7 +224,8 @@ END
     [[ $output == *'join 75'*'try 75'*'inside 64'* ]] || { echo "$output"; false; }
     [ -e first ]
     [ ! -e BAD ]
-    # Leftover processes there have pids, but this /proc cannot tell their names.
+    # lockrun knows the pids of leftover processes in the namespace, but cannot look up
+    # their names in this /proc.
     runs unshare --pid --fork lockrun --key t/n/ns -- sh -c 'sleep 1 & exit 0'
     [[ $output =~ 'pid '[0-9]+[\;\ ] ]] || { echo "$output"; false; }
     [[ $output != *'('*')'*' the key'* ]] || { echo "$output"; false; }

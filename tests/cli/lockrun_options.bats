@@ -1,12 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun's command line: options, errors, --help, --explain and --dry-run.
+# Tests lockrun's command line: options, errors, --help, --explain and --dry-run.
 load lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-# refused TEXT ARGUMENT...: exits with 64 and one line with TEXT, and runs nothing.
+# refused TEXT ARGUMENT...: `lockrun ARGUMENT...` must exit with 64, print one line with
+# TEXT, and run nothing.
 refused() {
     local sentence=$1
     shift
@@ -26,20 +27,20 @@ refused() {
     [ -z "$output" ]
 }
 
-@test "C22: options after the command belong to the command, with and without --" {
+@test "options after the command belong to the command, with and without --" {
     run "${L[@]}" -- printf '[%s]' -n -w 5 --help -- --skip
     [ "$output" = '[-n][-w][5][--help][--][--skip]' ]
     run "${L[@]}" printf '[%s]' -n -w 5 --help -- --skip
     [ "$output" = '[-n][-w][5][--help][--][--skip]' ]
 }
 
-@test "F07: the command gets its arguments unchanged, even empty ones and line breaks" {
+@test "the command gets its arguments unchanged, even empty ones and line breaks" {
     "${L[@]}" -- printf '[%s]\n' 'a b' '' '*' '$HOME' "it's" $'x\ny' '\' -v >out
     printf '[%s]\n' 'a b' '' '*' '$HOME' "it's" $'x\ny' '\' -v >wanted
     cmp out wanted
 }
 
-@test "F07: -c takes one line for the shell in SHELL" {
+@test "-c takes one line for the shell in SHELL" {
     SHELL=/bin/sh run "${L[@]}" -c 'echo "$0" $#; exit 4'
     [ "$status" = 4 ]
     [ "$output" = '/bin/sh 0' ]
@@ -47,7 +48,8 @@ refused() {
     [ "$output" = bash ]
     SHELL= run "${L[@]}" -c 'echo "$0"'
     [ "$output" = /bin/sh ]
-    # G32: the shell of a service's user only refuses a login.
+    # The SHELL of a system user often only refuses a login, so lockrun uses /bin/sh
+    # instead.
     for shell in /usr/sbin/nologin /sbin/nologin /bin/false; do
         SHELL=$shell run "${L[@]}" -c 'echo "$0"'
         [ "$output" = /bin/sh ]
@@ -57,7 +59,7 @@ refused() {
     refused '-c takes one argument; quote' --key t/n/k -c 'touch ran' hi
 }
 
-@test "G33: what only a shell can run gets a hint at -c" {
+@test "what only a shell can run gets a hint at -c" {
     for command in 'echo hi' 'cd /tmp' 'cd x' a_function FOO=1 FOO=/x; do
         runs "${L[@]}" -- "$command" cmd
         [ "$status" = 127 ]
@@ -67,12 +69,12 @@ refused() {
     [[ $output != *-c* ]]
 }
 
-@test "F07: without a command lockrun exits with 64 instead of holding the lock forever" {
+@test "without a command lockrun exits with 64 instead of holding the lock forever" {
     refused 'no command' --key t/n/k
     refused 'no command' --key t/n/k --
 }
 
-@test "C06: an invalid exit status for -E gives 64" {
+@test "an invalid exit status for -E gives 64" {
     for code in 600 256 -1 x '' 1.5 0x10; do
         refused 'from 0 to 255' --key t/n/k -E "$code" -- touch ran
     done
@@ -86,7 +88,7 @@ refused() {
     refused '--jitter: "2d" is out of range: use at most 1d' --key t/n/k --jitter 2d -- touch ran
 }
 
-@test "C24: options of older versions are refused, and the message names the new ones" {
+@test "options of older versions are refused, and the message names the new ones" {
     refused '--key=NAME' "--lockfile=$D/f" -- touch ran
     refused '--key=NAME' -L "$D/f" -- touch ran
     refused '--max-run=60s' --maxtime=60 -- touch ran
@@ -113,7 +115,7 @@ refused() {
     refused 'class' --class "$(printf 'x%.0s' {1..65})" -- touch ran
 }
 
-@test "C23: an invalid key is refused, and its control characters do not reach the terminal" {
+@test "an invalid key is refused, and its control characters do not reach the terminal" {
     long=$(printf 'x%.0s' {1..200})
     for key in 'a b' $'a\nb' $'a\eb' $'t/n/\u0430' t/n/.. t/./k t//k /t/n/k t/n/k/ \
         a/ '' "t/n/$long" "t/n/$long/$long/$long"; do
@@ -128,7 +130,7 @@ refused() {
     [ "$output" = local/default/-rf ]
 }
 
-@test "C23: in a key made from the command's path, special characters are percent-encoded" {
+@test "in a key made from the command's path, special characters are percent-encoded" {
     mkdir -p $'a b/\u00fc/x*'
     printf '#!/bin/sh\necho "$LOCK_KEY"\n' >$'a b/\u00fc/x*/j\e.sh'
     chmod +x $'a b/\u00fc/x*/j\e.sh'
@@ -147,12 +149,12 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     [[ $wanted == $OWN/*/x/job ]]
     [ "$(named -- ./x/job)" = "$wanted" ]
     [ "$(cd x && named -- .//job)" = "$wanted" ]
-    # Links are kept.
+    # Symbolic links in the path are not resolved.
     ln -s x link
     [[ $(named -- link/job) == */link/job ]]
 }
 
-@test "G20: a job in a release that a link names excludes the same job of the next release" {
+@test "a job under a symlink to a release excludes the same job after the link has moved to the next release" {
     mkdir 1 2
     printf '#!/bin/sh\ntouch "$0.runs"\nexec sleep 60\n' >1/job.sh
     printf '#!/bin/sh\ntouch ../ran\n' >2/job.sh
@@ -167,7 +169,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     [ ! -e ran ]
 }
 
-@test "G21: lines that differ in any argument have locks of their own" {
+@test "lines that differ in any argument have locks of their own" {
     a=$(named -- true --url=a.example)
     [[ $a == $OWN/true/line-* ]]
     [ "$(named -- true --url=a.example)" = "$a" ]
@@ -179,11 +181,11 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     [ "$(echo 1 | named -- sh)" = "$(echo 2 | named -- sh)" ]
 }
 
-@test "G21: the working directory counts, unless the line has absolute paths only" {
+@test "the working directory counts, unless the line has absolute paths only" {
     mkdir x y
     both() { (cd x && named "$@") && (cd y && named "$@"); }
     for line in 'true' 'true /a' './job' '/bin/true a' '/bin/true /a b'; do
-        # What exists does not matter, but dry runs need a command.
+        # The key does not depend on which files exist, but a dry run needs its command.
         cp /bin/true x/job
         cp /bin/true y/job
         # shellcheck disable=SC2086
@@ -193,7 +195,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
         # shellcheck disable=SC2086
         [ "$(both -- $line | sort -u | wc -l)" = 1 ] || { echo "$line"; false; }
     done
-    # A shell line may begin with any path.
+    # A shell line always depends on the directory, even if it begins with an absolute path.
     [ "$(both -c '/usr/bin/php artisan run' | sort -u | wc -l)" = 2 ]
     [ "$(both -- /bin/sh -c '/usr/bin/php artisan run' | sort -u | wc -l)" = 2 ]
 }
@@ -424,7 +426,7 @@ refused_alike() {
     [[ $output == *'no process of the job is left'*'released the key'* ]]
 }
 
-# An arbiter has its decisions in its own log.
+# An arbiter writes its decisions to its own log, so this test needs the embedded store.
 # bats test_tags=embedded:alone
 @test "--verbose says what the rules decided, and why" {
     run "${L[@]}" --verbose -- true

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun --restart.
+# Tests `lockrun --restart`, which runs the job again whenever it ends.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -8,7 +8,7 @@ teardown() { lockrun_teardown; }
 
 has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
 
-@test "each run has a new token, the pause grows, nothing piles up, and a signal ends the pause" {
+@test "each run has a new token, the pause grows, no process or descriptor leaks, and a signal ends the pause" {
     begins --restart -- sh -c 'echo $LOCK_TOKEN >>tokens; exit 3'
     within 30 has_lines err 3
     [[ $(sed -n 3p err) == 'lockrun: this run ended with 3; asking for the lock again in '[23]*s ]]
@@ -20,7 +20,7 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     within 20 gone "$started"
 }
 
-@test "it waits for the key; a reload or a killed job does not end it, SIGTERM does" {
+@test "--restart waits for the key, and goes on after a reload or a killed job, but not after SIGTERM" {
     holds a t/n/k
     holder=$started
     begins --restart -- sh -c 'trap "touch reloaded" HUP; trap "exit 0" TERM
@@ -55,7 +55,7 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     grep 'this run ended with 79' err
 }
 
-@test "what only a person can mend is not tried again" {
+@test "--restart gives up on errors that a person has to correct" {
     runs timeout 20 "${L[@]}" --restart -- ./none
     [ "$status" = 127 ]
     runs timeout 20 "${L[@]}" --restart --class=none -- true

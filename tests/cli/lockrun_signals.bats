@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Signals to lockrun: they reach the job once, or end the wait.
+# Tests signals to lockrun: they must reach the job exactly once, or end the wait for the
+# key.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -24,7 +25,7 @@ END
 }
 has_got() { [ "$(tr '\n' ' ' <got)" = "$* " ]; }
 
-@test "C02: the job gets exactly the signal that lockrun got, once" {
+@test "the job gets exactly the signal that lockrun got, once" {
     recorder
     for name in INT TERM HUP QUIT USR1 USR2 WINCH ALRM CONT PIPE; do
         rm -f up got stop
@@ -32,7 +33,8 @@ has_got() { [ "$(tr '\n' ' ' <got)" = "$* " ]; }
         appears up
         kill -"$name" "$started"
         within 10 has_got "$name"
-        # Signals arrive in order: if there were a second one, it would come before this.
+        # Signals arrive in order, so a duplicate of the first signal would arrive before
+        # this SIGHUP.
         kill -HUP "$started"
         within 10 has_got "$name" HUP
         touch stop
@@ -42,7 +44,7 @@ has_got() { [ "$(tr '\n' ' ' <got)" = "$* " ]; }
     done
 }
 
-@test "C02: a signal that the job does not handle ends it, and lockrun exits with 128+n" {
+@test "a signal that the job does not handle ends it, and lockrun exits with 128+n" {
     for name in INT TERM HUP QUIT USR1 USR2 ALRM; do
         rm -f up
         begins -- sh -c 'ulimit -c 0; touch up; exec sleep 300'
@@ -55,18 +57,20 @@ has_got() { [ "$(tr '\n' ' ' <got)" = "$* " ]; }
 
 has_witness() { pgrep -P "$1" -x holdfast-group; }
 
-@test "G25: a signal to the whole process group reaches the job once" {
+@test "a signal to the whole process group reaches the job once" {
     recorder
     for name in INT TERM HUP; do
         rm -f up got stop
-        # As a shell with job control does for `kill %1`.
+        # Give lockrun its own process group and signal the whole group, as a shell with job
+        # control does for `kill %1`.
         setsid env --default-signal=INT,QUIT lockrun --key t/n/k -- python3 recorder.py 3>&- &
         appears up
         started=$(pgrep -x lockrun -s "$!")
         within 10 has_witness "$started"
         kill -"$name" -- "-$started"
         within 10 has_got "$name"
-        # Signals arrive in order, see above.
+        # Signals arrive in order, so a duplicate of the first signal would arrive before
+        # this SIGUSR1.
         kill -USR1 "$started"
         within 10 has_got "$name" USR1
         kill -"$name" "$started"
@@ -77,7 +81,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     done
 }
 
-@test "G25: a signal to timeout(1) around lockrun reaches the job once" {
+@test "a signal to timeout(1) around lockrun reaches the job once" {
     recorder
     for name in INT TERM; do
         rm -f up got stop
@@ -98,11 +102,12 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
 }
 
 # bats test_tags=embedded:files
-@test "G26: a signal that lockrun causes itself does not reach the job" {
+@test "a signal that lockrun causes itself does not reach the job" {
     begins --ttl 5s --verbose -- sh -c 'trap "touch got" XFSZ
         touch up; while [ ! -e stop ]; do sleep 0.1; done; exit 7'
     appears up
-    # Its messages still fit into their file, its renewal into no file.
+    # With this limit on file sizes, lockrun's messages still fit into their file, but the
+    # write of a renewal causes SIGXFSZ.
     prlimit --fsize=700:unlimited --pid "$started"
     within 10 grep -q 'could not renew the lease.*File too large' err
     prlimit --fsize=unlimited --pid "$started"
@@ -113,7 +118,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
 }
 
 # bats test_tags=embedded:files
-@test "G26: if the store may not grow, lockrun says so instead of dying" {
+@test "if the store may not grow, lockrun says so instead of dying" {
     status=0
     output=$(ulimit -f 4 && "${L[@]}" -- touch ran 2>&1) || status=$?
     [ "$status" = 69 ] || { echo "$status $output"; false; }
@@ -121,7 +126,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     [ ! -e ran ]
 }
 
-@test "F50: signals that were ignored at the start remain ignored in lockrun and the job" {
+@test "signals that were ignored at the start remain ignored in lockrun and the job" {
     (
         trap '' HUP
         exec lockrun --key t/n/k -- sh -c 'touch up; while [ ! -e stop ]; do sleep 0.05; done; exit 6'
@@ -136,7 +141,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     [ "$status" = 6 ]
 }
 
-@test "F50: nohup also protects a waiting lockrun" {
+@test "nohup also protects a waiting lockrun" {
     holds a t/n/k
     holder=$started
     nohup lockrun --key t/n/k -w 60 -- touch ran >nohup.log 2>&1 3>&- &
@@ -164,7 +169,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     [ -e ran ]
 }
 
-@test "C27: a signal ends the wait immediately with 128+n, and the other waiters keep their order" {
+@test "a signal ends the wait immediately with 128+n, and the other waiters keep their order" {
     holds a t/n/k
     holder=$started
     queue=()
@@ -189,7 +194,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     [ "$(tr '\n' ' ' <order)" = '1 3 5 ' ]
 }
 
-@test "C27: while waiting, each signal gives its own exit status" {
+@test "while waiting, each signal gives its own exit status" {
     holds a t/n/k
     holder=$started
     for name in INT TERM HUP QUIT USR1 USR2 ALRM; do
@@ -204,7 +209,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     ends a "$holder"
 }
 
-@test "C27: timeout(1) ends a wait" {
+@test "timeout(1) ends a wait" {
     holds a t/n/k
     runs timeout 1 lockrun --key t/n/k -w 100 -- touch ran
     [ "$status" = 124 ]
@@ -212,8 +217,8 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     ends a "$started"
 }
 
-@test "C01: SIGTERM to lockrun also ends child processes that a killed shell left behind" {
-    mark=$D/c01.$$
+@test "SIGTERM to lockrun also ends child processes that a killed shell left behind" {
+    mark=$D/orphans.$$
     begins -- sh -c "sh -c 'touch up; sleep 300; :' '$mark'; :"
     appears up
     kill -TERM "$started"
@@ -223,7 +228,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     is_free
 }
 
-@test "F05: the next job starts only after the first one has cleaned up" {
+@test "the next job starts only after the first one has cleaned up" {
     cat >job <<END
 #!/bin/sh
 trap 'echo in >>$D/order; sleep 1; echo out >>$D/order; exit 0' TERM
@@ -244,7 +249,7 @@ END
     [ "$(tr '\n' ' ' <order)" = 'in out second ' ]
 }
 
-@test "F05: when lockrun has exited the key is free, in 30 rounds" {
+@test "when lockrun has exited the key is free, in 30 rounds" {
     for round in {1..30}; do
         rm -f up
         begins -- sh -c 'touch up; exec sleep 300'
@@ -257,7 +262,7 @@ END
     done
 }
 
-@test "F24: a job that ignores SIGINT and SIGTERM keeps running, and is killed when lockrun is killed" {
+@test "a job that ignores SIGINT and SIGTERM keeps running, and is killed when lockrun is killed" {
     cat >job <<'END'
 #!/bin/sh
 trap '' INT TERM

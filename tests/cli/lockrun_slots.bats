@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun --slots, and the class fields slots, one_per_host and hold_min.
+# Tests `lockrun --slots`, and the class fields slots, one_per_host and hold_min.
 load kinds
 
 setup() { lockrun_setup; }
@@ -10,7 +10,7 @@ teardown() { lockrun_teardown; }
 @test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
 @test "a job that waits for its host delays no other host" { one_per_host; }
 
-@test "the example of the manual" {
+@test "the manual's example of --slots works as printed" {
     touch {1..5}.log
     exits 0 '' sh -c "$(recipe holdfast-recipes.7 '--slots')"
     ls {1..5}.log.gz

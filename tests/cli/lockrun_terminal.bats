@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# At a terminal everything works as without lockrun: input, ^C and job control. The tests
-# type into an interactive shell with its own terminal, and wait for its output.
+# Tests that input, ^C and job control work at a terminal as they do without lockrun. The
+# tests type into an interactive shell with its own terminal, and wait for its output.
 load lockrun
 
 setup() {
@@ -26,7 +26,7 @@ shows() { within 15 grep -q -- "$1" screen || { cat screen; return 1; }; }
 # is_in_state PID LETTERS: the process is in one of these states, as in ps(1).
 is_in_state() { [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat") == [$2] ]]; }
 
-@test "C03: the job can read from the terminal" {
+@test "the job can read from the terminal" {
     types 'lockrun --key t/n/k -- sh -c "echo as''ks; read -r x; echo got-\$x"; echo status=$?'
     shows asks
     types hello
@@ -34,7 +34,7 @@ is_in_state() { [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat") == [$2] ]]; }
     shows status=0
 }
 
-@test "C03: ^C reaches the job once, and lockrun exits with its status" {
+@test "^C reaches the job once, and lockrun exits with its status" {
     types 'lockrun --key t/n/k -- sh -c "trap \"echo int >>ints\" INT; touch up; while [ ! -e stop ]; do sleep 0.05; done; exit 4"; echo status=$?'
     appears up
     presses '\003'
@@ -44,7 +44,7 @@ is_in_state() { [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat") == [$2] ]]; }
     [ "$(wc -l <ints)" = 1 ]
 }
 
-@test "G24: ^C ends a job that left the process group, as timeout(1) does" {
+@test "^C ends a job that left the process group, as timeout(1) does" {
     types 'lockrun --key t/n/k -- timeout 300 sh -c "touch up; exec sleep 300"; echo status=$?'
     appears up
     presses '\003'
@@ -53,7 +53,7 @@ is_in_state() { [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat") == [$2] ]]; }
     is_free
 }
 
-@test "C03: ^C ends a job that does not handle it, and a lockrun that waits" {
+@test "^C ends a job that does not handle it, and a lockrun that waits" {
     types 'lockrun --key t/n/k -- sh -c "touch up; exec sleep 300"'
     appears up
     presses '\003'
@@ -89,7 +89,8 @@ END
         shows "script$options=130"
         [ -n "$options" ] || holds a t/n/k
     done
-    # While a hook runs, too, whatever the exit status would have been.
+    # ^C must also end the script while a hook runs, whatever lockrun's exit status would
+    # have been.
     cat >script <<'END'
 lockrun -n --skip --key t/n/k --on-busy='touch hook; sleep 10' -- true
 touch BAD
@@ -103,8 +104,8 @@ END
     ends a "$started"
 }
 
-@test "C32: ^Z stops lockrun and its job, and fg continues both" {
-    # The job starts no other process, because it cannot stop while it does that.
+@test "^Z stops lockrun and its job, and fg continues both" {
+    # The job uses only builtins, because a process cannot stop while it waits in vfork.
     mkfifo never
     types 'lockrun --key t/n/k -- bash -c "echo \$PPID \$\$ >up.new; mv up.new up; while [ ! -e stop ]; do read -rt 0.05 <>never; done; echo f''in; exit 6"'
     appears up
@@ -122,7 +123,7 @@ END
     shows status=6
 }
 
-@test "C32: after ^Z and bg the job continues in the background" {
+@test "after ^Z and bg the job continues in the background" {
     types 'lockrun --key t/n/k -- sh -c "echo \$\$ >up.new; mv up.new up; while [ ! -e stop ]; do sleep 0.05; done; exit 6"'
     appears up
     presses '\032'
@@ -135,7 +136,8 @@ END
     within 10 is_free
 }
 
-# stops_in_vfork [VARIABLE=VALUE]
+# stops_in_vfork [VARIABLE=VALUE]: press ^Z while the command waits in vfork, and check that
+# lockrun stops and that fg continues it. The variable is for tests/guardian/in_vfork.
 stops_in_vfork() {
     types "${1-} lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'echo f''in; exit 6'; echo status=\$?"
     appears up
@@ -148,17 +150,17 @@ stops_in_vfork() {
     shows fin
     shows status=6
 }
-@test "C32: ^Z stops lockrun even if the command cannot stop because it is starting another one" {
+@test "^Z stops lockrun even if the command cannot stop because it is starting another one" {
     stops_in_vfork
 }
-@test "C32: ^Z stops lockrun if the command blocks all signals while it starts another one, as dash does" {
+@test "^Z stops lockrun if the command blocks all signals while it starts another one, as dash does" {
     stops_in_vfork VFORK=blocked
 }
-@test "C32: ^Z stops lockrun if one thread of the command is starting another one" {
+@test "^Z stops lockrun if one thread of the command is starting another one" {
     stops_in_vfork VFORK=thread
 }
 
-@test "C32: ^Z does not stop lockrun if the command ignores it, even if it has a stopped child" {
+@test "^Z does not stop lockrun if the command ignores it, even if it has a stopped child" {
     types "VFORK=sibling lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'exit 6'; echo status=\$?"
     appears up
     presses '\032'
@@ -167,7 +169,7 @@ stops_in_vfork() {
     shows status=6
 }
 
-@test "C32: if only lockrun is continued after that, the command continues with it" {
+@test "if only lockrun is continued after ^Z during vfork, the command continues with it" {
     types "lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'touch f''in; exit 6'"
     appears up
     presses '\032'
@@ -181,7 +183,7 @@ stops_in_vfork() {
     within 10 is_free
 }
 
-@test "C32: ^Z also stops a waiting lockrun, and fg continues it" {
+@test "^Z also stops a waiting lockrun, and fg continues it" {
     holds a t/n/k
     types 'lockrun --key t/n/k -w 60 -- touch ran'
     within 10 says '"waiting":1,' lockctl show t/n/k --json
@@ -193,7 +195,8 @@ stops_in_vfork() {
     [ -e ran ]
 }
 
-# As with ssh -t HOST lockrun, docker run -it, or a terminal window for one command.
+# Such a terminal is made by `ssh -t HOST lockrun`, by `docker run -it`, and by a terminal
+# window for one command.
 @test "at a terminal without a shell ^Z stops nothing, because nobody could continue it" {
     in_vfork=$HF_BUILD/tests/guardian/in_vfork
     holds a t/n/k
@@ -219,7 +222,7 @@ stops_in_vfork() {
     done
 }
 
-@test "F16: when the terminal is closed, the job gets SIGHUP and the key is free" {
+@test "when the terminal is closed, the job gets SIGHUP and the key is free" {
     types 'exec lockrun --key t/n/k -- sh -c "touch up; exec sleep 300"'
     appears up
     kill -9 "$shell"
@@ -227,7 +230,7 @@ stops_in_vfork() {
     within 10 is_free
 }
 
-@test "F16: with nohup the job and its lease survive when the terminal is closed" {
+@test "with nohup the job and its lease survive when the terminal is closed" {
     types 'exec nohup lockrun --key t/n/k -- sh -c "touch up; while [ ! -e stop ]; do sleep 0.05; done; touch ended" >nohup.log 2>&1'
     appears up
     kill -9 "$shell"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The process tree of the job: lockrun follows, ends and waits for everything that the
-# job starts, with and without a cgroup of its own.
+# Tests the process tree of the job. lockrun must track, end and wait for everything that
+# the job starts, both with and without a cgroup for the job.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -64,7 +64,8 @@ END
     with_and_without asks_first
 }
 
-# Like Terraform with its provider: at SIGTERM, the manager still needs its child.
+# Writes a job that behaves like Terraform with its provider: after SIGTERM, the manager
+# still needs its child for a while.
 a_manager() {
     cat >manager <<'END'
 sh -c 'trap "echo child >>order; exit" TERM; touch up; while :; do sleep 0.05; done' &
@@ -84,7 +85,7 @@ has_stopped_in_order() { [ "$(xargs <order)" = 'manager child' ]; }
     done
 }
 
-@test "the same order holds after SIGTERM or SIGKILL to lockrun" {
+@test "a program also stops before its children get SIGTERM if lockrun gets SIGTERM or SIGKILL" {
     for signal in TERM KILL; do
         a_manager
         begins --key t/n/$signal --grace 60s --ttl 5m -c 'sh manager; :'
@@ -146,12 +147,12 @@ waits_for_leftovers() {
     [ "$status" = 0 ]
 }
 # bats test_tags=embedded:proof
-@test "C09: processes that outlive the command keep the key, and are reported once" {
+@test "processes that outlive the command keep the key, and are reported once" {
     with_and_without waits_for_leftovers
 }
 
 # bats test_tags=embedded:proof
-@test "C09: if nothing is known about leftover processes, they are not reported as running" {
+@test "if nothing is known about leftover processes, they are not reported as running" {
     [ "$(id -u)" != 0 ] || {
         AS='setpriv --reuid 65534 --regid 65534 --clear-groups'
         command -v setpriv >/dev/null || skip 'no setpriv here'
@@ -186,12 +187,12 @@ ends_leftovers() {
     [ "$status" = 3 ]
     none_runs "$mark"
 }
-@test "F04: SIGTERM ends leftover processes that lockrun waits for, and the exit status is that of the job" {
+@test "SIGTERM ends leftover processes that lockrun waits for, and the exit status is that of the job" {
     with_and_without ends_leftovers one
 }
 
-@test "F04: --max-run also applies to leftover processes" {
-    mark=$D/f04
+@test "--max-run also applies to leftover processes" {
+    mark=$D/leftovers
     runs "${L[@]}" --max-run 1s --grace 500ms -- sh -c 'setsid sleep 300 "$1" 2>/dev/null & setsid sh -c "sleep 300; :" "$1" & exit 0' x "$mark"
     [ "$status" = 124 ]
     none_runs "$mark"
@@ -208,7 +209,7 @@ ends_leftovers() {
     [ -z "$output" ]
 }
 
-@test "F18: --max-run counts from the grant of the lock, -w from the start" {
+@test "--max-run counts from the grant of the lock, -w from the start" {
     holds a t/n/k
     holder=$started
     lockrun --key t/n/k -w 30 --max-run 6s -- sh -c 'sleep 1; echo whole' >out 2>err 3>&- &
@@ -285,7 +286,7 @@ END
     no_cgroup_is_left "$(sed -n 's/^session //p' <<<"$output")"
 }
 
-@test "C30: a frozen job gets SIGTERM, is thawed and killed" {
+@test "a frozen job gets SIGTERM, is thawed and killed" {
     [ "$(id -u)" = 0 ] || skip 'only root may make a cgroup here'
     begins --verbose --max-run 6s --grace 300ms -- sh -c 'echo $LOCK_SESSION >up; trap "" TERM; while :; do sleep 0.1; done'
     appears up
@@ -302,7 +303,7 @@ END
     [ ! -e "$group" ]
 }
 
-@test "C21: as the first process of a container lockrun reaps orphans and forwards signals" {
+@test "as the first process of a container lockrun reaps orphans and forwards signals" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     mkdir ns
     # The job leaves many orphans; none may remain as a zombie or delay the exit.
@@ -335,13 +336,14 @@ END
     kill "$bystander"
 }
 
-@test "F25: lockrun warns once about work that runs elsewhere, and does not claim to stop it" {
+@test "lockrun warns once about work that runs elsewhere, and does not claim to stop it" {
     printf '#!/bin/sh\nsleep 0.1\n' >docker
     chmod +x docker
     PATH=$D:$PATH lockrun --key t/n/k -- docker run --name x image 2>err
     [ "$(wc -l <err)" = 1 ]
     grep "^lockrun: docker starts its work outside of lockrun's process tree: " err
-    # Under cron, where each line is a mail, only if it has stopped the job.
+    # Under cron each line of output becomes a mail, so there lockrun warns only if it has
+    # stopped the job.
     runs "${L[@]}" -- ./docker
     [ "$status:$output" = 0: ]
     echo 'exec sleep 300' >>docker
@@ -351,7 +353,7 @@ END
     [ -z "$output" ]
 }
 
-@test "C28, G27: a process that lockrun may not signal is reported with its pid, never as stopped or killed" {
+@test "a process that lockrun may not signal is reported with its pid, never as stopped or killed" {
     [ "$(id -u)" = 0 ] || skip 'only root can make a setuid program'
     command -v python3 >/dev/null || skip 'no python3 here'
     cat >raise.c <<'END'
@@ -405,6 +407,6 @@ killed_together() {
     done
 }
 # bats test_tags=embedded:proof
-@test "if lockrun and its job are killed together, the next one gets the key immediately, even with -n" {
+@test "if lockrun and its job are killed together, the next job gets the key immediately, even with -n" {
     with_and_without killed_together
 }

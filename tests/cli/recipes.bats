@@ -1,20 +1,23 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The recipes of the manuals and of docs/cron.md, taken from the text and run in cron's
-# environment. Those that need systemd are in tests/hosts, those of fences in tests/fence.
+# Tests the recipes of the manuals and of docs/cron.md. They are extracted from the text and
+# run in cron's environment. The recipes that need systemd are tested in tests/hosts, and
+# those for fences in tests/fence.
 load kinds
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-# mails STATUS PATTERN: the recipe on standard input exits like this, and prints that.
+# mails STATUS PATTERN: run the recipe on standard input as cron would. It must exit with
+# STATUS, and its output, which cron would mail, must match PATTERN.
 mails() {
     runs in_cron
     [[ $status == $1 && $output == $2 ]] || { echo "$status: $output"; return 1; }
 }
 is_silent() { mails 0 ''; }
 
-# behind OUTPUT RECIPE: start it in the background. Its last command has the pid $started.
+# behind OUTPUT RECIPE: start RECIPE in the background, with its output in the file OUTPUT.
+# $started is the pid of its last command.
 behind() {
     rm -f pid
     in_cron <<<"echo \$\$ >pid; exec $2" >"$1" 3>&- &
@@ -23,7 +26,8 @@ behind() {
     pids+=("$started")
 }
 
-# The persons of the guide are two users whom every Debian has.
+# Starts an arbiter for the two-person rule. The guide's alice and bob are played by daemon
+# and bin, two users that every Debian has.
 two_persons() {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"
@@ -55,7 +59,7 @@ name_persons() {
     [ -z "$untested" ] || { echo "$untested"; false; }
 }
 
-@test "README: the first line, and the crontab" {
+@test "README: the first example and the crontab work as printed" {
     program job.sh
     for name in fetch-mail reindex backup; do program bin/$name; done
     recipe README.md './job.sh' | is_silent
@@ -80,7 +84,7 @@ name_persons() {
     have_run job.sh
 }
 
-@test "guide: a directory of tasks" {
+@test "guide: a directory of tasks is run with run-parts" {
     program etc/cluster.hourly/first
     program etc/cluster.hourly/second
     recipe docs/cron.md 'run-parts' | is_silent
@@ -105,7 +109,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     lockrun --key=daily -- true
 }
 
-@test "guide: two persons can force a lock of each built-in class, and are told how before" {
+@test "guide: two people can force a lock of each built-in class, and a refusal says how to set that up" {
     two_persons
     echo 'persons: {alice: [unix:daemon]}' >>etc/holdfast/arbiter.yaml
     lockctl policy apply
@@ -139,7 +143,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     have_run poll.sh backup.sh backup.sh backup.sh query.sh rebuild.sh prune create
 }
 
-@test "lockrun(1): the hooks" {
+@test "lockrun(1): the examples of hooks work as printed" {
     program bin/poll.sh 'exec sleep 300'
     program bin/logger 'echo "$@"'
     behind first "$(recipe lockrun.1 '--on-busy')"
@@ -165,7 +169,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     done
 }
 
-@test "lockrun(1) and lockfence(1): a loop of items, and a file that is replaced" {
+@test "lockrun(1) and lockfence(1): the loop over items and the fenced file work as printed" {
     program bin/next-item '[ "$(wc -l <ran)" -lt 3 ]'
     recipe lockrun.1 'next-item' | is_silent
     have_run next-item next-item next-item
@@ -178,7 +182,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     [ "$(cat srv/report)" = report ]
 }
 
-@test "lockrun(1): a standby passes the health check, and only the leader the other one" {
+@test "lockrun(1): a standby passes the liveness check, and only the leader passes the leader check" {
     needs_hosts
     program bin/scheduler 'exec sleep 300'
     service=$(recipe lockrun.1 '--restart')
@@ -219,7 +223,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
 # ---- holdfast-recipes(7) and holdfast-class(5) --------------------------------
 
-@test "holdfast-recipes(7): a second host runs no task of a list, neither beside it nor later" {
+@test "holdfast-recipes(7): a second host runs no task of a list, neither at the same time nor later" {
     through_arbiter
     program bin/import 'until [ -e go ]; do sleep 0.05; done'
     program bin/send-invoices
@@ -238,7 +242,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     have_run send-invoices
 }
 
-@test "holdfast-recipes(7): slots, and a lock in a script" {
+@test "holdfast-recipes(7): slots and a lock in a script work as printed" {
     touch {1..5}.log
     recipe holdfast-recipes.7 '--slots' | is_silent
     ls {1..5}.log.gz
@@ -252,7 +256,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
 # ---- lockctl(1) ---------------------------------------------------------------
 
-@test "lockctl(1): the commands that look at jobs" {
+@test "lockctl(1): the commands that inspect jobs work as printed" {
     program bin/backup
     program bin/report 'exit 3'
     recipe lockctl.1 '--expect-every' | is_silent
@@ -271,21 +275,22 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     recipe lockctl.1 'epoch advance' | mails 0 '*backup*'
 }
 
-@test "lockctl(1): the commands that watch" {
+@test "lockctl(1): the commands that watch work as printed" {
     a_store
     behind top.out "$(recipe lockctl.1 'top --batch')"
     within 20 test -s holds.log
     behind changes "$(recipe lockctl.1 'watch --json team')"
     sees_a_job() { lockrun --key=team/prod/x true && grep -q team/prod/x changes; }
     within 20 sees_a_job
-    # The watch itself ends at its next line after grep has exited.
+    # The watch ends only when it writes its next line after grep has exited, so keep
+    # causing changes.
     recipe lockctl.1 'grep -E' | in_cron >release 3>&- &
     has_ended() { lockrun --key=backup true && gone $!; }
     within 20 has_ended
     grep '"change":"released"' release
 }
 
-@test "lockctl(1): freeing a key, alone and by two persons" {
+@test "lockctl(1): a key is freed by its owner alone, and by two people" {
     token=$(lockrun --key=backup --hold-min=1h -- printenv LOCK_TOKEN)
     recipe lockctl.1 'release backup' | sed "s/TOKEN/$token/" | mails 0 '*'
     lockrun --key=backup true
@@ -294,7 +299,8 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     holds a team/prod/ledger --ttl=5s
     token=$(token_of team/prod/ledger)
     recipe lockctl.1 'force-release' | sed "s/TOKEN/$token/" | CRON_AS=$alice in_cron >asked
-    # Without a terminal, options take the place of the answers.
+    # There is no terminal to answer the questions, so give the key and the digits as
+    # options.
     recipe lockctl.1 'approve ID' |
         sed "s,ID,$(tail -n 1 asked | awk '{ print $3 }') --key=team/prod/ledger --digits=${token: -6}," |
         CRON_AS=$bob mails 0 '*revoked by alice and bob*'
@@ -304,7 +310,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
 # ---- lockaudit(1) and arbiter(8) ----------------------------------------------
 
-@test "lockaudit(1): questions, a sink, and a check of recorded changes" {
+@test "lockaudit(1): the queries, the sink and the check of recorded changes work as printed" {
     lockrun --key=billing/eu/invoices true
     recipe lockaudit.1 'lockaudit who' >questions
     head -n 1 questions | mails '[12]' '*nightly*'

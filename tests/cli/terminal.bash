@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# A terminal that tests can type into and read: tmux, with its own server in $D.
-# Sourced, after lockctl.bash.
+# Helpers for a terminal that tests can type into and read: tmux, with its own server in $D.
+# Load this file after lockctl.bash.
 
 in_tmux() { tmux -S "$D/tmux" -f /dev/null "$@" 3>&-; }
 
-# terminal COMMAND...: run it in a terminal of 100 x 30. tmux starts it through $SHELL;
-# some shells would remain as its parent process.
+# terminal COMMAND...: run COMMAND in a terminal of 100 x 30. tmux starts it through $SHELL,
+# and `exec` keeps that shell from remaining as its parent.
 terminal() {
     HOME=$D/home PS1='ready$ ' TERM=xterm SHELL=$BASH \
         in_tmux new-session -d -x 100 -y 30 "exec $(printf '%q ' "$@")"
