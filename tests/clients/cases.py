@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cases of the conformance suite. Each names its rules in docs/protocol.md."""
+"""The cases of the conformance suite. @case names the rules of docs/protocol.md that a case
+tests."""
 
 import random
 import signal
@@ -14,7 +15,7 @@ from scene import ARBITERS, FOLDER, PATIENCE, TLS_PORT, until
 
 ALONE, TOGETHER = ["alone"], ["together"]
 BOTH = ALONE + TOGETHER
-TTL = 8  # of a client, unless the case chooses another
+TTL = 8  # seconds, for a client unless the case chooses another TTL
 
 
 @dataclass
@@ -24,7 +25,7 @@ class Case:
     sessions: list
 
 
-CASES = []  # begun in this order, so the long ones come first
+CASES = []  # the cases start in this order, so the long ones come first
 
 
 def case(rules="", sessions=ALONE):
@@ -32,7 +33,8 @@ def case(rules="", sessions=ALONE):
 
 
 def check_deadline(client, key, latest):
-    """The client's deadline is not after latest(). A busy machine cannot make this fail."""
+    """Checks that the client's deadline is not after latest(). A busy machine cannot make
+    this fail."""
     asked_at = time.monotonic()
     _, left = client.state(key)
     excess = asked_at + left - latest()
@@ -68,7 +70,7 @@ def a_holder_that_is_stopped_for_30_s_is_fenced_and_its_late_write_refused(scene
     tokens.append(new.hold(key, wait=60))
     assert new.sql("claim", key) == new.sql("write", key) == "ok"
     time.sleep(max(wakes_at - time.monotonic(), 0))
-    scene.proxy.on("renew", scene.proxy.silence)  # it must know without being told
+    scene.proxy.on("renew", scene.proxy.silence)  # the client must notice the loss by itself
     old.send("ask", key)
     old.signal(signal.SIGCONT)
     assert old.expect("state", key)[1:] == ["not-held", "0"]
@@ -102,10 +104,10 @@ def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(sce
     assert len({each.name for each in scene.proxy.seen("renew")}) == 1, "several sessions"
     assert all(len(each.members["holds"]) >= 499 for each in renewals)
     assert sum("stands" in hold for hold in renewals[-1].answer[1]["holds"]) == 499
-    # One for each third of the TTL; a slow one may be sent twice.
+    # There is one renewal for each third of the TTL, and a slow renewal may be sent twice.
     assert len(renewals) <= 2 * ((time.monotonic() - held_at) / 5 + 1)
     assert [key for key in keys if not client.holds(key)] == [keys[7]]
-    client.hold(scene.key)  # L8: the session is full
+    client.hold(scene.key)  # rule L8: the session is full
 
 
 @case("S2 L1 L6", BOTH)

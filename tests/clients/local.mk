@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The conformance suite of docs/protocol.md, and the clients for Go and Python.
+# The suite "clients" runs the conformance suite of docs/protocol.md, and tests the clients
+# for Go and Python.
 EXTRA_DIST += tests/clients clients
 if HAVE_ETCD
 if HAVE_CURL

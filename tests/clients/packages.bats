@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The Go and Python packages, as their users get them: checkers, own tests, first examples.
+# Tests the Go and Python packages as their users get them: linters, the packages' own
+# tests, and the first example of each README.
 load ../fence/pg
 load ../arbiter/arbiter
 
@@ -21,15 +22,16 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# block LANGUAGE FILE: the blocks of that language in a README; for code, only the first.
+# block LANGUAGE FILE: print the first code block of LANGUAGE in a README, or for "sh" all
+# of them.
 block() {
     awk -v language="$1" '$0 == "```" language { inside = 1; next }
         inside && $0 == "```" { if (language != "sh") exit; inside = 0 }
         inside' "$2"
 }
 
-# Makes this an enrolled host, and guards the table as the README in $1 says. Each test has
-# a new arbiter, so the mark of the one before has to go.
+# Enrolls this host, and guards the table as the README in $1 says. Each test has a new
+# arbiter with new tokens, so the fence's mark from the previous test is dropped first.
 prepare_example() {
     mkdir state
     https_start
@@ -64,7 +66,7 @@ func main() {
     }
 }
 END
-    # The same versions as the adapter, so that nothing is downloaded.
+    # Use the same module versions as the adapter, so that nothing is downloaded.
     cp "$HF_SRC"/tests/clients/adapters/go/go.{mod,sum} .
     go mod edit -replace "holdfast=$HF_SRC/clients/go"
     go run -buildvcs=false .

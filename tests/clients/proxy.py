@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy between one client and the arbiters. A case decides the fate of each request."""
+"""A proxy between one client and the arbiters. A case decides what happens to each
+request."""
 
 import http.client
 import http.server
@@ -20,7 +21,7 @@ KINDS = {
     ("DELETE", "locks"): "release",
     ("PUT", "withdrawn"): "withdraw",
 }
-DROP = None  # as an answer: close the connection instead
+DROP = None  # a rule returns this to close the connection without an answer
 UNAVAILABLE = 503, {"title": "unavailable", "status": 503, "code": "unavailable", "detail": "test"}
 
 
@@ -35,7 +36,7 @@ def ask_over(connection, method, target, body):
 
 
 def ask(path, method, target, body=None):
-    """Asks the arbiter that has this socket."""
+    """Sends a request to the arbiter on the Unix socket `path`."""
     connection = http.client.HTTPConnection("arbiter")
     connection.sock = socket.socket(socket.AF_UNIX)
     connection.sock.connect(path)
@@ -43,7 +44,8 @@ def ask(path, method, target, body=None):
 
 
 class Exchange:
-    """One request. `index` is that of the client's address, and of the arbiter behind it."""
+    """One request and its answer. `index` says which of the proxy's addresses the client
+    has used, and so which arbiter is behind it."""
 
     def __init__(self, handler):
         self.received_at = time.monotonic()
@@ -58,8 +60,8 @@ class Exchange:
         certificate = handler.certificate
         self.sender = certificate["subject"][0][0][1] if certificate else None
         self.authorization = handler.headers.get("Authorization")
-        self.number = 0  # among those of its kind, from 1
-        self.answer = None  # as the client is getting it
+        self.number = 0  # counts the requests of this kind, from 1
+        self.answer = None  # the answer that the client gets
         self._arbiter = handler.server.arbiter
 
     def forward(self):
@@ -124,7 +126,7 @@ class Proxy:
         return exchange.answer
 
     def on(self, kind, rule):
-        """From now on this rule applies to requests of this kind."""
+        """From now on, applies `rule` to all requests of this kind."""
         before = self.rule
         self.rule = lambda exchange: (rule if exchange.kind == kind else before)(exchange)
 
@@ -132,7 +134,7 @@ class Proxy:
         self.rule = Exchange.forward
 
     def silence(self, _exchange=None):
-        """A rule: no answer, on a connection that stays open."""
+        """A rule that never answers, and leaves the connection open."""
         self._is_closed.wait()
         return DROP
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a case works with: clients under test, their proxy, a rival and two operators."""
+"""The environment of one case: the clients under test, their proxy, a rival that competes
+for keys, and two operators."""
 
 import http.client
 import itertools
@@ -20,12 +21,12 @@ FOLDER = Path(os.environ["HF_CLIENTS_FOLDER"])  # made by ./run
 PROGRAMS = Path(os.environ["HF_BUILD"], "tests/clients")
 ARBITERS = [f"{FOLDER}/one", f"{FOLDER}/two"]
 TLS_PORT = int(os.environ["HF_CLIENTS_PORT"])  # of the first arbiter
-PATIENCE = 40  # seconds for anything that must happen
+PATIENCE = 40  # seconds to wait for anything that must happen
 numbers = itertools.count()
 
 
 def until(what, condition):
-    """Returns the first true result of the condition."""
+    """Polls the condition, and returns its first true result."""
     end = time.monotonic() + PATIENCE
     while not (result := condition()):
         assert time.monotonic() < end, f"waited in vain until {what}"
@@ -59,12 +60,14 @@ class Client:
         print(line, file=self.process.stdin)
 
     def has_said(self, events, key):
-        """The first unread line with one of these events, which are separated by |."""
+        """Returns the first unread line about the key with one of the events, which are
+        separated by |."""
         lines = (w for w in self._unread if w[1:2] == [key] and w[0] in events.split("|"))
         return next(lines, None)
 
     def expect(self, events, key):
-        """Waits for such a line, and returns its words without the key."""
+        """Waits for a line that has_said() accepts, and returns its words without the
+        key."""
         with self._changed:
             words = self._changed.wait_for(lambda: self.has_said(events, key), PATIENCE)
             assert words, f"the client has not said {events} {key}"
@@ -75,7 +78,8 @@ class Client:
         self.send("acquire", key, mode, wait * 1000)
 
     def result(self, key):
-        """The token, or the kind of the error."""
+        """Waits for the result of an acquire. Returns the token, or the kind of the
+        error."""
         event, detail, *_ = self.expect("granted|refused", key)
         return int(detail) if event == "granted" else detail
 
@@ -97,7 +101,8 @@ class Client:
         return self.expect("released", key)[1]
 
     def state(self, key):
-        """Does it believe that it holds the key, and how many seconds does it think are left?"""
+        """Returns whether the client considers itself the holder, and how many seconds it
+        thinks are left."""
         self.send("ask", key)
         _, held, left_ms = self.expect("state", key)
         return held == "held", int(left_ms) / 1000
@@ -135,7 +140,7 @@ class Scene(ExitStack):
         self.callback(self.proxy.close)
 
     def start_arbiter(self):
-        """An arbiter that the case may kill. Returns its process and its socket."""
+        """Starts an arbiter that the case may kill. Returns its process and its socket."""
         path = f"{self.folder}/socket"
         process = subprocess.Popen(
             ["arbiter", f"--config={FOLDER}/arbiter.yaml", f"--classes={FOLDER}/classes",
@@ -163,7 +168,7 @@ class Scene(ExitStack):
         settings = {"store": store or self.proxy.urls} | (settings or {"credentials": "host.pem"})
         config.write_text(json.dumps(settings, default=str))
         command = [*self._adapter, lock_class, str(ttl * 1000), self._sessions]
-        # The variable for a proxy must have no effect.
+        # https_proxy names a dead address, because clients must ignore that variable.
         environment = os.environ | {"HOLDFAST_CONFIG": config, "https_proxy": "http://127.0.0.1:1"}
         if can_suspend:
             command = [PROGRAMS / "shifted_clock", self.folder / "resumed", *command]
@@ -175,11 +180,11 @@ class Scene(ExitStack):
         return client
 
     def suspend(self):
-        """The machine of the client seems to have been suspended for an hour."""
+        """Moves the client's clock as if its machine had been suspended for an hour."""
         (self.folder / "resumed").touch()
 
     def take(self, key, wait=0):
-        """A rival asks for the key. Returns its grant, or None."""
+        """Asks for the key as a rival. Returns the grant, or None."""
         members = {"class": "fenced", "ttl_ms": 300000, "grant": os.urandom(16).hex()}
         end, status = time.monotonic() + wait, 202
         while status in (202, 503):
@@ -206,7 +211,8 @@ class Scene(ExitStack):
         return next((int(record["token"]) for record in self.records(key, "hold")), None)
 
     def force(self, key, token):
-        """One operator asks on the socket, and the other one approves over TLS."""
+        """Force-releases a hold: one operator asks on the socket, and the other approves
+        over TLS."""
         target = f"/v1/force/{key}"
         status, asked = ask(ARBITERS[0], "POST", target, {"token": str(token), "reason": "test"})
         assert status == 200, asked
@@ -223,7 +229,7 @@ class Scene(ExitStack):
         until("the client renews", lambda: len(self.proxy.answered("renew", 200)) >= wanted)
 
     def story(self):
-        """The last things that happened, for the report of a failure."""
+        """Returns the last 40 events, for the report of a failure."""
         lines = [
             (at, f"client {number} {text}")
             for number, client in enumerate(self.clients)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the cases side by side. Start it through ./run, which provides the servers."""
+"""Runs the cases in parallel. Start it through ./run, which provides the servers."""
 
 import argparse
 import re
@@ -31,7 +31,7 @@ ADAPTERS = {
 
 
 def play(adapter, case, sessions):
-    """Returns None, or the exception and a report."""
+    """Runs one case. Returns None if it passes, or else the exception and a report."""
     with Scene(adapter, sessions) as scene:
         try:
             case.function(scene)
@@ -47,7 +47,8 @@ def check_client(name, case, sessions):
 
 
 def check_mutant(patch):
-    """The patch breaks the rule that its name begins with, and names the case that notices."""
+    """Checks that the suite catches a mutant. The name of the patch begins with the rule
+    that it breaks, and its line "case:" names the case that must fail."""
     rule, name = patch.stem.split("_")[0], re.search(r"^case: (\w+)", patch.read_text(), re.M)[1]
     [case] = [each for each in CASES if each.function.__name__ == name and rule in each.rules]
     package = shutil.copytree(SOURCE / "clients/python/src", FOLDER / patch.stem)
@@ -55,7 +56,8 @@ def check_mutant(patch):
     failure = play(python_adapter("blocking", package), case, case.sessions[0])
     if not failure:
         return patch.stem, ["the suite has not noticed it"]
-    # A client that does not even start has not broken the rule.
+    # A client that merely crashes has not broken the rule, so only a failed assertion
+    # counts.
     error, report = failure
     is_noticed = isinstance(error, AssertionError) and "Traceback" not in "".join(report[1:])
     return f"{patch.stem}: {error}", None if is_noticed else report
@@ -86,7 +88,7 @@ def main():
             for case in CASES
             if re.search(args.filter, case.function.__name__)
             for name in args.clients
-            # libholdfast always has its keys together.
+            # libholdfast always keeps all its keys in one session.
             for sessions in (case.sessions[-1:] if name == "c" else case.sessions)
         ]
     failed = 0

@@ -26,7 +26,7 @@ type locker interface {
 
 var (
 	forever = context.Background()
-	locks   sync.Map // of keys to *holdfast.Lock
+	locks   sync.Map // maps keys to *holdfast.Lock
 	kinds   = map[error]string{
 		nil:                      "ok",
 		context.Canceled:         "cancelled",
