@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Real PostgreSQL drivers behind the fence.
+# The suite "drivers" tests real PostgreSQL drivers behind the fence.
 EXTRA_DIST += tests/drivers
 if HAVE_PQ
 RELEASE_SUITES += drivers

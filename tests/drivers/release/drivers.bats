@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Real PostgreSQL drivers, used as docs/fencing.md says, with a takeover in the middle of their
-# work. tests/peers/drivers/README.md describes the scripts. Cases K30, K32, K34 and K40.
+# Tests real PostgreSQL drivers, used as docs/fencing.md says, when another holder takes
+# over in the middle of their work. tests/peers/drivers/README.md describes the scripts.
 
 load ../../fence/lib
 load ../../fence/pg
@@ -44,7 +44,8 @@ use() {
     esac
 }
 
-# A shell command that reports that the job has reached it, and waits for the test.
+# A shell command that tells the test that the job has got this far, and waits until
+# `resume`.
 export PAUSE='touch $T/$JOB.paused; while [ -d $T -a ! -e $T/$JOB.resumed ]; do sleep 0.02; done'
 
 # start JOB COMMAND...: run the command under lockrun until it pauses. Then the lock is released
@@ -64,7 +65,7 @@ resume() {
     [ "$(cat "$1.status")" = "$2" ] || { cat "$1.status" "$1.out"; return 1; }
 }
 
-# script NAME LINE...
+# script NAME LINE...: write the LINEs to the file NAME.
 script() { printf '%s\n' "${@:2}" >"$1"; }
 
 fenced() { lockrun --store="sqlite:$T/store" --key=$KEY -- "$@"; }
@@ -127,7 +128,7 @@ locked_rows_are_freed() {
 
 # ---- Django ------------------------------------------------------------------------------
 
-# migration NAME PREVIOUS ATOMIC OPERATIONS
+# migration NAME PREVIOUS ATOMIC OPERATIONS: write a Django migration.
 migration() {
     cat >"shop/migrations/$1.py" <<END
 import os
@@ -147,7 +148,7 @@ class Migration(migrations.Migration):
 END
 }
 
-# An application with one guarded table, whose row has n = 100.
+# Creates an application with one guarded table, whose only row has n = 100.
 django_project() {
     mkdir -p shop/migrations
     touch shop/__init__.py shop/migrations/__init__.py
@@ -191,7 +192,8 @@ is_migrated_once() {
 
 # ---- guarding single transactions --------------------------------------------------------
 
-# Prints that SQL of docs/fencing.md as a script, with parameters instead of its values.
+# recipe NAME: print that SQL snippet of docs/fencing.md as a script, with parameters
+# instead of its values.
 recipe() {
     snippet "$1" | sed "s/('.*')/(\$1, \$2, \$3)/"
 }
@@ -213,7 +215,7 @@ recipe_holds() {
     resume new 0
     [ "$(counter)" = 99 ]
 
-    # The author has forgotten the transaction, so the guard ends before the write.
+    # Without BEGIN and COMMIT, the guard ends before the write, which must then be refused.
     recipe postgresql-guard | grep -v -e BEGIN -e COMMIT >careless
     expect 1 fenced "${driver[@]}" careless
     contains LK004
