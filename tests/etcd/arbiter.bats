@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter with its store on a real etcd cluster.
+# Tests an arbiter whose store is a real etcd cluster.
 load ../arbiter/arbiter
 load ../arbiter/paused
 load ../arbiter/reports
@@ -19,7 +19,7 @@ serve() {
     export HOLDFAST_STORE=unix:$socket
 }
 
-# another NAME: a second arbiter, on $D/NAME; its pid is in $other.
+# another NAME: start a second arbiter on the socket $D/NAME. Its pid is in $other.
 another() {
     arbiter --store="etcd:$etcd_urls" --listen="unix:$D/$1" \
         --classes="$D/classes" 2>>"$D/$1.log" 3>&- &
@@ -109,23 +109,24 @@ commits() {
     [ -e "$D/got" ]
 }
 
-@test "what an arbiter left behind when it died while it ended a lease is removed" {
+@test "if an arbiter dies while it ends a lease, the next one removes the keys of that lease" {
     sweeps
 }
 
-@test "an expiry tells the other arbiters, and they finish it without a sweep" {
+@test "an expiry notifies the other arbiters, which finish it without a sweep" {
     ctl() { "$etcdctl" --endpoints="$etcd_urls" "$@"; }
     etcd_cluster one 1
     serve
     first_epoch
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
-    # The first step of an expiry, as another arbiter takes it. The keys stay for now.
+    # Do the first step of an expiry as another arbiter would: delete the lease record and
+    # put the key ended/ID. The keys of the lease stay for now.
     id=$(ctl get --prefix --keys-only /holdfast/lease/ | sed -n 's|.*/||p')
     printf '\nput --lease=%s /holdfast/ended/%s ""\ndel /holdfast/lease/%s\n\n\n' \
         "${id:0:12}" "$id" "$id" | ctl txn
     within 20 lockrun -n --key=t/n/k -- true
     [ -z "$(ctl get --prefix --keys-only /holdfast/ended/)" ]
-    # Its own expiries put that key too.
+    # The arbiter's own expiries put a key ended/ID too.
     "$etcdctl" --endpoints="$etcd_urls" watch --prefix --rev=1 /holdfast/ended/ >"$D/ended" 3>&- &
     pids+=($!)
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":5000}'
@@ -137,13 +138,14 @@ commits() {
     serve
     first_epoch
     counts_a_queue
-    # Who gave up has left the queue, or its session was closed a moment sooner.
+    # The waiter that gave up has either left the queue itself, or its session was closed a
+    # moment sooner.
     answers 200 GET /v1/trail
     ended=$(grep -o '"change":"wait-ended"' "$D/body" | wc -l)
     reports "total['untimed'] == $ended and not partial" report contention
 }
 
-@test "the cluster and the arbiter prove to each other who they are" {
+@test "etcd and the arbiter authenticate each other with certificates" {
     mkdir "$D/tls"
     "$HF_SRC/tests/lib/certificates" "$D/tls"
     etcd_scheme=https etcd_cluster one 1 --client-cert-auth \
@@ -178,11 +180,11 @@ commits() {
     done
 }
 
-# api PATH JSON: etcd's interface for curl.
+# api PATH JSON: call etcd's HTTP gateway for authentication.
 api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
 
-@test "K08: a user needs only the keys of the store, and logs in again; a denial is 77" {
-    # Prefix and its end in base64: /holdfast/ and /holdfast0.
+@test "an etcd user needs only the keys of the store, the arbiter logs in again, and a denial gives 77" {
+    # The range from /holdfast/ to /holdfast0, in base64.
     local range='"key":"L2hvbGRmYXN0Lw==","range_end":"L2hvbGRmYXN0MA=="'
     etcd_cluster one 1 --auth-token-ttl=2
     api user/add '{"name":"root","password":"r"}'
@@ -203,7 +205,7 @@ api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
     lockrun --key=t/n/k -- true
     answers 201 POST /v1/locks/t/n/long '{"ttl_ms":600000}'
     local session=$(sed 's/.*"session":"\([^"]*\)".*/\1/' "$D/body")
-    # etcd forgets the arbiter while it is stopped for longer than its token lives.
+    # Stop the arbiter for longer than its etcd login token lives.
     kill -STOP "$arbiter_pid"
     sleep 5
     kill -CONT "$arbiter_pid"
@@ -233,7 +235,8 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     path=${path%/t/n/k}
     stale=${path%?}$(((${path: -1} + 1) % 3))/t/n/old
     ctl put "$stale" x
-    # If a release above has looked and found none, this arbiter pauses for an hour.
+    # After a release has searched for old outcomes in vain, the arbiter does not search
+    # again for an hour. So restart it.
     arbiter_stop
     serve
     for i in {1..200}; do
@@ -257,7 +260,7 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
 
 has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
 
-@test "reserved jobs that one commit has added have a series each, the same at all arbiters" {
+@test "expected jobs with reserved keys from one commit each get a metric series, the same at all arbiters" {
     echo 'reserves: [pay/*]' >"$D/classes/pay.yaml"
     etcd_cluster one 1
     serve
@@ -271,7 +274,7 @@ has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' |
     grep job_due "$D/body" | cmp - "$D/first"
 }
 
-@test "a full cluster releases a key without the outcome" {
+@test "if etcd is full, a key is released without recording the outcome" {
     etcd_cluster one 1
     serve
     first_epoch

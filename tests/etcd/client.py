@@ -6,7 +6,7 @@ import re
 import socket
 import urllib.request
 
-# Long enough that nothing is renewed while commits are counted.
+# This TTL is long enough that nothing needs a renewal while commits are counted.
 TTL_MS = 600000
 
 
@@ -17,7 +17,7 @@ class Client:
         self.socket.connect(path)
         self.socket.settimeout(120)
         self.file = self.socket.makefile("rb")
-        self.ask(200, "GET", "classes/batch")  # the arbiter has accepted the connection
+        self.ask(200, "GET", "classes/batch")  # returns once the connection is accepted
 
     def fileno(self):
         return self.socket.fileno()
@@ -28,7 +28,8 @@ class Client:
                             f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
 
     def receive(self, *statuses):
-        """The members of the answer. Its status must be one of these."""
+        """Returns the members of the next answer, whose status must be one of
+        `statuses`."""
         status, size = int(self.file.readline().split()[1]), 0
         while line := self.file.readline().strip().lower():
             if line.startswith(b"content-length:"):
@@ -72,7 +73,7 @@ class Client:
 
 
 def metric(url, name):
-    """One of the numbers of the etcd member at this URL."""
+    """Returns a metric of the etcd member at this URL."""
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with direct.open(f"{url}/metrics") as page:
         return float(re.search(rf"^{name} (.*)", page.read().decode(), re.M)[1])

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The line "lockrun --class=batch -- ./job.sh" on several hosts runs once each time, and
-# the hosts that do not run it say nothing.
+# Tests the cron line "lockrun --class=batch -- ./job.sh" on several hosts. It must run on
+# exactly one host each time, and the other hosts must print nothing.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd
@@ -23,14 +23,15 @@ is_a_duplicate() {
     [ -z "$output" ]
 }
 
-# The command runs as on another machine of the same name: with tmpfs of its own.
+# Runs a command as if on another machine of the same name, by giving it its own /run/lock
+# and /dev/shm.
 on_a_clone() {
     unshare --map-current-user --keep-caps --mount sh -c \
         'mount -t tmpfs none /run/lock && mount -t tmpfs none /dev/shm && exec "$@"' sh "$@"
 }
 
-# The revision of etcd, less the puts of heartbeat/NAME. An arbiter writes that at most
-# once a minute, however many jobs run (docs/internals/etcd-seal.md).
+# Prints the revision of etcd minus the number of puts of heartbeat/NAME. An arbiter writes
+# that key at most once a minute, however many jobs run (docs/internals/etcd-seal.md).
 revision() {
     curl -sS "${etcd_urls%%,*}/v3/kv/range" -d "{\"key\":\"$(printf /holdfast/heartbeat/ | base64)\",
         \"range_end\":\"$(printf /holdfast/heartbeat0 | base64)\"}" |
@@ -61,7 +62,7 @@ has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && ! grep -q '"k
     exits 75 'has just been run by' on web2 script -qec 'lockrun --class=batch -- ./job.sh' /dev/null
 }
 
-@test "another program with the same key, and another user of the host, are refused aloud" {
+@test "another program with the same key, and another user of the host, are refused with a message" {
     fleet_start first
     enroll web1 first
     enroll web2 first
@@ -119,14 +120,15 @@ has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && ! grep -q '"k
     has_run 1
 }
 
-@test "a job raises the revision of etcd by three with the end of its window, and a duplicate not at all" {
+@test "a job raises etcd's revision by three, counting the end of its window, and a duplicate by none" {
     local before host
     echo 'duplicate_window: 12s' >classes/batch.yaml
     fleet_start first second third
     enroll web1 first
     enroll web2 second
     enroll web3 third
-    # The first job of an arbiter records the longest TTL.
+    # The first job at each arbiter makes an additional write, to record the longest TTL.
+    # Get that done before counting.
     for host in web1 web2 web3; do on $host lockrun --key=t/n/k -- true; done
     echo 'sleep 3 # for a few heartbeats' >>job.sh
     before=$(revision)
@@ -136,7 +138,7 @@ has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && ! grep -q '"k
     is_a_duplicate on web3
     [ "$(revision)" = $((before + 2)) ]
     within 30 has_no_records third
-    sleep 1 # in which the other arbiters try to end the window too
+    sleep 1 # lets the other arbiters try to end the window too
     [ "$(revision)" = $((before + 3)) ]
 }
 

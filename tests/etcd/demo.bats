@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# examples/cluster.sh, which ./dev demo cluster runs. It checks its own claims.
+# Tests examples/cluster.sh, which `./dev demo cluster` runs. The script checks its own
+# claims.
 load etcd
 
 @test "the demo of a cluster runs to its end, and leaves nothing behind" {

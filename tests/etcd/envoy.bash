@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# Starts the Envoy in $peers with the files of examples/, which it copies to $D.
+# A helper that starts Envoy from $peers, with copies of the configuration in examples/.
 
-# envoy_run PORT ARBITER-PORT ARBITER-PORT SED-SCRIPT: the script edits all three files.
+# envoy_run PORT ARBITER-PORT ARBITER-PORT SED-SCRIPT: start Envoy on PORT, in front of two
+# arbiters. SED-SCRIPT is applied to all three configuration files.
 envoy_run() {
     local name
     for name in envoy.yaml envoy-certificate.yaml envoy-ca.yaml; do

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A real Envoy with examples/envoy.yaml, in front of two arbiters on one cluster.
+# Tests a real Envoy with examples/envoy.yaml, in front of two arbiters on one cluster.
 load ../arbiter/arbiter
 load envoy
 load etcd
@@ -30,8 +30,8 @@ teardown() {
     etcd_end
 }
 
-# as CERTIFICATE PATH [CURL-OPTION...]: ask at $port and print the status. The answer is
-# in $D/body.
+# as CERTIFICATE PATH [CURL-OPTION...]: send a request to $port and print its status. The
+# answer is in $D/body.
 as() {
     curl -s --max-time 60 --cacert "$tls/ca.pem" --cert "$tls/$1.pem" --key "$tls/key.pem" \
         -o "$D/body" -w '%{http_code}' "https://127.0.0.1:$port$2" "${@:3}"
@@ -40,7 +40,8 @@ is_ready() { [ "$(as host /readyz)" = 200 ]; }
 member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 forwarded() { printf 'Cert="%s"' "$(sed 's/ /%20/g; s/$/%0A/' "$tls/$1.pem" | tr -d '\n')"; }
 
-# envoy_start [SED-COMMAND]
+# envoy_start [SED-COMMAND]: start Envoy on a new $port, and make the tools use it.
+# SED-COMMAND edits its configuration.
 envoy_start() {
     for port in "${ports[@]}"; do within 30 is_ready; done
     port=$(free_port)
@@ -73,7 +74,7 @@ envoy_start() {
     [ "$status" = 78 ]
 }
 
-@test "through Envoy a client keeps its name, a key its arbiter, and a job its lock" {
+@test "through Envoy a client keeps its identity, a key always goes to one arbiter, and a job keeps its lock" {
     local i session granter
     envoy_start
     [ "$(as host /v1/locks/t/n/mine -d '{}' -H "X-Forwarded-Client-Cert: $(forwarded spiffe)")" = 201 ]
@@ -102,13 +103,13 @@ envoy_start() {
 
 is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations //p')" != 0 ]; }
 
-@test "K07: a request that Envoy sends to both arbiters is granted once, and stays granted" {
+@test "a request that Envoy sends to both arbiters is granted once, and stays granted" {
     local i
     local -a tokens
     envoy_start 's/^\( *\)retry_on: connect-failure/\1retry_on: 5xx\n\1per_try_timeout: 0.02s/
         s/^\( *\)timeout: 0s.*/&\n\1hedge_policy: {hedge_on_per_try_timeout: true}/'
     for i in {1..10}; do
-        # Neither can answer before both have the request.
+        # Stop etcd, so that neither arbiter can answer before both have the request.
         etcd_kill one 0 STOP
         as host /v1/locks/t/n/k$i -d "{\"ttl_ms\":600000,\"grant\":\"$(printf %032d $i)\"}" >"$D/got$i" 3>&- &
         within 30 is_busy 1
@@ -119,7 +120,8 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
         [ "$(cat "$D/got$i")" = 201 ]
         tokens[i]=$(member token)
     done
-    # The arbiter that lost a race gives up on its client after a while.
+    # Wait until the arbiter that lost each race has given up on its client. That must not
+    # undo the grant.
     within 30 eval '! is_busy 1 && ! is_busy 2'
     for i in {1..10}; do
         [ "$(as host /v1/locks/t/n/k$i)" = 200 ]

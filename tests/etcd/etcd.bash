@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Starts real etcd clusters for tests, in folders below $D, and ends them by their pids.
-# Sourced.
+# Helpers that start real etcd clusters in folders below $D, and end them by their pids.
 . "$HF_SRC/tests/lib/port.bash"
 
 # etcd_find [VERSION]: sets $etcd, $etcdctl and $etcdutl to the programs that
@@ -12,7 +11,7 @@ etcd_find() {
     etcd=$place/etcd etcdctl=$place/etcdctl etcdutl=$place/etcdutl
 }
 
-# For tests that also load arbiter.bash, and have one arbiter on $socket.
+# The setup for tests that also load arbiter.bash, and have one arbiter on $socket.
 etcd_setup() {
     arbiter_setup
     etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
@@ -22,7 +21,8 @@ etcd_teardown() {
     arbiter_teardown
     etcd_end
 }
-# etcd_serve [OPTION...]: start that arbiter.
+# etcd_serve [OPTION...]: start an arbiter on $socket, with the cluster $etcd_urls as its
+# store.
 etcd_serve() {
     arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" \
         --classes="$D/classes" "$@"
@@ -61,7 +61,7 @@ etcd_cluster() {
 # first_epoch [NAME]: make the empty cluster behind $HOLDFAST_STORE ready for use.
 first_epoch() { lockctl cluster init "${1:-test}" --yes; }
 
-# Has the cluster a leader? Only asked over http.
+# Succeeds if the cluster has a leader. With https it does not ask, but only waits a second.
 etcd_answers() {
     [[ $etcd_urls == http:* ]] || { sleep 1; return 0; }
     [[ $(curl -sS --max-time 2 "${etcd_urls%%,*}/health" 2>/dev/null) == *'"true"'* ]]
@@ -77,7 +77,8 @@ etcd_member() {
     etcd_pid[$1/$2]=$!
 }
 
-# etcd_kill NAME NUMBER [SIGNAL]
+# etcd_kill NAME NUMBER [SIGNAL]: signal a member (default: SIGKILL), and wait for its end
+# unless the signal is STOP or CONT.
 etcd_kill() {
     kill -"${3:-KILL}" "${etcd_pid[$1/$2]}"
     [[ ${3:-KILL} == STOP || ${3-} == CONT ]] || {
@@ -86,7 +87,7 @@ etcd_kill() {
     }
 }
 
-# etcd_metric URL NAME: one of etcd's own numbers.
+# etcd_metric URL NAME: print a metric of that etcd member, as an integer.
 etcd_metric() {
     curl -sS --max-time 10 "$1/metrics" | awk -v name="$2" '$1 == name { printf "%d\n", $2 }'
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Several arbiters on one real etcd, and hosts that reach them over TLS. Each arbiter has
-# a link of its own to etcd, which a test can cut. Load it after arbiter, hosts and etcd.
+# Helpers for several arbiters on one real etcd, and for hosts that reach them over TLS.
+# Each arbiter connects to etcd through its own proxy, its "link", which a test can cut.
+# Load this file after arbiter.bash, hosts.bash and etcd.bash.
 
 fleet_setup() {
     local host
@@ -28,8 +29,8 @@ certificate() {
         -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" "${@:2}" 2>/dev/null
 }
 
-# fleet_start NAME...: etcd, and arbiters with these names. The links have the fault
-# $link_fault of tests/etcd/meddle, if that is set.
+# fleet_start NAME...: start etcd, and arbiters with these names. If $link_fault is set, the
+# links have that fault of tests/etcd/meddle.
 fleet_start() {
     local name
     etcd_cluster one 1 --unsafe-no-fsync
@@ -58,21 +59,21 @@ serve() {
     within 30 at "$1" answers 200 GET /healthz &>/dev/null
 }
 
-# stop NAME [SIGNAL]
+# stop NAME [SIGNAL]: signal that arbiter and wait for its end.
 stop() {
     kill -"${2:-TERM}" "${arbiter_of[$1]}"
     wait "${arbiter_of[$1]}" || :
 }
 
-# at NAME COMMAND...: as root on the socket of that arbiter.
+# at NAME COMMAND...: run COMMAND against the Unix socket of that arbiter.
 at() { socket=$D/$1 HOLDFAST_STORE=unix:$D/$1 "${@:2}"; }
 is_ready() { at "$1" answers 200 GET /readyz >/dev/null; }
 
-# Nothing gets through between this arbiter and etcd, until the link is healed.
+# cut_link NAME: let nothing through between that arbiter and etcd, until heal_link.
 cut_link() { kill -STOP "${link_of[$1]}"; }
 heal_link() { kill -CONT "${link_of[$1]}"; }
 
-# enroll HOST NAME...: the host lists these arbiters, in this order.
+# enroll HOST NAME...: write the settings of HOST, which list these arbiters in this order.
 enroll() {
     local host=$1 name urls=
     for name in "${@:2}"; do urls+=,https://127.0.0.1:${port_of[$name]}; done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# One crontab line on three enrolled hosts, with two arbiters of one cluster.
+# Tests one crontab line on three enrolled hosts, with two arbiters of one cluster.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd
@@ -14,7 +14,7 @@ teardown() {
 
 has_runs() { [ "$(wc -l <runs)" -ge "$1" ]; }
 
-@test "J49: with --class=batch a line never overlaps, also across a failover; without, it runs on each host" {
+@test "with --class=batch a line never overlaps, also across a failover; without, it runs on each host" {
     local host job jobs=()
     fleet_start first second
     for host in web1 web2 web3; do enroll $host first second; done

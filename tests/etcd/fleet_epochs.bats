@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What an advance of the epoch ends, and whom it waits for, if there are several arbiters.
+# Tests what an advance of the epoch ends, and which leases it waits for, if there are
+# several arbiters.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd
@@ -27,7 +28,8 @@ restore() {
 
 is_sealed() { [[ $(at "$1" ask GET /readyz) == *sealed* ]]; }
 
-# would_wait NAME LEAST MOST: an advance through that arbiter, in seconds.
+# would_wait NAME LEAST MOST: succeed if an advance through that arbiter would wait between
+# LEAST and MOST seconds.
 would_wait() {
     [[ $(at "$1" lockctl epoch advance --dry-run --json) =~ \"waits_ms\":([0-9]+) ]] &&
         ((BASH_REMATCH[1] >= $2 * 1000 && BASH_REMATCH[1] <= $3 * 1000))
@@ -76,7 +78,7 @@ would_wait() {
     would_wait only 20 61
 }
 
-@test "right after an advance, an arbiter still misses one that it has not seen join again" {
+@test "right after an advance, an arbiter still counts another as missing until it has seen that one rejoin" {
     fleet_start first second
     within 30 grep -E '"arbiters": ?2' first.state/*
     stop second
@@ -107,7 +109,7 @@ would_wait() {
     within 60 would_wait first 0 10
 }
 
-@test "an arbiter that has not joined a full etcd opens no class" {
+@test "an arbiter that cannot register in a full etcd does not let an open class run without a lock" {
     echo 'quorum_loss: open' >classes/soft.yaml
     fleet_start only
     enroll web1 only

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Two arbiters and one ordinary fault, with real processes. The simulator finds each of
-# these faults by itself; see tests/sim/fleet/mutants.
+# Tests two real arbiters under one ordinary fault at a time. The simulator also finds each
+# of these bugs; see tests/sim/fleet/mutants.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd
@@ -10,7 +10,7 @@ load fleet
 setup() { fleet_setup; }
 teardown() { fleet_teardown; }
 
-@test "an arbiter without etcd does not tell the old rules of a class" {
+@test "an arbiter that is cut off from etcd does not serve the old rules of a class" {
     echo 'key: site/backups/old' >classes/backup.yaml
     fleet_start cut healthy
     enroll web1 cut healthy
@@ -36,7 +36,7 @@ teardown() { fleet_teardown; }
     at only lockrun --key=t/n/k -- true
     cut_link only
     at only answers 503 POST /v1/locks/t/n/k '{"ttl_ms":300000}'
-    sleep 12 # the first attempt to take it back fails
+    sleep 12 # long enough for the first attempt to take the grant back to fail
     heal_link only
     within 30 is_ready only
     within 30 at only lockrun --key=t/n/k -- true
@@ -48,7 +48,8 @@ teardown() { fleet_teardown; }
     token=$(at first answers 201 POST /v1/locks/t/n/k "$request" | member token)
     at first answers 204 DELETE "/v1/locks/t/n/k?token=$token&outcome=exit"
     at first answers 400 POST /v1/locks/t/n/k "$request"
-    # The answer of its trail shows that the other arbiter has heard of the release.
+    # This query waits for the second arbiter's trail, so that arbiter has now seen the
+    # release.
     at second lockctl history t/n/k
     at second answers 400 POST /v1/locks/t/n/k "$request"
     grep 'has ended' body

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What becomes of waiters when the policy changes, an arbiter loses etcd, or another waiter
-# goes away. With real processes.
+# Tests with real processes what happens to waiters when the policy changes, an arbiter
+# loses etcd, or another waiter goes away.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Force-release on a real etcd cluster.
+# Tests force-release on a real etcd cluster.
 load ../arbiter/arbiter
 load ../arbiter/force
 load etcd
@@ -24,12 +24,12 @@ teardown() {
     etcd_end
 }
 
-@test "two persons at two arbiters free the key of a stuck job" {
+@test "two people at two arbiters free the key of a stuck job" {
     serve "$D/second"
     two_terminals "unix:$D/second"
 }
 
-@test "a fenced key is free at once, and events, history and log say why" {
+@test "a force-release frees a fenced key at once, and events, history and log say why" {
     fenced_at_once
 }
 
@@ -37,15 +37,15 @@ teardown() {
     late_approval
 }
 
-@test "a revoked holder that goes on renewing loses the key with its lease" {
+@test "a revoked holder that goes on renewing loses the key when its lease ends" {
     stubborn_holder
 }
 
-@test "J45: two persons free a key that --hold-min keeps, and a revoked holder keeps none" {
+@test "two people free a key that --hold-min keeps, and a revoked holder keeps none" {
     kept_key_is_forced
     revoked_holder_keeps_nothing
 }
 
-@test "J51: after a fenced force-release, a renewal that names no hold fails" {
+@test "after a fenced force-release, a renewal that names no hold fails" {
     plain_renewal_fails
 }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What arbiter join concludes from the etcd of the other servers. These are dry runs on
-# 127.0.0.1, in namespaces that have the ports of etcd to themselves and the users that join
-# needs. The suite "hosts" has whole set-ups.
+# Tests what `arbiter join` concludes from the state of etcd on the other servers. The tests
+# are dry runs for 127.0.0.1. They use namespaces, in which etcd's ports are free and the
+# users that join needs exist. The suite "hosts" tests complete setups.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load etcd
@@ -13,7 +13,7 @@ setup() {
     cd "$D"
     mkdir bin state etc var
     ln -s "$etcd" "$etcdctl" "$etcdutl" bin/
-    printf '#!/bin/sh\n[ "$1" = cat ]\n' >bin/systemctl # installed, and not active
+    printf '#!/bin/sh\n[ "$1" = cat ]\n' >bin/systemctl # units are installed, but not active
     chmod +x bin/systemctl
     printf '%s:x:%d:%d::/:\n' root 0 0 holdfast-arbiter 901 901 holdfast-etcd 902 902 >etc/passwd
     arbiter bootstrap main 127.0.0.{1,2,3} --store="sqlite:$D/state/lock.db"
@@ -43,7 +43,8 @@ member() {
 }
 serves() { grep -q 'ready to serve client requests' "m$1.log"; }
 
-# A cluster without a majority must not stop it either: a restore needs the new machine.
+# join must also go on if the cluster has no majority, because a restore needs the new
+# machine.
 @test "join goes on while no majority answers, and adds its server to one that does" {
     sed -n '/^etcd/,$s/^  //p' 127.0.0.1.join >ca.pem
     member 2 ca.pem

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Join tokens with two arbiters on one etcd. arbiter/join_tokens.bats has the rest.
+# Tests join tokens with two arbiters on one etcd. The other tests of join tokens are in
+# arbiter/join_tokens.bats.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load ../arbiter/join

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Slots, cluster cron and lockctl acquire on a real etcd.
+# Tests --slots, --cluster-cron and `lockctl acquire` on a real etcd.
 load ../cli/kinds
 load ../arbiter/arbiter
 load etcd
@@ -12,7 +12,7 @@ setup() {
     arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
     export HOLDFAST_STORE=unix:$socket
     first_epoch
-    # Jobs must end before the servers do.
+    # Keep the servers' pids apart, so that teardown can end the jobs before the servers.
     servers=("${pids[@]}") pids=()
     L=(lockrun --key t/n/k)
     cd "$D"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Freezes and quotas with two arbiters on one cluster. For several, see shards.bats.
+# Tests freezes and quotas with two arbiters on one cluster. shards.bats tests them with
+# several clusters.
 load ../arbiter/arbiter
 load ../arbiter/limits
 load etcd

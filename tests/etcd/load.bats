@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Many clients on etcd: what they cost by etcd's own count, and what becomes of them when
-# its leader sleeps or its space runs out.
+# Tests many clients on etcd: what they cost by etcd's own counters, and what happens to
+# them when its leader is suspended or its space runs out.
 load ../arbiter/arbiter
 load etcd
 load space
@@ -14,7 +14,8 @@ serve() {
     first_epoch
 }
 
-# costs SCENE COMMITS [PUTS [RANGES [CALLS]]]
+# costs SCENE COMMITS [PUTS [RANGES [CALLS]]]: that scene of tests/etcd/crowd must cost etcd
+# no more than these numbers.
 costs() {
     [ -n "$arbiter_pid" ] || { etcd_cluster one 1 --unsafe-no-fsync; serve; }
     "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
@@ -24,7 +25,7 @@ costs() {
     costs lockrun 2 3 12 2
 }
 
-@test "it costs no more if the job has run before, and three arbiters keep trails" {
+@test "a job costs no more if it has run before and three arbiters keep trails" {
     local name
     etcd_cluster one 1 --unsafe-no-fsync
     for name in b c; do
@@ -55,18 +56,19 @@ costs() {
     costs first_renewal 0 0 3 1
 }
 
-@test "after a grant the arbiter sleeps" {
+@test "after a grant the arbiter uses no CPU" {
     etcd_cluster one 1
     serve
     answers 201 POST /v1/locks/t/n/k '{}'
-    # In ticks of 10 ms. A busy machine only makes it less.
+    # Prints the arbiter's CPU time in ticks of 10 ms. A busy machine can only lower it.
     cpu() { awk '{ print $14 + $15 }' "/proc/$arbiter_pid/stat"; }
     local before=$(cpu)
     sleep 1
     (($(cpu) - before < 50))
 }
 
-# start_jobs COUNT OPTION...: jobs with the keys t/n/1 and so on, that run until end_jobs.
+# start_jobs COUNT OPTION...: start COUNT jobs with the keys t/n/1 and so on. They run until
+# end_jobs.
 start_jobs() {
     local i count=$1
     shift
@@ -82,7 +84,7 @@ start_jobs() {
     within 60 eval "[ \$(ls $D/began | wc -l) = $count ]"
 }
 
-# Fails if one of them has lost its lock.
+# Ends the jobs, and fails if one of them has lost its lock.
 end_jobs() {
     local pid
     flock -u "$gate"
@@ -91,7 +93,8 @@ end_jobs() {
 
 holds() { ask GET '/v1/locks?prefix=t/n/&limit=1000' | grep -o '"token":"[0-9]*"' | sort; }
 
-# Sets $leader to the number of the one member that takes itself for the leader.
+# Sets $leader to the number of the member that reports itself as the leader. Fails unless
+# there is exactly one.
 find_leader() {
     local url i=0
     leader=
@@ -102,10 +105,11 @@ find_leader() {
     [ ${#leader} = 1 ]
 }
 
-# The full size takes ten minutes: HF_ETCD_STOPS=20 HF_ETCD_JOBS=300.
-@test "K03: a leader that sleeps for longer than the TTL costs no job its lock" {
+# To run this test at its full size, in ten minutes, set HF_ETCD_STOPS=20 HF_ETCD_JOBS=300.
+@test "an etcd leader that is suspended for longer than the TTL costs no job its lock" {
     local count=${HF_ETCD_JOBS:-30} ttl=21 stop before
-    # rob SECONDS: try all the while to get keys of the jobs.
+    # rob SECONDS: for that long, keep trying to take the keys of the jobs. No try may
+    # succeed.
     rob() {
         local until=$((SECONDS + $1))
         while ((SECONDS < until)); do
@@ -135,7 +139,7 @@ find_leader() {
     nearly_full 8
 }
 
-@test "K05, J07: without space 100 holders renew and release, and grants resume after the alarm" {
+@test "when etcd is full, 100 holders renew and release, and grants resume after the alarm is cleared" {
     etcd_cluster one 1 --quota-backend-bytes=$((2 << 20))
     serve
     start_jobs 100 --ttl=10m

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The store on etcd with real clusters, which tests/peers/etcd/build gets. Tests that
-# need none are in tests/unit.
+# The suite "etcd" tests the store on real etcd clusters; tests/peers/etcd/build provides
+# the programs. The tests that need no cluster are in tests/unit.
 EXTRA_DIST += tests/etcd
 if HAVE_ETCD
 SUITES += etcd

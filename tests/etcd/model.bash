@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Compares the simulator's model of etcd with the etcd that etcd_find has chosen. Sourced.
-# HF_MODEL_SEED and HF_MODEL_REQUESTS choose other or more requests.
+# A helper that compares the simulator's model of etcd with the etcd that etcd_find has
+# chosen. HF_MODEL_SEED and HF_MODEL_REQUESTS select other or more requests.
 model_agrees() {
     etcd_cluster model 1 --unsafe-no-fsync
     "$HF_BUILD/tests/etcd/model/compare" "$etcd_urls" "${HF_MODEL_SEED:-1}" \

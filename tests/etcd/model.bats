@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What the simulator finds is only true if its model of etcd answers as etcd does.
+# Tests that the simulator's model of etcd answers as a real etcd does. The results of the
+# simulator depend on that.
 load ../arbiter/arbiter
 load etcd
 load model

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# One host does its worst, and another one must not notice.
+# Tests that one host which floods the arbiter or exceeds its limits does not affect another
+# host.
 load ../arbiter/arbiter
 load etcd
 
@@ -15,7 +16,7 @@ teardown() {
     etcd_end
 }
 
-# One more arbiter, on $socket and a new $port.
+# Starts another arbiter, on $socket and a new $port.
 serve_again() {
     port=$(free_port)
     STATE_DIRECTORY=$(mktemp -d -p "$D") \
@@ -24,7 +25,7 @@ serve_again() {
         --tls-certificate="$D/server.pem" --tls-key="$D/key.pem" "$@"
 }
 
-# The tools are the good host from now on.
+# Starts the first arbiter, and configures the tools to act as the well-behaved host.
 serve() {
     local part
     serve_again "$@"
@@ -38,7 +39,8 @@ serve() {
     chmod 600 "$HOLDFAST_CONFIG"
 }
 
-# bad STATUS METHOD PATH [BODY]: a request of the other host.
+# bad STATUS METHOD PATH [BODY]: send a request as the misbehaving host. The answer must
+# have STATUS.
 bad() {
     local got=$(curl -sS --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" \
         -X "$2" ${4:+-d "$4"} -o "$D/body" -w '%{http_code}' "https://localhost:$port/v1/$3")
@@ -51,9 +53,9 @@ others_are_served() {
     lockrun --key=good/n/k -- true
 }
 
-# It checks the memory of the arbiter, to which a sanitizer adds its own.
+# This test checks the arbiter's memory, to which a sanitizer would add its own.
 # bats test_tags=unsanitized
-@test "J02, J03: under a flood of each request, another host keeps its job and gets new locks" {
+@test "under a flood of each request, another host keeps its job and gets new locks" {
     serve
     lockrun --key=good/n/long --ttl=10s -- \
         "$BATS_TEST_DIRNAME/flood" "$port" "$D" lockrun --key=good/n/short -- true
@@ -90,7 +92,8 @@ others_are_served() {
     bad 503 POST locks/t/n/3 "{\"session\":\"$first\"}"
 }
 
-# holds RANGE: the other host asks for the keys t/n/RANGE, in its session.
+# holds RANGE: the misbehaving host asks for the keys t/n/RANGE in its session. Prints how
+# many answers had each status.
 holds() {
     curl -sS --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" -o /dev/null \
         -w '%{stderr}%{http_code}\n' -d "{\"session\":\"$session\"}" \
@@ -104,14 +107,15 @@ holds() {
     port=$first bad 200 POST sessions '{"ttl_ms":600000}'
     session=$(value session)
     [ "$(port=$first holds '[1-502]')" = '500 201 2 503' ]
-    # The other arbiter learns of them a moment later; this tries 200 times.
+    # The second arbiter learns of these holds a moment later, so try up to 200 times.
     is_refused() { bad 503 POST locks/t/n/more$RANDOM "{\"session\":\"$session\"}"; }
     within 10 is_refused
     grep 'a session can have at most 500 holds' "$D/body"
     bad 201 POST locks/t/n/more
 }
 
-# A queue of 200 for t/n/k at one arbiter. The other host then talks to a second one.
+# Creates a queue of 200 waiters for t/n/k at one arbiter. The misbehaving host then talks
+# to a second arbiter.
 long_queue_elsewhere() {
     serve
     bad 201 POST locks/t/n/k '{"ttl_ms":600000}'
@@ -132,12 +136,12 @@ long_queue_elsewhere() {
     is_cheap() {
         local before=$(sent)
         curl -sS --unix-socket "$socket" -d '{}' 'http://localhost/v1/locks/t/n/k#[1-100]' >/dev/null
-        (($(sent) - before < 100 * 2000)) # its head has more than 2,000 bytes
+        (($(sent) - before < 100 * 2000)) # reading the head of the queue takes over 2,000 bytes
     }
     within 30 is_cheap
 }
 
-@test "releases of a key with a long queue take many seats, and renewals pass them" {
+@test "releases of a key with a long queue count heavily against the limit of requests, and renewals overtake them" {
     long_queue_elsewhere
     bad 200 PUT "sessions/$session"
     etcd_kill one 0 STOP
@@ -146,7 +150,8 @@ long_queue_elsewhere() {
         "https://localhost:$port/v1/locks/t/n/k?token=[1-60]" >/dev/null 3>&- &
     pids+=($!)
     in_progress() { ask GET /metrics | grep -x "holdfast_operations $1"; }
-    # Each takes 26 of 512 seats, also after its first second.
+    # Each release takes 26 of the 512 seats, the units in which the arbiter limits
+    # concurrent work. So 20 run at a time, also after their first second.
     within 8 in_progress 20
     sleep 1.5
     bad 200 PUT "sessions/$session" 3>&- &
@@ -169,15 +174,16 @@ long_queue_elsewhere() {
         sed -E 's|.*"([0-9]+)".*"|url=http://localhost/v1/locks/t/n/k?mode=shared\&token=\1\&grant=|' |
         curl -sSf --unix-socket "$socket" -X DELETE -K -
     local took=$(($(commits) - before))
-    ((took >= 50 && took < 100)) # some are the arbiters' own
+    ((took >= 50 && took < 100)) # some commits are the arbiters' own
 }
 
-@test "near the quota of a large namespace, few tries of one identity count it at once" {
+@test "near the quota of a large namespace, only a few requests of one identity count its holds at a time" {
     echo 'quota: {holds: 1010}' >"$D/classes/large.yaml"
     serve
     local body='{"class":"large","ttl_ms":600000}'
     curl -sSf --unix-socket "$socket" -d "$body" 'http://localhost/v1/locks/t/n/[1-1010]' >/dev/null
-    # They connect first, so that they ask before the arbiter gives up on etcd.
+    # The clients connect first, so that their requests arrive before the arbiter gives up
+    # on the stopped etcd.
     PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" "${etcd_pid[one/0]}" 3>&- <<'END' &
 import os, signal, sys
 from client import Client
@@ -198,7 +204,7 @@ END
     within 60 lockrun --key=good/n/k -- true
 }
 
-# renew_for SECONDS: the other host keeps renewing its session.
+# renew_for SECONDS: the misbehaving host keeps renewing its session for that long.
 renew_for() {
     local until=$((SECONDS + $1))
     while ((SECONDS < until)); do bad 200 PUT "sessions/$session" && sleep 0.2; done
@@ -319,14 +325,15 @@ renew_for() {
     for key in 1 2; do bad 201 POST locks/t/n/$key '{"ttl_ms":600000}'; done
     local before=$(etcd_metric "$etcd_urls" etcd_mvcc_range_total)
     bad 200 GET 'locks?limit=1'
-    # One by one they would take nine ranges each.
+    # Skipping the 200 hidden keys one by one would take nine ranges for each.
     (($(etcd_metric "$etcd_urls" etcd_mvcc_range_total) - before < 1800))
     grep t/n/1 "$D/body"
     lacks "$D/body" t/n/2
     lacks "$D/body" pay/
 }
 
-# watch_is_in_the_way LIMIT
+# watch_is_in_the_way LIMIT: set that limit of an identity to 1, and use it up with a watch.
+# The identity's other requests must be refused, but not its renewals.
 watch_is_in_the_way() {
     serve "--identity-$1=1"
     bad 201 POST locks/t/n/1 '{"ttl_ms":600000}'

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter as a client of etcd: slow answers, names, and credentials that change.
+# Tests the arbiter as a client of etcd: slow answers, host names, and credentials that
+# change.
 load ../arbiter/arbiter
 load etcd
 
@@ -32,7 +33,7 @@ soon() {
     done
 }
 
-# From now on arbiters find names in $D/etc/hosts, and nowhere else.
+# From now on, arbiters resolve host names only in $D/etc/hosts.
 own_names() {
     unshare -Urm true || skip 'no user namespaces here'
     mkdir "$D/etc"
@@ -41,22 +42,23 @@ own_names() {
     arbiter() { exec unshare -Urm sh -c 'mount --bind "$0" /etc && exec arbiter "$@"' "$D/etc" "$@"; }
 }
 
-@test "J11: renewals work while every answer of etcd takes 16 s" {
+@test "renewals work while every answer of etcd takes 16 s" {
     cluster
     "$HF_SRC/tests/etcd/meddle" "$etcd_urls" slow >"$D/faults" 3>&- &
     pids+=($!)
     within 30 test -s "$D/faults"
     begin "$(head -n 1 "$D/faults")"
-    renews # the first one reads twice
+    renews # the first renewal reads twice, so do it before etcd is slow
     ask GET /v1/locks/t/n/slow '' --max-time 1 || :
     within 30 grep -q slow "$D/faults"
     renews
 }
 
-@test "J11: renewals and grants work while etcd's fsync takes 2.5 s" {
+@test "renewals and grants work while etcd's fsync takes 2.5 s" {
     command -v strace || skip 'there is no strace'
     etcd_cluster one 1 --election-timeout=3000
-    # Twice, so that there is another address to flee to.
+    # List the member twice, so that the arbiter has another address to which it could
+    # switch.
     begin "$etcd_urls,$etcd_urls"
     strace -qqf -o "$D/syncs" -p "${etcd_pid[one/0]}" -P "$D"/one/m0/member/wal/*.wal \
         -e trace=fdatasync -e inject=fdatasync:delay_exit=2500000 3>&- &
@@ -66,7 +68,7 @@ own_names() {
     answers 201 POST /v1/locks/t/n/new '{"ttl_ms":600000}'
 }
 
-@test "J12: an unknown name is skipped, and a member is found at its new address" {
+@test "an unknown name is skipped, and a member is found at its new address" {
     own_names
     cluster
     begin "$etcd_urls"
@@ -79,7 +81,7 @@ own_names() {
     soon renews
 }
 
-@test "J12: a look-up that fails or hangs leaves the old address in use" {
+@test "a look-up that fails or hangs leaves the old address in use" {
     own_names
     cluster
     begin "http://etcd.test:${etcd_urls##*:}"
@@ -94,13 +96,13 @@ own_names() {
     arbiter_stop
 }
 
-@test "J12: an arbiter starts although no name is known, and says so" {
+@test "an arbiter starts although no name is known, and says so" {
     own_names
     arbiter_run --store=etcd:http://unknown.test:1 --listen="unix:$socket" --classes="$D/classes"
     logged 'etcd at unknown.test:1: cannot look up the name: '
 }
 
-@test "J14: the certificate for etcd is read again, on reload and after a failure" {
+@test "the certificate for etcd is read again, on reload and after a failure" {
     "$HF_SRC/tests/lib/certificates" "$D"
     etcd_scheme=https cluster --client-cert-auth --trusted-ca-file="$D/ca.pem" \
         --cert-file="$D/server.pem" --key-file="$D/key.pem"
@@ -123,7 +125,7 @@ own_names() {
     soon renews
 }
 
-@test "J14: a new password for etcd is read when the old one stops working" {
+@test "a new password for etcd is read when the old one stops working" {
     cluster --bcrypt-cost=4
     ctl user add root:old
     ctl auth enable

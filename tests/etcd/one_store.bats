@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# An arbiter stays with its store, and lockctl doctor notices arbiters with different ones.
-# seal.bats has the clusters whose data has changed.
+# Tests that an arbiter refuses to switch to another store by mistake, and that `lockctl
+# doctor` notices arbiters with different stores. seal.bats tests clusters whose data has
+# changed.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load etcd
@@ -60,7 +61,8 @@ serve() {
         --etcd-state="$1" "${@:2}"
     address[$1]=https://127.0.0.1:$port
 }
-# doctor_says PATTERN NAME NAME: on a host that lists these two arbiters.
+# doctor_says PATTERN NAME NAME: on a host that lists these two arbiters, `lockctl doctor`
+# must print PATTERN.
 doctor_says() {
     echo "store: ${address[$2]},${address[$3]}" >host.yaml
     for field in ca:ca certificate:host key:key; do

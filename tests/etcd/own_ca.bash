@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Arbiters on one etcd that share a CA of their own. Needs root: on etcd, the folder of that
-# CA is always in /var/lib. Load it after arbiter.bash and etcd.bash.
+# A helper for arbiters on one etcd that share a CA of their own. It needs root, because
+# with etcd the folder of that CA is always in /var/lib. Load this file after arbiter.bash
+# and etcd.bash.
 
-# own_ca_start COUNT: the arbiter N has the socket $D/N and the port ${ports[N]}.
+# own_ca_start COUNT: start COUNT arbiters. Arbiter N has the socket $D/N and the port
+# ${ports[N]}.
 own_ca_start() {
     local n all=
     mkdir -p "$D/var/holdfast-arbiter"

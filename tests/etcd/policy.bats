@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# One policy for several arbiters, on real etcd clusters.
+# Tests that several arbiters obey one policy, on real etcd clusters.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load etcd
@@ -22,7 +22,8 @@ teardown() {
 }
 
 use() { export socket=$D/$1 HOLDFAST_STORE=unix:$D/$1 port=${port_of[$1]} arbiter_pid=${pid_of[$1]}; }
-# serve NAME: start an arbiter with files of its own, and use it.
+# serve NAME: start an arbiter with its own class files and state, and make the tools use
+# it.
 serve() {
     use "$1"
     tls_start --config="$D/arbiter.yaml" --classes="$D/$1.classes" --etcd-state="$D/$1.state"
@@ -31,7 +32,7 @@ serve() {
 ctl() { "$etcdctl" --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
 stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"; }
 
-@test "J47: arbiters with different files obey the policy that was applied" {
+@test "arbiters with different files obey the policy that was applied" {
     local i
     echo 'key: t/n/first' >one.classes/pay.yaml
     echo 'key: t/n/second' >two.classes/pay.yaml
@@ -47,13 +48,13 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     kill -HUP "$arbiter_pid"
     exits 0 t/n/first lockctl class show pay
 
-    # Under another name, the job that is running could start a second time.
+    # If the class got another key now, the running job could start a second time.
     exits 75 't/n/first is in use' lockctl policy apply --dry-run
     exits 75 't/n/first is in use' lockctl policy apply
     exits 0 t/n/first lockctl class show pay
     echo '{key: t/n/first, wait: {max: 1h}}' >two.classes/pay.yaml
 
-    # More than one record can hold, and then less again.
+    # Apply a policy that is too large for one record, and then a small one again.
     echo 'reserves: [tax/*]' >two.classes/tax.yaml
     for i in {1..200}; do echo '{}' >two.classes/class-$i.yaml; done
     lockctl policy apply >/dev/null
@@ -65,7 +66,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     [ -z "$(stored part-01)" ]
     stored head | grep -F "\"version\":3,\"by\":\"unix:$UID\"" | grep -F 'class class-1: absent'
 
-    # A file that nobody has applied does not keep an arbiter from starting.
+    # An invalid file that nobody has applied does not keep an arbiter from starting.
     arbiter_stop
     echo 'ttl: soon' >one.classes/pay.yaml
     serve one
@@ -96,7 +97,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     within 30 gets 403 stolen /v1/locks/t/n/k
 }
 
-@test "J48: a revoked host is refused by both arbiters, also after a restore from an older snapshot" {
+@test "a revoked host is refused by both arbiters, also after a restore from an older snapshot" {
     local name
     refuses() { use "$1"; gets 403 stolen /v1/locks/t/n/stolen -d '{}' | grep 'was revoked'; }
     certificate stolen web1
@@ -124,14 +125,14 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     refuses two
     lockctl epoch advance --why=restored --yes --now
     serve one
-    serve new # it has no state file
+    serve new # this arbiter has no state file
     for name in new one two; do
         refuses $name
         within 30 gets 201 fresh /v1/locks/t/n/$name -d '{"class":"later"}'
     done
 }
 
-@test "the other clusters keep serving while that of the policy is away" {
+@test "the other clusters keep serving while the cluster that stores the policy is away" {
     local first=$etcd_urls
     etcd_cluster d 1 --unsafe-no-fsync
     printf '%s\n' "clusters: {c: 'etcd:$first', d: 'etcd:$etcd_urls'}" \

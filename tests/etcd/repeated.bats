@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A request that a client or a proxy repeats reaches two arbiters, or one twice. Nobody
-# waits for one of the answers. That must not cost the client the key of the other one.
+# Tests requests that a client or a proxy repeats, so that they reach two arbiters, or one
+# arbiter twice. One of the two answers is never read. That must not cost the client the key
+# which the other answer has granted.
 load ../arbiter/arbiter
 load etcd
 
@@ -17,7 +18,8 @@ teardown() {
 
 token() { sed -n 's/.*"token":"\([0-9]*\)".*/\1/p' "$D/body"; }
 
-# An arbiter forgets a client after two seconds.
+# Checks that the key is still held after the two seconds that an arbiter waits for a client
+# to come back.
 is_held_later() {
     sleep 3.5
     answers 409 POST /v1/locks/t/n/k '{}'
@@ -78,7 +80,8 @@ is_held_later() {
     sleep 1
     answers 204 DELETE "/v1/locks/t/n/k?token=$held"
     sleep 2
-    # etcd counts the puts of a key.
+    # etcd's Version counts the puts of a key, so 1 shows that the hold was not written
+    # again.
     within 20 eval '"$etcdctl" --endpoints="$etcd_urls" get --prefix /holdfast/kv/ -w fields |
         grep -A3 /share/ | grep Version >"$D/puts"'
     [ "$(cat "$D/puts")" = '"Version" : 1' ]

@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl cluster snapshot, restore and drill, and the witnesses, on real clusters. The
-# settings are those of the manual. Only ssh and systemctl are imitated.
-# HF_RESTORE_KILLS=all kills a restore at each of its steps.
+# Tests `lockctl cluster snapshot`, `restore` and `drill` on real clusters, and the
+# witnesses, which record outside etcd which epochs have been used. The settings are those
+# of the manual. Only ssh and systemctl are imitated. HF_RESTORE_KILLS=all kills a restore
+# at each of its steps.
 load ../arbiter/arbiter
 load ../fence/s3
 load etcd
@@ -47,7 +48,7 @@ all() { for m in "$D"/c/*.pid; do [ ! -e "$m" ] || M=${m%.pid} systemctl "$1"; d
 option() { sed -n "s/^--$2=//p" "$D/c/m$1.options"; }
 ctl() { etcdctl --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
 
-# example N: that example of the manual, with the paths of the test.
+# example N: print the Nth example of lockctl-cluster(8), with the paths of the test.
 example() {
     awk -v n="$1" '/^\.Ed/ { on = 0 } on; /^\.Bd/ { on = !--n }' "$HF_SRC/man/lockctl-cluster.8" |
         sed "s|/mnt/backup/holdfast|$D/backup|; s|/var/lib/etcd|$D/c|; s|/var/log|$D|
@@ -61,7 +62,8 @@ serve() {
 }
 forget() { arbiter_stop; rm "$D"/state/*; }
 
-# begin [MEMBERS]
+# begin [MEMBERS]: start a cluster (default: one member) and an arbiter, write the settings,
+# and run a first job.
 begin() {
     local m count=${1:-1}
     etcd_cluster c "$count" --heartbeat-interval=50 --election-timeout=500 --unsafe-no-fsync
@@ -79,7 +81,7 @@ begin() {
     job
 }
 
-# A job runs, and its token is higher than all before.
+# Runs a job, and checks that its token is higher than all before.
 job() {
     local token
     token=$(lockrun --key=t/n/k -w 60 --ttl=5s -- printenv LOCK_TOKEN)
@@ -90,14 +92,15 @@ advance() { lockctl epoch advance --why=test --yes --now "$@"; }
 restore() { lockctl cluster restore --yes --now "$@"; }
 is_clean() { [ -z "$(ls "$D/tmp")" ] && ! pgrep -f "$D/tmp/"; }
 
-# exits STATUS TEXT COMMAND...
+# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {
     run "${@:3}"
     echo "$status: $output"
     [[ $status == "$1" && $output == *"$2"* ]]
 }
 
-# killed CALL:N COMMAND...: SIGKILL at its Nth such system call. Fails if it ends earlier.
+# killed CALL:N COMMAND...: run COMMAND, and kill it at its Nth system call CALL. Fails if
+# it ends earlier.
 killed() {
     run strace -o /dev/null -E ASAN_OPTIONS=detect_leaks=0 \
         -e "inject=${1%:*}:error=EIO:signal=KILL:when=${1#*:}" "${@:2}"
@@ -105,7 +108,7 @@ killed() {
     [ "$status" = 137 ]
 }
 
-@test "the examples of the manual: two cron lines, and a restore after two disks are lost" {
+@test "the manual's two cron lines work, and so does its restore after two disks are lost" {
     local before
     begin 3
     run sh -ec "$(example 2 | sed -n 's/.* root //p')"
@@ -171,7 +174,7 @@ killed() {
     [ "$(stat -c %u "$D/c/m0/member/snap/db")" = 65534 ]
 }
 
-@test "wrong settings are named" {
+@test "errors in the cluster settings are reported by name" {
     begin
     setting prefix /other/
     exits 69 "does not have the arbiter's store" lockctl cluster snapshot
@@ -183,7 +186,8 @@ killed() {
     exits 78 'others can write' lockctl cluster snapshot
 }
 
-# The data is restored without an advance, and only the arbiter that was asleep returns.
+# Restores the data without advancing the epoch. Then starts only the arbiter with the old
+# state in $D/asleep.
 restore_and_wake() {
     forget
     all stop
@@ -211,7 +215,8 @@ restore_and_wake() {
     exits 124 '' timeout 1 lockctl epoch advance --why=test --yes
     exits 0 '"epoch":1502}' restore --json
     job
-    # Without a snapshot, too.
+    # The witnesses also prevent a repeated epoch if the cluster is started empty, without a
+    # snapshot.
     forget
     ctl del --prefix /holdfast/
     serve
@@ -285,7 +290,8 @@ restore_and_wake() {
             echo main
         )
     [ -z "$(find "$D/first" "$D/c" -name 'holdfast-*')" ]
-    # A second restore overtakes this one. Another advance would end new holds.
+    # A second restore overtakes this one. The first must not advance the epoch again,
+    # because that would end new holds.
     all stop
     setting start "systemctl start; touch $D/started; flock $D/gate true"
     exec 7>"$D/gate"
@@ -302,7 +308,7 @@ restore_and_wake() {
     grep 'with epoch 1001' "$D/out"
 }
 
-@test "a claim needs most witnesses, and only one of two operators gets it" {
+@test "claiming an epoch needs a majority of the witnesses, and only one of two operators gets the claim" {
     begin
     setting witnesses "[$D/backup, $D/second, $D/third]"
     exits 69 '1 of 3 witnesses work' advance
@@ -314,7 +320,7 @@ restore_and_wake() {
     grep '"epoch":1002' "$D/third/main/epochs/1"
     echo junk >"$D/third/main/epochs/1"
     exits 69 'third does not confirm' lockctl cluster drill
-    # The other one claims while this one is at the prompt.
+    # Another operator claims the epoch while this advance waits at its prompt.
     exits 1 'somebody else has just claimed' \
         script -qfec 'lockctl epoch advance --why=test --now' "$D/screen" < <(
             within 60 grep -qs 'To continue' "$D/screen"
@@ -348,7 +354,7 @@ restore_and_wake() {
     exits 69 'cannot be a witness' advance
     setting snapshots "$D/backup"
     lockctl cluster snapshot
-    # The password is in the cron file, but not in the operator's shell.
+    # The password of etcd is set in the cron file, but not in the operator's shell.
     unset ETCDCTL_USER
     arbiter_stop
     all stop
@@ -377,7 +383,7 @@ restore_and_wake() {
     lockctl cluster snapshot
     for point in wait4:2 sendfile:2 /^rename:{1,2,3}; do
         killed "$point" lockctl cluster snapshot
-        exits 75 alive restore --dry-run # it verifies the snapshot first
+        exits 75 alive restore --dry-run # restore verifies the snapshot before it refuses
     done
     printf '#!/bin/sh\ntouch $D/reached\nwhile kill -0 $PPID; do sleep 0.1; done\n' >"$D/bin/printenv"
     chmod +x "$D/bin/printenv"
@@ -385,7 +391,7 @@ restore_and_wake() {
     pid=$!
     pids+=("$pid")
     within 120 test -e "$D/reached"
-    # Other users cannot read the copy.
+    # The drill's etcd must refuse other clients, who could read the copy of the data.
     [[ $(pgrep -aP "$pid" -x etcd) =~ listen-client-urls\ ([^ ]*) ]]
     run curl -sk "${BASH_REMATCH[1]}/version"
     [ "$status" != 0 ]
@@ -401,7 +407,8 @@ is_decided() {
 }
 
 @test "a restore that is killed leaves the cluster served or sealed, and can be run again" {
-    # When two of three members have the new data, and just after the advance.
+    # By default, kill the restore at two points: when two of three members have the new
+    # data, and just after the advance.
     local point state value is_new points=(clone:12 clone:20)
     [ "${HF_RESTORE_KILLS-}" != all ] || points=(clone:{7..21} wait4:{6,9,10,11} /^{,un}link:1)
     begin 3
@@ -413,7 +420,8 @@ is_decided() {
         all start # as after a reboot
         within 5 is_decided
         echo "$state"
-        # If it serves, then with all of the old data or with a new epoch.
+        # If the cluster is not sealed, it must have either all of the old data or a new
+        # epoch.
         [[ $state =~ \"epoch\":([0-9]+) ]]
         is_new=$((BASH_REMATCH[1] > highest >> 48))
         [[ $state == *'"sealed":true'* || -n $value ]] || ((is_new)) ||
@@ -429,7 +437,7 @@ is_decided() {
     within 60 is_clean
 }
 
-@test "a restore brings back the expected jobs of the snapshot, and calls no lost run fine" {
+@test "a restore brings back the expected jobs of the snapshot, and does not report a lost run as a success" {
     begin
     lockrun --key=t/n/old --expect-every=1s -- true
     lockctl cluster snapshot

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Timekeepers, and more sessions than fit on a page. ./dev bench scale has the full size.
+# Tests timekeepers (the arbiter that runs the timer of a lease), and more sessions than fit
+# into one page of a list. `./dev bench scale` runs these scenes at their full size.
 load ../arbiter/arbiter
 load etcd
 load ../bench/scale
@@ -22,19 +23,19 @@ hold() {
     answers 201 POST /v1/locks/t/n/k "{\"ttl_ms\":${1:-600000}}"
     session=$(value session) token=$(value token) grant=$(value grant)
 }
-# renew ARBITER
+# renew ARBITER: renew $session and its hold at that arbiter.
 renew() {
     socket=$D/$1 answers 200 PUT "/v1/sessions/$session" \
         "{\"holds\":[{\"key\":\"t/n/k\",\"token\":\"$token\",\"grant\":\"$grant\"}]}"
 }
-# How often each lease record was written.
+# Prints how often each lease record has been written.
 writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Version" : //p'; }
 
 @test "the leases of a dead arbiter are adopted: living clients keep them, dead ones lose them" {
     failover 1200 10
 }
 
-@test "J01: when renewals are slow newcomers get 503, and no session is lost" {
+@test "when renewals are slow newcomers get 503, and no session is lost" {
     overload 500 5
 }
 
@@ -51,7 +52,7 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     [[ $(lockctl --store="unix:$D/second" show t/n/k) != *'at most'* ]]
 }
 
-@test "a renewal learns of a hold that went at another arbiter, or by etcdctl" {
+@test "a renewal notices a hold that was released at another arbiter or deleted with etcdctl" {
     serve second
     serve first
     hold
@@ -96,11 +97,12 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     [ "$(writes "${session:0:16}")" = 2 ]
 }
 
-@test "J04, J05: with 1,100 sessions ls shows all, the sweep spares them, and an advance waits one TTL" {
+@test "with 1,100 sessions ls shows all, the sweep spares them, and an advance waits one TTL" {
     serve first
     generate all hold -sessions 1100 -holds 4 -ttl 10s "$socket"
     is_ready all
-    # A key whose lease has lost its record, on the last page.
+    # Create a key whose lease has lost its record. The sweep finds it only on its last
+    # page.
     hold
     ctl del "/holdfast/lease/${session:0:16}"
     serve second
@@ -113,13 +115,14 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     lockrun -n --key=load/s0/h0 -- true
 }
 
-@test "sessions that are over leave no more leases in etcd than the stock" {
+@test "sessions that have ended leave no more leases in etcd than the arbiter's stock of spare ones" {
     serve first
     each() { curl -sSf --unix-socket "$socket" -K - "$@"; }
     seq 4500 | sed 's|.*|url=http://localhost/v1/sessions|' | each -d '{"ttl_ms":600000}' |
         grep -oE '[0-9a-f]{32}' | sed 's|^|url=http://localhost/v1/sessions/|' >"$D/sessions"
     each -X DELETE <"$D/sessions"
-    within 30 eval '[[ $(ctl lease list) == "found 4097 leases"* ]]' # one is for the heartbeat
+    # 4,096 and one for the heartbeat
+    within 30 eval '[[ $(ctl lease list) == "found 4097 leases"* ]]'
 }
 
 @test "only the holder's release reads a long queue" {
@@ -133,7 +136,7 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     sent() { etcd_metric "$etcd_urls" etcd_network_client_grpc_sent_bytes_total; }
     local before=$(sent)
     curl -sS --unix-socket "$socket" -X DELETE 'http://localhost/v1/locks/t/n/k?token=[1-200]' >/dev/null
-    (($(sent) - before < 200 * 70 * 200)) # a row has more than 200 bytes
+    (($(sent) - before < 200 * 70 * 200)) # a row of the queue has over 200 bytes
     answers 204 DELETE "/v1/locks/t/n/k?token=$token"
     within 60 test -e "$D/ran"
 }

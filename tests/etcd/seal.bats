@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Real clusters lose data in each way that is known, and are sealed. Then they go through
-# everyday trouble, and are not.
+# Tests the seal, which stops all grants after etcd has lost data, until an operator
+# advances the epoch. Real clusters lose data in each known way, and must be sealed. Then
+# they go through everyday trouble, and must not be sealed.
 load ../arbiter/arbiter
 load etcd
 
@@ -21,14 +22,14 @@ teardown() {
 
 # ---- the cluster, which is named c ----
 
-# option MEMBER NAME: its value.
+# option MEMBER NAME: print the value of that option of an etcd member.
 option() { sed -n "s/^--$2=//p" "$D/c/m$1.options" | tail -n 1; }
 url() { option "$1" listen-client-urls; }
 ctl() { "$etcdctl" --command-timeout=30s --endpoints="$(url "${at:-0}")" "$@"; }
 healthy() { etcd_urls=$(url "$1") etcd_answers; }
 revision() { ctl get none -w fields | sed -n 's/^"Revision" : //p'; }
 member_id() { ctl member list | awk -F', ' -v name="m$1" '$3 == name { print $1 }'; }
-# Only processes die here, so etcd need not wait for the disk.
+# Only processes die here, not the machine, so etcd need not call fsync.
 cluster() {
     etcd_cluster c "$1" --heartbeat-interval=50 --election-timeout=500 --unsafe-no-fsync "${@:2}"
 }
@@ -39,7 +40,8 @@ up() {
 }
 snapshot() { ctl snapshot save "$D/${1:-snapshot}" >/dev/null 2>&1; }
 
-# unpack MEMBER SNAPSHOT [OPTION...]
+# unpack MEMBER SNAPSHOT [OPTION...]: replace the data directory of a member with a
+# snapshot.
 unpack() {
     local -a tool=("$etcdutl")
     [ -e "$etcdutl" ] || tool=("$etcdctl")
@@ -52,7 +54,7 @@ restore() { down 0; unpack 0 snapshot "$@"; up 0; }
 copy() { down 0; cp -a --sparse=always "$D/c/m0" "$D/$1"; up 0; }
 put_back() { down 0; rm -rf "$D/c/m0"; cp -a --sparse=always "$D/$1" "$D/c/m0"; up 0; }
 
-# Others use the cluster, until its revision is higher than ever.
+# Writes unrelated keys, until the revision of the cluster is higher than ever before.
 climb() {
     local -a calls=()
     for _ in {1..60}; do calls+=("$(url 0)/v3/kv/put"); done
@@ -69,7 +71,7 @@ begin() { cluster "${1:-1}"; serve; first_epoch; job; job; }
 forget() { arbiter_stop; rm "$D"/state/*; }
 says() { [[ $(lockctl cluster status 2>&1) == *"$1"* ]]; }
 
-# A job runs, and its token is higher than all before.
+# Runs a job, and checks that its token is higher than all before.
 job() {
     local token
     token=$(lockrun --key=t/n/k -w 60 --ttl=5s -- printenv LOCK_TOKEN)
@@ -77,7 +79,7 @@ job() {
     highest=$token
 }
 
-# holder TTL: a job that runs until $D/end exists.
+# holder TTL: start a job that runs until $D/end exists.
 holder() {
     lockrun --key=t/n/long --ttl="$1" -- \
         sh -c "touch $D/began; until [ -e $D/end ]; do sleep 0.2; done" 3>&- &
@@ -89,12 +91,14 @@ holder() {
 unready() { [[ $(answers 503 GET /readyz) == *"sealed: failed check $1: "* ]]; }
 sealed_by() {
     within 30 says "failed    $1: "
-    # lockrun would try for ten seconds; demo.bats checks what it says then.
+    # Use curl, because lockrun would retry for ten seconds. demo.bats checks lockrun's
+    # message.
     output=$(answers 503 POST /v1/locks/t/n/k '{}')
     [[ $output == *"sealed: failed check $1: "* ]]
 }
 
-# opens EPOCH [OPTION...]
+# opens EPOCH [OPTION...]: advance the epoch, which must become EPOCH, and check that a job
+# runs again.
 opens() {
     [[ $(lockctl epoch advance --why test --yes --now "${@:2}") == "epoch $1: "* ]]
     job
@@ -121,7 +125,7 @@ opens() {
     [[ $(lockctl cluster status --json) == *'"epoch":1000,"name":"main"'*'"failed_check":""'* ]]
 }
 
-@test "K12: a snapshot restored under another token; its holder is not renewed" {
+@test "a snapshot restored under another cluster token seals the store, and its holder is not renewed" {
     begin
     holder 5s
     snapshot
@@ -133,7 +137,7 @@ opens() {
     opens 1001
 }
 
-@test "K12: the same snapshot restored twice under the same names never repeats an epoch" {
+@test "the same snapshot restored twice under the same names never repeats an epoch" {
     begin
     snapshot
     job
@@ -149,7 +153,7 @@ opens() {
     opens 1002
 }
 
-@test "without a witness an advance is refused; an arbiter that comes back is one" {
+@test "an advance is refused without a witness of the last epoch, and an arbiter that returns is a witness" {
     begin
     snapshot
     opens 1001
@@ -166,7 +170,7 @@ opens() {
     opens 1002
 }
 
-@test "the operator can be the witness" {
+@test "the operator can be the witness of the last epoch, with --above" {
     begin
     snapshot
     opens 1001
@@ -189,7 +193,7 @@ opens() {
     opens 1001
 }
 
-@test "K12: --force-new-cluster, although nobody remembers anything" {
+@test "--force-new-cluster seals the store, even if no arbiter remembers anything" {
     begin 3
     forget
     down 0 1 2
@@ -200,7 +204,7 @@ opens() {
     opens 1001 --unwitnessed
 }
 
-@test "K12: a data directory put back and used until every number looks right" {
+@test "an old data directory seals the store, even after its revision has caught up" {
     begin
     copy older
     job
@@ -212,12 +216,12 @@ opens() {
     opens 1001
 }
 
-@test "K12: the same, when its history has been compacted too" {
+@test "an old data directory seals the store, even after its history has been compacted too" {
     begin
     copy older
     job
     arbiter_stop
-    serve # writes a heartbeat at once, not after a minute
+    serve # a restarted arbiter writes a heartbeat at once, not after a minute
     arbiter_stop
     put_back older
     climb
@@ -227,12 +231,14 @@ opens() {
     opens 1001
 }
 
-@test "K11: the revision falls; the seal stays when the right data comes back" {
+@test "a falling revision seals the store, and the seal stays when the right data comes back" {
     begin
     holder 60s
     copy older
     touch "$D/end"
-    wait "$holder" # only deletes, as those that a crash in a compaction forgets
+    # The release only deletes keys, like the changes that etcd forgets if it crashes during
+    # a compaction.
+    wait "$holder"
     copy right
     put_back older
     sealed_by revision
@@ -243,7 +249,7 @@ opens() {
     opens 1002
 }
 
-@test "K10: an empty new quorum, also if an arbiter without a memory has started it" {
+@test "a new, empty cluster is sealed, even if an arbiter without a state file has initialized it" {
     begin
     mkdir -m 700 "$D/nothing" "$D/new"
     put_back nothing
@@ -277,7 +283,7 @@ opens() {
     job
 }
 
-@test "healthy members with equal revisions and different data" {
+@test "healthy members with equal revisions but different data seal the store" {
     cluster 3
     snapshot
     ctl put /holdfast/x one
@@ -293,16 +299,16 @@ opens() {
     [ "$(revision)" = "$(at=2 revision)" ]
     serve
     sealed_by agreement
-    # It does not help to open it while they differ.
+    # Starting an epoch does not help while the members differ: the store is sealed again.
     first_epoch
     within 30 says 'epoch     1001, sealed'
     down 2
-    within 30 says '2 of 3 answered' # it may have been the leader
+    within 30 says '2 of 3 answered' # wait, because the killed member may have been the leader
     within 30 ctl put x y
     opens 1002
 }
 
-@test "etcd's alarm CORRUPT seals, and to disarm it is not enough" {
+@test "etcd's alarm CORRUPT seals the store, and disarming it is not enough" {
     begin
     forget
     curl -fsS "$(url 0)/v3/maintenance/alarm" \
@@ -330,7 +336,7 @@ opens() {
 
 # ---- nothing is lost ----
 
-# Jobs come and go all the time, so that answers get lost.
+# Runs short jobs all the time, so that the faults hit requests in flight.
 traffic() {
     until [ -e "$D/end" ] || [ ! -d "$D" ]; do
         lockrun -n --key=t/n/k$RANDOM -- sleep 0.02 || sleep 0.1
@@ -370,8 +376,10 @@ never_sealed() {
     never_sealed
 }
 
-# Only a round that requests wait for asks for the status twice. The arbiter also asks
-# for it every two seconds, to learn the size of the database.
+# Prints a number that rises by one with each round of checks that requests have to wait
+# for, because only such a round asks for etcd's status once more than for the member list.
+# The arbiter also asks for the status every two seconds, to learn the size of the database;
+# those calls are subtracted.
 full_rounds() {
     curl -sS "$(url 0)/metrics" | awk -v n=-$((SECONDS / 2)) '
         /^grpc_server_started_total.*"Status"/ { n += $2 }
@@ -387,7 +395,7 @@ full_rounds() {
     one=$(member_id 1) two=$(member_id 2)
     before=$(full_rounds)
     for id in $one $two $one $two $one; do
-        for at in 0 1 2; do # only the leader can do it
+        for at in 0 1 2; do # only the leader can transfer leadership, so ask all
             curl -sS "$(url $at)/v3/maintenance/transfer-leadership" \
                 -d "{\"targetID\":\"$(printf %u "0x$id")\"}"
         done
@@ -396,14 +404,16 @@ full_rounds() {
     [ "$(full_rounds)" -ge $((before + 3)) ]
 }
 
-# The arbiter looks every five seconds. Two members that go within that time are half or more.
+# Succeeds once the arbiter has recorded that member in the store. It checks the members
+# every five seconds. If two of them were replaced within that time, half or more would have
+# changed at once, and the store would be sealed.
 is_recorded() {
     local id
     id=$(member_id "$1") && [ -n "$id" ] &&
         ctl get --prefix '' --print-value-only | grep -aF "$(printf '"%u"' "0x$id")" >/dev/null
 }
 
-@test "to replace every member, one after the other, does not seal" {
+@test "replacing every member, one after the other, does not seal" {
     local m
     cluster 3 --strict-reconfig-check=false
     serve

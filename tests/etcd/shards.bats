@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Arbiters on several real clusters, and lockctl cluster move. Each test has its own
+# Tests arbiters on several real clusters, and `lockctl cluster move`. Each test has its own
 # prefix in the clusters a, b and c.
 load ../arbiter/arbiter
 load etcd
@@ -33,7 +33,8 @@ start() {
     within 30 grep -q 'ready on' "$D/$1.log"
 }
 
-# serve NAME CLUSTERS TIERS. The cluster "b=c" has the name b and the address of c.
+# serve NAME CLUSTERS TIERS: start an arbiter with this shard map. In CLUSTERS, "b=c" is a
+# cluster with the name b and the address of c.
 serve() {
     local name url
     {
@@ -48,7 +49,7 @@ serve() {
 
 is_ready() { answers 200 GET /readyz >/dev/null; }
 
-# move [NEW-CLUSTER...]
+# move [NEW-CLUSTER...]: initialize the new clusters, and move to the arbiter's shard map.
 move() {
     local name
     for name; do first_epoch "$name"; done
@@ -56,7 +57,7 @@ move() {
     within 30 is_ready
 }
 
-# fails STATUS TEXT COMMAND...
+# fails STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 fails() {
     run "${@:3}"
     echo "$output"
@@ -64,7 +65,7 @@ fails() {
 }
 
 member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
-# take STATUS KEY
+# take STATUS KEY: ask for KEY. The answer must have STATUS.
 take() { answers "$1" POST "/v1/locks/$2" '{"ttl_ms":600000}'; }
 token() { lockrun --key="$1" -- printenv LOCK_TOKEN; }
 keys() { lockctl ls "$@" | grep -oE '[te]/n/[a-z0-9]+' | sort | xargs; }
@@ -80,7 +81,8 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     for i in {1..8}; do take 201 e/n/$i; done
     session=$(member session)
     take 201 t/n/k
-    # The hash is part of the format: these must never change.
+    # The hash that assigns keys to clusters is part of the stored format, so these results
+    # must never change.
     [ "$(keys --cluster=a)" = t/n/k ]
     [ "$(keys --cluster=c)" = 'e/n/2 e/n/5' ]
     [ "$(keys)" = "$(echo e/n/{1..8} t/n/k)" ]
@@ -110,7 +112,7 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     ask GET /metrics | grep -F 'holdfast_epoch{cluster="b"}'
 }
 
-@test "K19: arbiters with different files have one policy; one with another map does not serve" {
+@test "arbiters with different files have one policy; one with another map does not serve" {
     mkdir "$D"/{one,two}.classes
     echo 'hold_max: 1h' >"$D/one.classes/pay.yaml"
     echo 'hold_max: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
@@ -154,7 +156,7 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     lockctl epoch advance --why=higher --above=2000 --yes
     take 201 t/n/stays
     stays=$(member session)
-    # More than one list can show, and older than the key that moves.
+    # Take more keys than one page of a list holds, and take them before the key that moves.
     curl -fsS --unix-socket "$socket" 'http://arbiter/v1/locks/{x,y,z}/n/[1-34]' -d "{\"session\":\"$stays\"}" >/dev/null
     take 201 e/n/moves
     moves=$(member session) before=$(member token)
@@ -198,7 +200,8 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     done
 }
 
-# Try the key at both arbiters: at most one grants it, with a higher token than $last.
+# Tries the key at both arbiters. At most one may grant it, and with a higher token than
+# $last.
 at_most_one() {
     local name holder='' session
     for name in there back; do
@@ -210,7 +213,7 @@ at_most_one() {
     [ -z "$holder" ] || socket=$D/$holder answers 204 DELETE "/v1/sessions/$session"
 }
 
-@test "the refusal during a move opens no class" {
+@test "a refusal during a move does not let an open class run without a lock" {
     mkdir "$D"/{old,new}.classes
     echo 'quorum_loss: open' | tee "$D"/{old,new}.classes/soft.yaml
     export HOLDFAST_RULES=$D/rules
@@ -242,7 +245,7 @@ at_most_one() {
             [ $((++cuts)) -le 5 ]
             at_most_one
         done
-        # Two begin, one advances, two finish.
+        # A move has five writes: two to begin, one to advance the epoch, and two to finish.
         [ $cuts = 5 ]
         [ "$(token e/n/k)" -gt "$last" ]
     done
@@ -281,7 +284,7 @@ at_most_one() {
     [ "$(lockctl quota | grep -cE '^(e/n/ .* 1/7 .* b|t/n/ .* 1/7 .* a)$')" = 2 ]
 }
 
-@test "J52: while a move waits for a key, its holder is found and can be forced" {
+@test "while a move waits for a key, its holder is found and can be forced" {
     local token id mover
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"

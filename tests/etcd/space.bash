@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Fills an etcd cluster up to its quota, and makes room again. Load it after etcd.bash.
+# Helpers that fill an etcd cluster up to its quota, and make room again. Load this file
+# after etcd.bash.
 
 ctl() { "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s "$@"; }
 
@@ -20,7 +21,9 @@ is_refused() {
     [[ $status == 69 && $output == *"$1"* ]]
 }
 
-# nearly_full QUOTA-OF-ETCD [OPTION...]: the arbiter is to know of a quota of 8 MiB.
+# nearly_full QUOTA-OF-ETCD [OPTION...]: check that the arbiter refuses new locks from 80 %
+# of a quota of 8 MiB. It must learn that quota from etcd (QUOTA-OF-ETCD is in MiB) or from
+# an OPTION.
 nearly_full() {
     local session
     etcd_cluster one 1 --quota-backend-bytes=$(($1 << 20)) --unsafe-no-fsync

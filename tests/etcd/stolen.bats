@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A stolen host file against an arbiter on a real etcd cluster.
+# Tests stolen credentials of a host against an arbiter on a real etcd cluster.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load ../arbiter/stolen
@@ -22,6 +22,6 @@ teardown() {
     etcd_end
 }
 
-@test "what a list shows ends, renews and takes no hold or wait of another host" { others_holds; }
+@test "the ids in a list do not let a thief end, renew or take a hold or wait of another host" { others_holds; }
 @test "each request gives a thief no more than its host may have, and nothing once revoked" { each_request 200; }
 @test "a session of another class is no way around ttl.max" { longer_lease; }

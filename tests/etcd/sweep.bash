@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# An arbiter dies while it ends a lease, and the next arbiter removes the keys of that
-# lease. The file that loads this one defines `serve`.
+# A scenario for the sweep: an arbiter dies while it ends a lease, and the next arbiter must
+# remove the keys of that lease. The file that loads this one defines `serve`.
 
 sweeps() {
-    # /holdfast/lease/ and its end, in base64
+    # The range of all keys below /holdfast/lease/, in base64.
     local range='"key":"L2hvbGRmYXN0L2xlYXNlLw==","range_end":"L2hvbGRmYXN0L2xlYXNlMA=="'
     etcd_cluster one 1
     serve

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Runs tests/store/timekeeper.c, and shows that it notices each rule that is left out.
+# Runs tests/store/timekeeper.c against a real etcd, and shows that it catches each mutant
+# that leaves out a rule of the timekeeper.
 load etcd
 
 setup() {
@@ -15,7 +16,7 @@ teardown() { etcd_end; }
     "$HF_BUILD/tests/store/timekeeper"
 }
 
-# caught MUTANT TEST
+# caught MUTANT TEST: build the tests with that mutant. TEST must fail.
 caught() {
     make -s -C "$HF_BUILD" "tests/gate/planted/$1/timekeeper"
     run "$HF_BUILD/tests/gate/planted/$1/timekeeper"

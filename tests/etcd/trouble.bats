@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What etcd, or another client, may do to an arbiter and to the jobs that rely on it.
+# Tests how an arbiter and its jobs cope with faults of etcd and with misbehaving clients.
 load ../arbiter/arbiter
 load etcd
 
@@ -21,7 +21,7 @@ hold() {
 }
 renews() { answers "${1:-200}" PUT "/v1/sessions/$session"; }
 
-# begin_with FAULT: see meddle.
+# begin_with FAULT: start an arbiter whose link to etcd has that fault of tests/etcd/meddle.
 begin_with() {
     "$HF_SRC/tests/etcd/meddle" "$etcd_urls" "$1" >"$D/faults" 3>&- &
     pids+=($!)
@@ -29,7 +29,7 @@ begin_with() {
     begin "$(head -n 1 "$D/faults")"
 }
 
-@test "K04: a renewal is answered only if etcd confirms it, and not if the keys are gone" {
+@test "a renewal is answered only if etcd confirms it, and not if the keys are gone" {
     begin
     hold
     renews
@@ -40,13 +40,13 @@ begin_with() {
 }
 
 # With HF_ETCD_GRANTS=1000 more than 1,000 answers are lost.
-@test "K06: 'unavailable' for reads and for writes that were executed: each grant is made once" {
+@test "each grant is made once although etcd answers 'unavailable' to calls that it has executed" {
     begin_with unavailable
     pester jobs
     [ "$(wc -l <"$D/faults")" -gt "${HF_ETCD_GRANTS:-100}" ]
 }
 
-@test "K09: GOAWAY every second costs no job its lock" {
+@test "GOAWAY every second costs no job its lock" {
     begin_with goaway
     lockrun --key=t/n/k --ttl=9s --grace=1s -- sleep 10
     [ "$(wc -l <"$D/faults")" -gt 3 ]
@@ -75,11 +75,12 @@ begin_with() {
     within 30 answers 201 POST /v1/locks/t/n/other "{\"session\":\"$session\"}"
     socket=$first
     answers 204 DELETE "/v1/locks/t/n/k?token=$token&session=$session&last=true"
-    # Its etcd lease is revoked. Another session would inherit that key.
+    # The etcd lease of the session must be revoked. If it were reused, another session
+    # would inherit the other key.
     within 30 eval '[ -z "$(ctl get --prefix --keys-only /holdfast/ | grep "/hold/\|/more/")" ]'
 }
 
-@test "K14: a key goes to its waiter in one commit, without a gap" {
+@test "a key goes to its waiter in one commit, without a gap" {
     begin
     hold
     local token=$(sed 's/.*"token":"\([^"]*\)".*/\1/' "$D/body")
@@ -89,7 +90,8 @@ begin_with() {
     within 30 eval 'ask GET /v1/locks/t/n/k | grep -q waiter'
     answers 204 DELETE "/v1/locks/t/n/k?token=$token"
     wait "${pids[-1]}"
-    # After a deletion etcd would count from 1 again.
+    # Version 2 shows that the hold was overwritten. After a deletion, etcd would count from
+    # 1 again.
     grep -A3 /hold/ "$D/seen" | grep -x '"Version" : 2'
 }
 
@@ -117,7 +119,7 @@ begin_with() {
     within 30 renews
 }
 
-@test "an arbiter that starts keeps the bags of running jobs alive" {
+@test "an arbiter that starts keeps the etcd leases of running jobs alive" {
     begin
     hold
     arbiter_stop

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The arbiter's watch of etcd: where it gets the records that deletes have removed.
+# Tests the arbiter's watch of etcd, above all how it finds out what a deleted record
+# contained.
 load ../arbiter/arbiter
 load etcd
 
@@ -94,7 +95,8 @@ END
     grep '"granted"' "$D/body"
 }
 
-# The arbiter loses its connection, and misses what COMMAND does.
+# unheard COMMAND...: run COMMAND while the arbiter is stopped and has lost its connection
+# to etcd.
 unheard() {
     kill -STOP "$arbiter_pid"
     etcd_kill one 0
@@ -124,12 +126,13 @@ END
     wait "$reader"
 }
 
-@test "a lease that ends around a new connection has not released its keys" {
+@test "the keys of a lease that ends during a reconnect are reported as ended, not as released" {
     etcd_cluster one 1
     etcd_serve
     first_epoch
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
-    # As by an arbiter that dies before it has revoked the lease.
+    # Delete only the lease record, like an arbiter that dies before it has revoked the etcd
+    # lease.
     unheard ctl del --prefix /holdfast/lease/
     within 60 eval '[ -z "$(ctl get --keys-only /holdfast/kv/holdfast/hold/t/n/k)" ]'
     answers 200 GET "/v1/events?prefix=t/n/&after=$last"

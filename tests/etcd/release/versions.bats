@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Where other versions of etcd differ from 3.6, which all other tests use.
+# Tests the points in which other versions of etcd differ from 3.6, which all other tests
+# use.
 load ../../arbiter/arbiter
 load ../etcd
 load ../model
