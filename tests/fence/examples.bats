@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The crontab lines in examples/fenced.crontab, run as by cron, with s3-publish.sh and
+# Tests the lines of examples/fenced.crontab, run as cron would, with s3-publish.sh and
 # pg-nightly.sql.
 
 load lib
@@ -39,7 +39,8 @@ teardown() {
     expect 0 lockfence s3 status s3://reports/latest.json.gz
     [ "$output" != "$first" ]
 
-    # A newer holder elsewhere; the clock of this store is behind.
+    # Play a newer holder elsewhere, whose token is higher than any that this store gives
+    # out.
     echo '{}' | gzip | lockfence s3 put s3://reports/latest.json.gz \
         -t 9000000000000000000
     expect 80 as_cron fenced.crontab s3-publish "${there[@]}"
@@ -84,7 +85,7 @@ teardown() {
     [ "$(sql -c 'SELECT orders FROM rollup')" = 0 ]
 }
 
-@test "the recipes of lockfence(1) for PostgreSQL" {
+@test "the recipes of lockfence(1) for PostgreSQL work as printed" {
     pg_start
     export HOLDFAST_STORE=$D/store/db
     in_database() { { echo "export PGHOST=$PGHOST PGUSER=postgres"; cat; } | in_cron; }

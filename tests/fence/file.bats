@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence file: a file is replaced completely or not at all, and only by a current holder.
+# Tests `lockfence file`: a file is replaced completely or not at all, and only by a current
+# holder.
 
 load lib
 
@@ -39,7 +40,7 @@ token_row() {
     else
         expect 64 put x f --token="$token"
         [ ! -e f ]
-        # The same from the environment, where an empty variable counts as not set.
+        # Try the same token in the environment, where an empty variable counts as not set.
         if [ -n "$token" ]; then
             LOCK_TOKEN=$token expect 64 put x f
         else
@@ -82,13 +83,13 @@ rule_row() {
     esac
 }
 
-# read -a joins empty fields, but the table has none.
-@test "P05: marks and tokens are compared by the same rules as in every fence" {
+# `read -a` would merge empty fields, but the table has none.
+@test "marks and tokens are compared by the same rules as in every fence" {
     strict_dash() { [ "$9" != - ] || set -- "${@:1:8}" '' "${10}"; rule_row "$@"; }
     each_row rules.tsv strict_dash
 }
 
-@test "F10: without a token nothing is written, and the message says why" {
+@test "without a token nothing is written, and the message says why" {
     expect 83 put x f
     contains 'LOCK_TOKEN is not set'
     contains 'sudo: --preserve-env=LOCK_TOKEN'
@@ -97,7 +98,7 @@ rule_row() {
     [ "$(ls -A)" = "" ]
 }
 
-@test "F49: a symlink is followed, and both names have the same mark" {
+@test "a symlink is followed, and both names have the same mark" {
     echo a >t
     ln -s t sym
     expect 0 put b sym -t 5
@@ -113,7 +114,7 @@ rule_row() {
     [ "$(ls -A sub)" = again ]
 }
 
-@test "F49: files that cannot be fenced are refused and not changed" {
+@test "files that cannot be fenced are refused and not changed" {
     echo a >t
     ln t hard
     expect 84 put b t -t 5
@@ -155,7 +156,7 @@ rule_row() {
     [ -z "$(find . -name '.*.fence' ! -name .t.fence)" ]
 }
 
-@test "F49: owner, mode, attributes and ACL are kept" {
+@test "owner, mode, attributes and ACL are kept" {
     echo a >p
     chmod 640 p
     setfattr -n user.k -v v p
@@ -186,7 +187,7 @@ rule_row() {
 
 as_user() { setpriv --reuid=daemon --regid=daemon --clear-groups "$@"; }
 
-@test "F49: if the owner cannot be kept, the message says so and nothing is changed" {
+@test "if the owner cannot be kept, the message says so and nothing is changed" {
     need_root
     chmod 777 .
     echo a >p
@@ -321,25 +322,25 @@ whole_story() {
     tidy
 }
 
-@test "works on ext4, and a full disk changes nothing" {
+@test "the file fence works on ext4, and a full disk changes nothing" {
     need_root
     mounted 1 ext4 8M
     whole_story mnt1
 }
 
-@test "works on xfs, and a full disk changes nothing" {
+@test "the file fence works on xfs, and a full disk changes nothing" {
     need_root
     mounted 1 xfs 320M
     whole_story mnt1
 }
 
-@test "works on tmpfs, and a full disk changes nothing" {
+@test "the file fence works on tmpfs, and a full disk changes nothing" {
     need_root
     mounted 1 tmpfs 1M
     whole_story mnt1
 }
 
-@test "works on an overlay" {
+@test "the file fence works on an overlay file system" {
     need_root
     mounted 1 tmpfs 8M
     mkdir mnt1/{low,up,work} mnt2
@@ -416,7 +417,7 @@ whole_story() {
 
 @test "with concurrent writers, accepted tokens never decrease" {
     local i
-    # The lowest token, so that at least one more write is accepted.
+    # Start with the lowest token, so that at least one more write is accepted.
     echo 1 | lockfence file write log -t 1 --grant g1 --append
     writer() {
         local n
@@ -437,7 +438,7 @@ whole_story() {
     tidy
 }
 
-@test "G45: a program that reads every file of the directory takes the mark for a comment" {
+@test "a program that reads every file of the directory takes the mark for a comment" {
     command -v logrotate >/dev/null || skip 'no logrotate here'
     mkdir d logs
     printf 'include %s/d\n' "$PWD" >conf

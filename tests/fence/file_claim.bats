@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence file read: a holder claims a file before it reads, so no update is lost.
+# Tests `lockfence file read`. A holder claims a file before it reads: it raises the file's
+# mark to its own token, so that older holders are refused and no update is lost.
 
 load lib
 load increments
@@ -23,7 +24,6 @@ put() {
 }
 get() { lockfence file read "$@"; }
 
-# K30
 @test "after a holder has read a file, older holders can neither write nor read it" {
     put one f -t 7
     expect 0 get f -t 8 --grant b

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The examples for files in docs/fencing.md and lockfence(1), as they are printed.
+# Tests the examples for files in docs/fencing.md and lockfence(1), as they are printed.
 # Their pause tests are slow, and so are in release/pausetest_examples.bats.
 
 load lib

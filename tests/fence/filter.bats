@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence filter and lockfence check: for resources that have no fence of their own.
+# Tests `lockfence filter` and `lockfence check`, which are for resources that have no fence
+# of their own.
 
 load lib
 
@@ -141,11 +142,11 @@ token_row() {
     HOLDFAST_STORE=sqlite:$T/file expect 69 lockfence check t/n/k 5
 }
 
-@test "G48: in a job, check asks the store of that job" {
+@test "in a job, check asks the store of that job" {
     export HOLDFAST_STORE=$T/default
     expect 0 lockrun --store="$T/other" --key=t/n/k -- \
         sh -c 'cd / && lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
-    # Of nested jobs, that of the inner one.
+    # In nested jobs, check asks the store of the inner job.
     expect 0 lockrun --store=./other --key=t/n/k -- lockrun --store=./third --key=t/n/inner -- \
         sh -c 'lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
 }

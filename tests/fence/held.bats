@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence held: exit statuses for yes, no and unknown.
+# Tests `lockfence held` and its exit statuses for yes, no and unknown.
 
 load lib
 
@@ -39,7 +39,7 @@ steady_ns() {
     python3 -c 'import time; print(time.clock_gettime_ns(time.CLOCK_MONOTONIC))'
 }
 
-@test "yes while the lease is held or in doubt; no when it is lost, released or expired" {
+@test "held says yes while the lease is held or in doubt, and no when it is lost, released or expired" {
     command -v python3 >/dev/null || skip 'no python3 here'
     state held 77 60
     expect 0 lockfence held
@@ -66,7 +66,7 @@ steady_ns() {
     LOCK_TOKEN=76 expect 1 lockfence held
 }
 
-@test "F10: if it cannot tell, it prints one line, or nothing with -q" {
+@test "if held cannot tell, it prints one line, or nothing with -q" {
     unset LOCK_STATE
     expect 2 lockfence held
     [ ${#lines[@]} = 1 ]
@@ -87,7 +87,7 @@ steady_ns() {
     expect 64 lockfence held operand
 }
 
-@test "yes under lockrun, no as soon as lockrun has ended" {
+@test "held says yes under lockrun, and no as soon as lockrun has ended" {
     export HOLDFAST_STORE=$D/db
     expect 0 lockrun --key t/n/k -- sh -c \
         'lockfence held && echo yes; lockfence held --margin 1h || echo no; echo $LOCK_STATE'
@@ -99,15 +99,15 @@ steady_ns() {
         -u LOCK_SESSION lockfence held
 }
 
-@test "G40: if the session files are deleted during a job, it cannot tell until lockrun has restored them" {
+@test "if the session files are deleted during a job, held cannot tell until lockrun has restored them" {
     export HOLDFAST_STORE=$D/db
     cat >job <<'S'
-# Or its next renewal would restore them too soon.
+# Stop lockrun, or its next renewal would restore the files too soon.
 kill -STOP $LOCKRUN
 rm -r "${LOCK_STATE%/*}"
 lockfence held
 echo $?
-# Without the descriptors of the job.
+# Ask again without the job's descriptors, which subprocess closes.
 python3 -c 'import subprocess; print(subprocess.call(["lockfence", "held", "-q"]))'
 # Another lockrun has created the directory again.
 mkdir -m 700 "${LOCK_STATE%/*}"
@@ -121,7 +121,7 @@ S
     [ "${lines[*]:1}" = '2 2 2' ]
 }
 
-@test "it reads the state file once, and neither the store nor the network" {
+@test "held reads the state file once, and neither the store nor the network" {
     command -v strace >/dev/null || skip 'no strace here'
     export HOLDFAST_STORE=$D/db
     expect 0 lockrun --key t/n/k -- sh -c \
@@ -130,17 +130,18 @@ S
     [ "$(grep -c ' pread64(.*, 512, 0) = 512' trace)" = 1 ]
     ! grep -E 'socket|connect|flock|fcntl|write\(' trace || false
     ! grep -E 'open.*(db|holdfast|classes|/etc/)' trace | grep -vF "\"$output\"" || false
-    # The number of system calls limits the time of a start.
+    # Few system calls keep the command fast.
     [ "$(wc -l <trace)" -lt 45 ]
 }
 
-# The example code in docs/internals/state-file.md, unchanged.
+# snippet LANGUAGE: print the example code in docs/internals/state-file.md, unchanged.
 snippet() { awk -v language="$1" '
     $0 == "```" language { inside = 1; next }
     $0 == "```" { inside = 0 }
     inside' "$HF_SRC/docs/internals/state-file.md"; }
 
-# agree STATUS [STATUS]: the examples give STATUS, and lockfence the second one if given.
+# agree STATUS [OWN-STATUS]: both examples must give STATUS. lockfence must give OWN-STATUS,
+# which is STATUS by default.
 agree() {
     local wanted=$1 own=${2-$1}
     [ "$(python3 -c "$(snippet python)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence without its helper.
+# Tests how lockfence starts lockfence-helper, and what it does if the helper is missing.
 
 load lib
 
@@ -9,7 +9,7 @@ teardown() { rm -rf "$T"; }
 
 @test "a missing helper is reported" {
     cp "$(command -v lockfence)" "$T/lockfence"
-    # This fails if one is installed where this build would also look.
+    # The test would fail if a helper is installed where this build also looks for it.
     [ ! -e /usr/local/libexec/holdfast/lockfence-helper ] || skip 'a lockfence is installed here'
     expect 69 "$T/lockfence" pg status
     contains 'the PostgreSQL fence is not installed'

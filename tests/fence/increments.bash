@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runs increments.py with holders that are shells. Sourced after lib.
+# Helpers that run increments.py with shells as holders. Load this file after lib.bash.
 #
 # READ is a command that prints the counter, which must start as "0". WRITE is a command
 # that sets the counter to VALUE. Both exit with 80 if they are refused, and may call
 # exported functions. Their messages go to the file "log" in the current directory.
 
-# increments READ WRITE
+# increments READ WRITE: run increments.py with these two commands.
 increments() {
     python3 "$HF_SRC/tests/fence/increments.py" --holder bash \
         --read "$1 2>>log || echo \$?" \
@@ -17,14 +17,15 @@ increments() {
     }
 }
 
-# no_increment_is_lost READ WRITE: also checks that the fence had stale holders to refuse.
+# no_increment_is_lost READ WRITE: no increment may be lost, and the fence must have refused
+# at least ten.
 no_increment_is_lost() {
     expect 0 increments "$@"
     contains 'faults 0'
     [[ $output =~ refused\ [1-9][0-9]+, ]]
 }
 
-# an_increment_is_lost READ WRITE
+# an_increment_is_lost READ WRITE: increments.py must find a lost increment.
 an_increment_is_lost() {
     expect 1 increments "$@"
     contains 'was acknowledged, and is lost'

@@ -39,7 +39,7 @@ class Holder:
         self.value = None  # what it has read and not yet written back
         self.was_suspended = False
         self.was_refused = False
-        # With bash, because sh may drop the functions that a test has exported.
+        # Use bash, because sh may drop the functions that a test has exported.
         self.process = subprocess.Popen(
             ["bash", "-c", options.holder], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             bufsize=0, start_new_session=True,
@@ -83,7 +83,7 @@ class Trial:
         self.random = random.Random(options.seed)
         self.holders = []
         self.suspended = collections.deque()
-        self.acknowledged = []  # for each increment, from number 1
+        self.acknowledged = []  # one boolean for each increment, from number 1
         self.faults = []
 
     def start_holder(self):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Shared by the tests of the fences. `load lib`.
+# Helpers that all tests of the fences share. Load them with `load lib`.
 bats_require_minimum_version 1.5.0
 
 # The tests themselves may run under lockrun: ignore its variables.
@@ -48,7 +48,9 @@ each_row() {
     local file=$1 line fields
     shift
     while IFS= read -r line; do
-        IFS=$'\t' read -r -a fields <<<"$line" # the second argument below keeps a token exactly
+        # This split may drop blanks and empty fields. So COMMAND first gets the first field
+        # and the exact rest of the line, and then all fields.
+        IFS=$'\t' read -r -a fields <<<"$line"
         "$@" "${fields[0]}" "${line#*$'\t'}" "${fields[@]}" || {
             printf 'row: %s\n' "$line"
             return 1

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# The fences, against real file systems and servers. Concurrent writers run for a few
-# seconds at each isolation level; for a minute: HF_FENCE_SECONDS=60 make check-fence.
+# The suite "fence" tests the fences against real file systems and servers. Concurrent
+# writers run for a few seconds at each isolation level. To run them for a minute, use
+# HF_FENCE_SECONDS=60 make check-fence.
 SUITES += fence
 suite_fence = tests/fence
 needs_fence = lockfence

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence pausetest on files: with a fence, without one, and with something that only
-# looks like a fence. pg_tool.bats, s3.bats and s3_seaweedfs.bats test it on servers.
+# Tests `lockfence pausetest` on files: with a fence, without one, and with checks that only
+# look like a fence. pg_tool.bats, s3.bats and s3_seaweedfs.bats test it on servers.
 
 load lib
 
@@ -16,7 +16,8 @@ teardown() {
     rm -rf "$T"
 }
 
-# pauses STATUS WRITE: test the command, which writes to f.
+# pauses STATUS WRITE: run a pause test of the command WRITE, which writes to f. It must
+# exit with STATUS.
 pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file read f'; }
 
 @test "a file that lockfence writes is FENCED, and jobs can write it before and after" {
@@ -28,7 +29,7 @@ pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file
     [[ ${lines[5]} =~ ^'refused '.*' had read ('[1-9].*'refused instead in 0)' ]]
     [[ ${lines[3]} =~ ^'refused   a writer that was stopped halfway and overtaken ('[1-9] ]]
     expect 0 job
-    # It needs only one write for each grant.
+    # The pause test needs only one write for each grant, so it also works with --strict.
     rm f .f.fence
     pauses 0 "$write | lockfence file write --strict f"
 }
@@ -55,7 +56,7 @@ pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file
     [[ $output == *'NOT FENCED: the resource accepted a write that it should have refused' ]]
 }
 
-@test "P05: comparing tokens as text is NOT FENCED" {
+@test "comparing tokens as text is NOT FENCED" {
     pauses 1 "m=; [ ! -e f ] || read m x <f
         [ ! \"\$LOCK_TOKEN\" '<' \"\$m\" ] || exit 80; echo \$LOCK_TOKEN \$PAUSETEST_WRITE >f"
     contains 'ACCEPTED  token 9, which is higher if it is compared as text'
@@ -67,8 +68,8 @@ pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file
     contains 'ACCEPTED  a writer without a token'
 }
 
-# The gap between the check and the write is made long enough to be hit each time.
-@test "P07: asking whether the lock is held, and then writing, is NOT FENCED" {
+# The sleep makes the gap between the check and the write long enough to be hit each time.
+@test "asking whether the lock is held, and then writing, is NOT FENCED" {
     pauses 1 "lockfence held || exit 80; sleep 0.1; $write >f"
     contains 'ACCEPTED  a writer that was stopped halfway and overtaken'
     pauses 1 "lockfence check \$LOCK_KEY \${LOCK_TOKEN-0} || exit 80; sleep 0.1; $write >f"
@@ -123,6 +124,6 @@ has_stopped() {
 }
 is_gone() { ! started | grep -q .; }
 
-@test "it works although its caller ignores SIGCHLD" {
+@test "a pause test works although its caller ignores SIGCHLD" {
     expect 1 env --ignore-signal=CHLD lockfence pausetest --write "$write >f" --verify 'cat f'
 }

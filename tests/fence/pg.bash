@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# A PostgreSQL server for one test file, on a socket in its own directory. `load pg` after
-# `load lib`; pg_start in setup_file, pg_stop in teardown_file.
+# Helpers for a PostgreSQL server per test file, on a socket in its own directory. Load this
+# file after lib.bash. Call pg_start in setup_file, and pg_stop in teardown_file.
 
-# The programs of the newest installed server.
+# Prints the directory with the programs of the newest installed server.
 pg_bin() {
     local folder newest=
     for folder in /usr/lib/postgresql/*/bin /usr/local/pgsql/bin; do
@@ -12,7 +12,8 @@ pg_bin() {
     printf '%s\n' "$newest"
 }
 
-# The server refuses to run as root.
+# Runs a command as the user postgres if we are root, because the server refuses to run as
+# root.
 as_server() {
     if [ "$(id -u)" = 0 ]; then
         setpriv --reuid=postgres --regid=postgres --clear-groups "$@"
@@ -21,7 +22,8 @@ as_server() {
     fi
 }
 
-# pg_start OPTION...: options of postgres, as -c name=value.
+# pg_start OPTION...: create and start the server. The OPTIONs are those of postgres, such
+# as -c name=value.
 pg_start() {
     PG_BIN=$(pg_bin)
     PG_DIR=$(mktemp -d)
@@ -105,7 +107,7 @@ hear() {
     : >"$T/$name.out"
 }
 
-# ask NAME SQL: say, then hear.
+# ask NAME SQL: send SQL to the session, and wait for its result in $heard.
 ask() {
     say "$1" "$2"
     hear "$1"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The guard does not harm a database: dumps, restores, replication, migrations and repeated
-# installations. The role app owns the database and its tables, and postgres the marks.
-# Cases K31, K35, K36, K37, K38 and K40.
+# Tests that the guard does not get in the way of running a database: dumps, restores,
+# replication, migrations and repeated installations. The role app owns the database and its
+# tables, and postgres owns the marks.
 
 load lib
 load pg
@@ -32,7 +32,7 @@ admin() { sql -U postgres "$@"; }
 init() { PGUSER=postgres lockfence pg init "$@"; }
 fenced() { lockfence pg run -- psql -X -q -v ON_ERROR_STOP=1 -c "$1"; }
 
-# The table has the row 1, and a guard that accepts the token 6 and refuses 5.
+# Checks that the table has the row 1, and a guard that accepts token 6 and refuses token 5.
 is_restored() {
     [ "$(sql -c 'SELECT id FROM t')" = 1 ]
     expect 0 lockfence pg check t
@@ -81,7 +81,7 @@ is_restored() {
     PGUSER=job expect_state 42501 -c "SELECT holdfast.guard('t/n/other', 9)"
 }
 
-@test "data alone is restored under pg run" {
+@test "a dump of only the data is restored under pg run" {
     init t
     fenced 'INSERT INTO t VALUES (1)'
     pg_dump -Fc --data-only --exclude-schema=holdfast -f "$T/dump"
@@ -157,7 +157,7 @@ copy_has() { [ "$(admin -d copy -c "$2")" = "$1" ]; }
     state() { pg_dump | grep -v 'restrict '; sql -c 'SELECT oid, xmin FROM pg_trigger ORDER BY 1'; }
     before=$(state)
     PGUSER=postgres session A
-    # EXCLUSIVE conflicts with every lock but that of a reader.
+    # EXCLUSIVE conflicts with every lock except that of a plain reader.
     ask A 'BEGIN; LOCK t, p, holdfast.mark IN EXCLUSIVE MODE; SELECT FROM holdfast.problem,
         holdfast.guarded, holdfast.vanished, holdfast.advice, holdfast.expected;'
     [[ $heard != *ERROR* ]]
@@ -224,7 +224,7 @@ copy_has() { [ "$(admin -d copy -c "$2")" = "$1" ]; }
         expect 84 fenced "$way"
         contains 'table public.t: it has lost its guard'
     done
-    # Guarding the old table under its new name does not hide that.
+    # Guarding the old table under its new name must not hide that t has lost its guard.
     init old
     expect 84 lockfence pg check
 }

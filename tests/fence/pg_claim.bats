@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The claim in PostgreSQL: a new holder shuts out the older ones before it reads, and no
-# older holder can keep it out. Cases K30, K32, K33, K34 and K39.
+# Tests the claim in PostgreSQL: a new holder shuts out the older ones before it reads, and
+# no older holder can keep it out.
 
 load lib
 load pg
@@ -76,7 +76,7 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
 @test "work that was committed before the next holder's claim is a success" {
     paused 5 'UPDATE t SET n = n + 10;' "$PAUSE"
     holder 6 psql -Xqc 'UPDATE t SET n = n + 1'
-    # The refusal of another holder makes no difference.
+    # That the guard has refused some other holder must not make this one fail.
     PGOPTIONS='-c holdfast.token=4' expect_state LK001 -c 'DELETE FROM t'
     resume 5 0
     [ ! -s "$T/out.5" ]
@@ -240,7 +240,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     ask D 'SELECT pg_advisory_lock(1);'
     paused 5 'BEGIN;' 'SELECT FROM t;' "$PAUSE" 'COMMIT;'
 
-    # These must stay: another key, a higher token, no lock, and the next client of a pooler.
+    # The claim must not end these sessions: one with another key, one with a higher token,
+    # one without locks, and the next client of a pooler.
     PGUSER=postgres PGAPPNAME=$(sql -c "SELECT holdfast.session_name('t/n/other', 1)") session E
     PGUSER=postgres PGAPPNAME=$(sql -c "SELECT holdfast.session_name('t/n/k', 60)") session F
     PGUSER=postgres PGOPTIONS=$older session G
@@ -339,7 +340,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
 
 # ---- signals -----------------------------------------------------------------------------
 
-# Writes the name of each signal that it gets to a file, and ends at SIGUSR2.
+# Writes listen.py, which appends the name of each signal that it gets to a file, and exits
+# at SIGUSR2.
 listener() {
     cat >"$T/listen.py" <<'S'
 import os, signal, sys
@@ -352,7 +354,8 @@ with open(sys.argv[1], "w", buffering=1) as got:
 S
 }
 
-# After SIGNAL has come, end the listener through pg run, which forwards signals in order.
+# got_once SIGNAL: check that the listener got SIGNAL exactly once. It is ended through pg
+# run, which forwards signals in order, so a duplicate would have arrived by then.
 got_once() {
     wait_for grep -q "$1" "$T/got"
     kill -USR2 "$(head -n 1 "$T/got")"

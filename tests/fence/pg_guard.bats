@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The guard in PostgreSQL: its rules, at every isolation level, for every way to write.
+# Tests the guard in PostgreSQL: its rules, at every isolation level, and for every way to
+# write.
 
 load lib
 load pg
@@ -17,7 +18,7 @@ teardown() {
     rm -rf "$T"
 }
 
-# guard TOKEN GRANT: SQL for the beginning of a transaction.
+# guard TOKEN GRANT: print the SQL that begins the guarded part of a transaction.
 guard() { printf "SELECT holdfast.guard('t/n/k', '%s', '%s');" "$1" "$2"; }
 token() { sql -c "SELECT token FROM holdfast.mark WHERE key = 't/n/k'"; }
 
@@ -131,7 +132,7 @@ each_level() {
     done
 }
 
-# P02: a newer holder writes between the read and the write of an older one.
+# A newer holder writes between the read and the write of an older one.
 overtaken() {
     local level=$1 name=${1// /}
     session "A$name"
@@ -141,8 +142,8 @@ overtaken() {
     ask "A$name" "SELECT holdfast.guard('t/n/k', 50, 'old');"
     case $level in
     'READ COMMITTED') [ "$heard" = 'ERROR:  LK001' ] ;;
-    # Its snapshot is too old: the server reports a serialization failure, and after a
-    # retry the writer is refused.
+    # The older holder's snapshot is too old, so the server may report a serialization
+    # failure. After a retry the writer is refused.
     *) [ "$heard" = 'ERROR:  LK001' ] || [ "$heard" = 'ERROR:  40001' ] ;;
     esac
     ask "A$name" "INSERT INTO t VALUES (2, 'old'); COMMIT;"
@@ -153,7 +154,7 @@ overtaken() {
         -c "$(guard 50 old)"
 }
 
-@test "P02: a holder that was replaced after its read is refused, at all three isolation levels" {
+@test "a holder that was replaced after its read is refused, at all three isolation levels" {
     sql -c "$(guard 50 old)"
     each_level overtaken
 }
@@ -167,7 +168,7 @@ waits() {
     ask "A$name" "BEGIN ISOLATION LEVEL $level; $(guard 5 a) INSERT INTO t VALUES (1, 'a');"
     say "B$name" "BEGIN ISOLATION LEVEL $level; $(guard 6 b)"
     blocked
-    # Later ones wait behind it, including other connections of the older holder.
+    # Later transactions wait behind the newer holder, including those of the older holder.
     say "C$name" "BEGIN ISOLATION LEVEL $level; $(guard 5 a)"
     ask "A$name" "$(guard 5 a) INSERT INTO t VALUES (2, 'a'); COMMIT;"
     hear "B$name"
@@ -206,7 +207,7 @@ together() {
 
 @test "many outdated writers do not keep a new holder out" {
     sql -c "$(guard 5 a)" -c "SELECT holdfast.attach('t', 't/n/k')"
-    # Each transaction stays open for a while, so that there is always one.
+    # Each transaction stays open for a while, so that one is open at any time.
     printf '%s\n' 'BEGIN;' "SELECT holdfast.guard('t/n/k', 5, 'a');" \
         'SELECT pg_sleep(0.02);' 'COMMIT;' >"$T/crowd.sql"
     "$PG_BIN/pgbench" -n -c 8 -T 60 -f "$T/crowd.sql" >"$T/crowd.out" 2>&1 3>&- &
@@ -238,7 +239,8 @@ together() {
 
 # ---- every way into a table ----------------------------------------------------------
 
-# Each line is one command for psql, run with an outdated token and then with the current one.
+# Prints one psql command per line. Each is run with an outdated token and then with the
+# current one.
 ways() {
     cat <<'S'
 INSERT INTO t VALUES (10, 'x')
@@ -300,9 +302,9 @@ S
     sql -c "SELECT holdfast.attach('t', 't/n/k')" -c "$(guard 5 a)"
     session A
     ask A "BEGIN; SAVEPOINT s; $(guard 5 a) INSERT INTO t VALUES (1, 'a'); ROLLBACK TO s;"
-    # The lock is released, so a newer holder does not have to wait,
+    # The rollback has released the guard's lock, so a newer holder does not have to wait.
     sql -c "$(guard 6 b)"
-    # and the next write is checked again.
+    # The next write of the older holder is checked again.
     ask A "INSERT INTO t VALUES (2, 'a');"
     [ "$heard" = 'ERROR:  LK004' ]
     ask A "ROLLBACK TO s; $(guard 5 a)"
@@ -326,7 +328,7 @@ S
     sql -c "SELECT holdfast.attach('t', 't/n/k')"
     expect_state 00000 -c 'BEGIN' -c "$(guard 7 a)" -c "INSERT INTO t VALUES (1, 'x')" \
         -c "UPDATE t SET v = 'y'" -c 'COMMIT'
-    # This only applies to that transaction.
+    # The call applies only to its own transaction.
     expect_state LK004 -c 'BEGIN' -c "$(guard 7 a)" -c 'COMMIT' -c "INSERT INTO t VALUES (2, 'x')"
     # A call for another key does not count for this table.
     expect_state LK004 -c 'BEGIN' -c "SELECT holdfast.guard('t/n/other', 7)" \
@@ -388,10 +390,10 @@ S
         -c 'GRANT CREATE ON DATABASE t TO writer' \
         -c "SELECT holdfast.attach('t', 't/n/k')" -c "$(guard 6 new)"
     export PGUSER=writer
-    # Writing to guarded tables needs no privileges on the schema holdfast,
+    # Writing to guarded tables needs no privileges on the schema holdfast.
     with_token 6 new expect_state 00000 -c "INSERT INTO t VALUES (1, 'x')"
     with_token 5 old expect_state LK001 -c "INSERT INTO t VALUES (2, 'x')"
-    # and gives none.
+    # Nor does it give the writer any.
     for way in "UPDATE holdfast.mark SET token = 1" 'DELETE FROM holdfast.mark' \
         'TRUNCATE holdfast.mark' "INSERT INTO holdfast.mark VALUES ('t/n/x', 1)" \
         "SELECT holdfast.bump('t/n/k', 9)" "$(guard 9 x)" "SELECT setval('holdfast.refusals', 9)" \
@@ -418,7 +420,7 @@ S
         expect_state LK001 -c "INSERT INTO public.t VALUES (2, 'x')"
 }
 
-@test "P03: not even the owner can lower a mark by accident; bump raises it" {
+@test "not even the owner can lower a mark by accident; bump raises it" {
     sql -c "$(guard 50 a)"
     expect_state LK008 -c "UPDATE holdfast.mark SET token = 4"
     expect_state LK008 -c "UPDATE holdfast.mark SET key = 'x'"
@@ -527,7 +529,7 @@ S
     expect_state LK004 -c "INSERT INTO t VALUES (2, 'x')"
 }
 
-@test "a guarded UPDATE without functions or triggers, with the token in the row" {
+@test "a plain UPDATE with the token in the row is a fence without functions or triggers" {
     # This form is documented in docs/fencing.md.
     sql -c "CREATE TABLE job (id int PRIMARY KEY, v text, fence bigint NOT NULL
         DEFAULT 1 CHECK (fence > 0), fence_grant text NOT NULL DEFAULT '')" \

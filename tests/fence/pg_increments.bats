@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# No update is lost behind the fence in PostgreSQL. See increments.py.
+# Tests that no update is lost behind the fence in PostgreSQL. increments.py describes the
+# method.
 
 load lib
 load pg

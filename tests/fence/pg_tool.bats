@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence pg run and pg write: one clear line, their own exit status, and no partial
-# writes; directly and through a connection pooler.
+# Tests `lockfence pg run` and `pg write`, directly and through a connection pooler. A
+# refusal must give one clear line and its own exit status, and must leave no partial write.
 
 load lib
 load pg
@@ -77,12 +77,13 @@ S
     one_line
     contains 'no table of this database is guarded under t/n/misspelt'
     contains 'guarded under t/n/k:'
-    # Also for a role without any privilege on the guard.
+    # The check also works for a role without any privilege on the guard.
     sql -c "DO \$\$ BEGIN CREATE ROLE plain LOGIN;
         EXCEPTION WHEN duplicate_object THEN END \$\$" -c 'GRANT ALL ON t TO plain'
     PGUSER=plain LOCK_KEY=t/n/misspelt expect 85 lockfence pg run -- touch "$T/ran"
     PGUSER=plain expect 0 lockfence pg run -- psql -q -f "$T/job.sql"
-    # Without the check psql continues after the error and exits with 0; the table refuses.
+    # With --no-check, the table refuses the write, but psql continues after the error and
+    # exits with 0.
     LOCK_KEY=t/n/misspelt expect 0 lockfence pg run --no-check -- \
         psql -q -f "$T/job.sql"
     contains 'the table is guarded under key t/n/k, but this token is for key t/n/misspelt'
@@ -156,7 +157,7 @@ S
     [ "$(paste -sd, <<<"$output")" = 1234ms,6,t/n/k ]
 }
 
-@test "G42: options in the connection string, which replace PGOPTIONS, are named as the cause" {
+@test "options in the connection string, which replace PGOPTIONS, are named as the cause" {
     export PGOPTIONS='-c statement_timeout=1234'
     for dsn in 'postgresql:///t?options=-csearch_path%3Dpublic' "dbname=t options='-c search_path=public'"; do
         expect 64 lockfence pg run --dsn "$dsn" -- touch "$T/ran"
@@ -164,13 +165,13 @@ S
         contains 'sets "options", which replace PGOPTIONS'
     done
     [ ! -e "$T/ran" ]
-    # As the message says.
+    # Follow the advice of the message, and put the options into PGOPTIONS.
     PGOPTIONS='-c search_path=public' expect 0 lockfence pg run --dsn postgresql:///t -- \
         psql -qAt postgresql:///t -c "INSERT INTO t VALUES (1, 'a')" -c 'SHOW search_path'
     [ "$output" = public ]
 }
 
-@test "G43: a driver that ignores PGOPTIONS is told so, with a line of SQL that works" {
+@test "a driver that ignores PGOPTIONS is told so, with a line of SQL that works" {
     driver() { lockfence pg run -- env -u PGOPTIONS psql -q -v ON_ERROR_STOP=1 "$@"; }
     expect 1 driver -c "INSERT INTO t VALUES (1, 'a')"
     contains 'some drivers (such as asyncpg) ignore PGOPTIONS'
@@ -182,7 +183,7 @@ S
 
 # ---- write -------------------------------------------------------------------------
 
-@test "write: all statements or none, from an option, a file or standard input" {
+@test "write runs all statements or none, from an option, a file or standard input" {
     expect 0 lockfence pg write -c "INSERT INTO t VALUES (1, 'it''s \\x'); UPDATE free SET v = 1"
     [ "$output" = '' ]
     [ "$(rows)" = "1|it's \\x" ]
@@ -239,7 +240,7 @@ S
     raise 7 newer
     expect 80 bash -c 'printf "4\ta\n" | lockfence pg write --copy t'
     [ "$(rows)" = '1|a 2|b 3|c' ]
-    # This is larger than one buffer.
+    # Copy more data than fits into one buffer.
     seq 10 100000 | sed 's/$/\tx/' >"$T/rows"
     LOCK_TOKEN=7 LOCK_SESSION=newer expect 0 lockfence pg write --copy t <"$T/rows"
     [ "$(sql -c 'SELECT count(*) FROM t')" = 99994 ]
@@ -291,8 +292,8 @@ again() {
     [ "$(rows)" = '' ]
 }
 
-# COMMIT waits for a standby that does not exist. The commit is done locally, and the test
-# breaks the connection before the server answers.
+# In the following tests, COMMIT waits for a standby that does not exist. So the commit is
+# done locally, and the test can break the connection before the server answers.
 committing() { [ "$(sql -c "SELECT count(*) FROM pg_stat_activity
     WHERE wait_event = 'SyncRep'")" = 1 ]; }
 
@@ -336,7 +337,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     [ "$(rows)" = '1|x' ]
 }
 
-@test "G41: a COMMIT that no standby has confirmed is not reported as a success" {
+@test "a COMMIT that no standby has confirmed is not reported as a success" {
     lost cancel
     [ "$status" = 86 ] || { cat "$T/out"; false; }
     [ "$(wc -l <"$T/out")" = 1 ]
@@ -347,13 +348,14 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     [ "$(rows)" = '1|xx' ]
 }
 
-@test "G41: write shows what the statements report" {
+@test "write shows what the statements report" {
     expect 0 lockfence pg write -c "DO \$\$ BEGIN RAISE NOTICE E'7 rows\\nare left'; RAISE WARNING 'disk %', E'\\x1b[1mlow';
         RAISE DEBUG 'no'; END \$\$"
     [ "$output" = $'NOTICE:  7 rows\nare left\nWARNING:  disk \\x1b[1mlow' ] || { echo "$output"; false; }
 }
 
-# After a crash transaction ids can be reused, so this one proves nothing any more.
+# After a crash, transaction ids can be reused. So the status of the write's id no longer
+# proves anything.
 @test "write: if the answer to COMMIT is lost in a crash, the result is reported as unknown" {
     lost kill -9
     [ "$status" = 86 ] || { cat "$T/out"; false; }
@@ -416,7 +418,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     contains 'has no mark'
 }
 
-@test "P03: status compares the mark with the tokens of the lock store" {
+@test "status compares the mark with the tokens of the lock store" {
     store=sqlite:$T/store
     held() {
         env -u LOCK_TOKEN -u LOCK_KEY -u LOCK_SESSION \
@@ -442,7 +444,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
 
 # ---- poolers -----------------------------------------------------------------------
 
-@test "P01: through a pooler, the token applies to one transaction only" {
+@test "through a pooler, the token applies to one transaction only" {
     bouncer_start
     connection=$(pooled sql -c 'SELECT pg_backend_pid()')
     expect 0 pooled lockfence pg write -c "INSERT INTO t VALUES (1, 'a')"
@@ -456,15 +458,15 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     [ "$(rows)" = '1|a 2|b' ]
 }
 
-@test "P01: a token that another job left in a pooled connection is refused" {
+@test "a token that another job left in a pooled connection is refused" {
     bouncer_start
     pooled sql -c "SET holdfast.token = '6'" -c "SET holdfast.grant_id = 'new'"
-    # The next client of the pooler gets this setting,
+    # The next client of the pooler inherits this setting.
     [ "$(pooled sql -c "SELECT current_setting('holdfast.token', true)")" = 6 ]
-    # but the guard detects where it comes from.
+    # The guard detects that the token comes from SET, and refuses it.
     pooled expect_state LK007 -c "INSERT INTO t VALUES (1, 'left over')"
     [ "$(rows)" = '' ]
-    # It does not disturb a writer that calls the guard.
+    # The leftover setting does not disturb a writer that calls the guard.
     expect 0 pooled lockfence pg write -c "INSERT INTO t VALUES (1, 'a')"
     pooled expect_state LK007 -c "INSERT INTO t VALUES (2, 'left over')"
 }
@@ -493,7 +495,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     expect 0 pooled lockfence pg write -c "INSERT INTO t VALUES (1, 'a')"
 }
 
-@test "G47: a pooler in statement mode is refused, and the help says so" {
+@test "a pooler in statement mode is refused, and the help says so" {
     bouncer_start 'pool_mode = statement'
     expect 69 pooled lockfence pg write -c "INSERT INTO t VALUES (1, 'a')"
     contains 'statement'

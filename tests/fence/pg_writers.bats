@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# 64 concurrent writers with different tokens, while server processes are killed. Then the
-# history in the tables is checked. HF_FENCE_SECONDS=60 runs a minute at each isolation
-# level instead of a few seconds.
+# Tests the guard with 64 concurrent writers with different tokens, while server processes
+# are killed. Then the history in the tables is checked. HF_FENCE_SECONDS=60 runs a minute
+# at each isolation level instead of a few seconds.
 
 load lib
 load pg
@@ -45,7 +45,7 @@ crowd() {
     cat "$T/out"
     IFS=' ,' read -r _ accepted _ refused _ again _ lost _ strange <"$T/out"
     [ "$strange" = 0 ] || { sort "$T/err" | uniq -c; return 1; }
-    # Enough writes had each kind of result.
+    # Enough writes must have had each kind of result, or the run proves nothing.
     [ "$accepted" -gt 50 ]
     [ "$refused" -gt 5 ]
     [ "$lost" -gt 0 ]
@@ -58,7 +58,8 @@ crowd() {
         FROM register r, history h GROUP BY r.n')" = t ]
     [ "$(sql -c "SELECT m.token = r.token AND r.token = (SELECT token FROM history ORDER BY n DESC
         LIMIT 1) FROM holdfast.mark m, register r")" = t ]
-    # All acknowledged writes are there, and at most those with an unknown result.
+    # All acknowledged writes are in the history. Beyond them, it has at most the writes
+    # whose result is unknown.
     [ "$(sql -c "SELECT count(*) BETWEEN $accepted AND $accepted + $lost FROM history")" = t ]
 }
 
@@ -74,9 +75,9 @@ crowd() {
     crowd 'SERIALIZABLE'
 }
 
-# This test checks the check: a guard that reads and then writes without a lock lets
-# outdated writers pass, and the history shows it.
-@test "P02: a guard that checks before it writes would be detected" {
+# This shows that the tests above can fail: a guard that reads and then writes without a
+# lock lets outdated writers pass, and the history reveals it.
+@test "a guard that checks before it writes would be detected" {
     sql -c 'CREATE OR REPLACE FUNCTION holdfast.guard(key text, token text, grant_id text
             DEFAULT $$$$, strict boolean DEFAULT false) RETURNS void LANGUAGE plpgsql AS $$
             BEGIN NULL; END $$' \

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# What the tests of all recipes share. Sourced after lib.
+# Helpers for testing the recipes of docs/fencing.md and lockfence(1). Load this file after
+# lib.bash.
 #
 # Each file in recipes/ defines these functions for one recipe. They use files in the current
 # directory, and take token and grant from LOCK_TOKEN and LOCK_SESSION.
@@ -64,12 +65,12 @@ refused_if() {
 }
 export -f refused_if
 
-# holder TOKEN GRANT COMMAND...
+# holder TOKEN GRANT COMMAND...: run COMMAND with this token and grant in its environment.
 holder() { LOCK_TOKEN=$1 LOCK_SESSION=$2 "${@:3}"; }
 
 value_is() { expect 0 recipe_read && [ "$output" = "$1" ]; }
 
-# Claims and writes give the results of rules.tsv.
+# Checks that claims and writes give the results in rules.tsv.
 follows_the_rules() {
     each_row rules.tsv follows_rule
 }
@@ -81,7 +82,7 @@ follows_rule() {
     first | raised | same) wanted=0 ;;
     stale | other-grant) wanted=80 ;;
     esac
-    # Each of the two must also obey a mark that the other has set.
+    # A write must obey a mark that a claim has set, and a claim one that a write has set.
     recipe_reset &&
         { [ "$mark" = - ] || expect 0 holder "$mark" "$mark_grant" recipe_claim; } &&
         expect $wanted holder "$token" "$grant" recipe_write 1 &&
@@ -105,7 +106,7 @@ takes_only_token() {
         { [ "$result" = refuse ] || recipe_reset; }
 }
 
-# K30
+# Checks that after a newer holder's claim the older holder can neither write nor claim.
 keeps_out_the_older_holder() {
     recipe_reset
     expect 0 holder 9 old recipe_write 1

@@ -13,7 +13,8 @@ teardown() { recipe_teardown; }
     use_recipe postgresql
     keeps_out_the_older_holder
     follows_the_rules
-    # The parameter is a bigint, so the server parses other texts.
+    # The parameter is a bigint, so PostgreSQL's own rules apply to any other text. Skip
+    # those rows.
     takes_only_tokens '^(|0|-?[1-9][0-9]*)$'
     sql -c 'DELETE FROM job'
     expect 80 holder 10 a recipe_claim
@@ -43,7 +44,7 @@ teardown() { recipe_teardown; }
             SELECT 'has read' FROM stock;" >&9
         wait_for grep -q '^has read$' old.out
         expect 0 holder 21 new recipe_claim
-        # In one line, because the client stops reading after an error.
+        # Send everything in one line, because the client stops reading after an error.
         echo "CALL fence_guard('shop/prod/nightly', '20', 'old'); UPDATE stock SET n = -1; COMMIT;" >&9
         exec 9>&-
         ! wait $old || false
@@ -74,7 +75,7 @@ teardown() { recipe_teardown; }
     follows_the_rules
 }
 
-@test "the manual's row in MariaDB does too; G46: an equal write of the same holder is accepted" {
+@test "the manual's row in MariaDB follows the rules, and accepts an unchanged write by the same holder" {
     use_recipe mariadb_manual
     keeps_out_the_older_holder
     follows_the_rules
@@ -92,7 +93,7 @@ teardown() { recipe_teardown; }
     # A write without a value is not taken for a claim.
     expect 1 redis-cli -e --eval fence.lua data mark:data , 12 c set
     contains 'FENCE usage'
-    # An ACL that allows the script allows a SET without it.
+    # An ACL that lets a user run the script also lets it SET the data without the script.
     redis-cli ACL SETUSER job on nopass '~*' -@all +eval
     as_job() { redis-cli --user job --pass x --no-auth-warning "$@" 2>&1; }
     [[ $(as_job --eval fence.lua data mark:data , 12 c set x) == *"can't run this command"* ]]

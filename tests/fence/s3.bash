@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-# S3 stores for the tests of the S3 fence: SeaweedFS, a real one, and s3_server.py, which
-# can simulate faults. Sourced after lib.
+# Helpers that start S3 stores for the tests of the S3 fence: SeaweedFS, which is a real
+# store, and s3_server.py, which can simulate faults. Load this file after lib.bash.
 . "$HF_SRC/tests/lib/port.bash"
 
-# Was the S3 fence built? (setup can skip a test, setup_file cannot.)
+# Succeeds if the S3 fence was built. setup_file uses this directly, because it cannot skip
+# tests.
 has_s3() { [ -x "$HF_BUILD/lockrun-https" ]; }
 need_s3() { has_s3 || skip 'configured --without-curl'; }
 
-# Ignore the settings of this machine.
+# Removes this machine's settings for AWS and for proxies from the environment.
 s3_clean() {
     unset "${!AWS_@}"
     unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY all_proxy
@@ -31,7 +32,7 @@ weed_start() {
     weed_folder=$(mktemp -d)
     export AWS_ACCESS_KEY_ID=fencekey AWS_SECRET_ACCESS_KEY=fencesecret
     for try in 1 2 3 4 5; do
-        # It also uses each port + 10000. Keep those out of the range of other tests.
+        # SeaweedFS also uses each port + 10000. Keep those out of the range of other tests.
         base=$(free_port 10000 250 8)
         "$peers/bin/weed" mini -dir="$weed_folder" -ip=127.0.0.1 \
             -ip.bind=127.0.0.1 -bucket=fence,www -admin.ui=false -webdav=false \
@@ -52,7 +53,7 @@ weed_start() {
 }
 weed_is_up() {
     kill -0 "$weed_pid" 2>/dev/null || return 0 # a port was in use: try others
-    # It answers before it has made the buckets.
+    # SeaweedFS answers requests before it has created the buckets.
     curl -fs --max-time 5 -o /dev/null "http://127.0.0.1:$((base + 2))/buckets/fence/" &&
         curl -fs --max-time 5 -o /dev/null "http://127.0.0.1:$((base + 2))/buckets/www/" &&
         timeout 5 lockfence s3 status s3://fence/none >/dev/null 2>&1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence s3: its rules, its requests, and faults of the store. Runs against
-# s3_server.py, which compares each signature with that of botocore.
+# Tests `lockfence s3`: its rules, its requests, and faults of the store. The tests run
+# against s3_server.py, which compares each signature with that of botocore.
 
 load lib
 . "$HF_SRC/tests/fence/s3.bash"
@@ -150,7 +150,7 @@ rule_row() {
 @test "an object without a mark is not changed, unless --adopt is given" {
     stub
     expect 0 put old s3://fence/o -t 5
-    # Written without the fence: the metadata is gone.
+    # Overwrite the object without the fence, which removes the mark in its metadata.
     peers=$("$HF_SRC/tests/peers/build" --where) || skip 'no botocore to sign with'
     "$peers/bin/python" - <<'END'
 import botocore.session, botocore.config
@@ -255,7 +255,7 @@ dropped() { [ "$(requests dropped)" = 1 ]; }
     [ "$(get s3://fence/o)" = one ]
 }
 
-@test "G44: put and status give the store's own reason, as probe does" {
+@test "put and status give the store's own reason, as probe does" {
     local reason
     for fault in clock=3600 clock=-3600 host=backend; do
         stub $fault
@@ -306,7 +306,7 @@ dropped() { [ "$(requests dropped)" = 1 ]; }
 
 # ---- data ----------------------------------------------------------------------
 
-@test "P06: a writer that is killed during the upload leaves the object unchanged, permanently" {
+@test "a writer that is killed during the upload leaves the object unchanged, permanently" {
     stub fail-put=2:stall
     expect 0 put one s3://fence/o -t 7
     head -c 20000000 /dev/zero >big
@@ -453,7 +453,6 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
 
 # ---- the claim ----------------------------------------------------------------------
 
-# K30
 @test "after a holder has read an object, older holders can neither write nor read it" {
     stub
     expect 0 put one s3://fence/d/o -t 7
@@ -599,7 +598,7 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
 
 # ---- the probe ----------------------------------------------------------------------
 
-@test "P04: a store that cannot be fenced is reported in one line" {
+@test "a store that cannot be fenced is reported in one line" {
     local fault sentence
     while IFS=: read -r fault sentence; do
         stub "$fault"
@@ -639,7 +638,7 @@ END
     stub delay=20
     pauses 0
     contains 'lost no update'
-    stub delay=200 ignore-match # so that the gap between its two requests is hit
+    stub delay=200 ignore-match # the delay widens the gap between check and write
     pauses 1
     contains 'ACCEPTED  a writer that was stopped halfway and overtaken'
 }

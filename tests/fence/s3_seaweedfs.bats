@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence s3 with a real store that honours conditional writes: SeaweedFS, which also
+# Tests `lockfence s3` with SeaweedFS, a real store that honours conditional writes and
 # checks each signature.
 
 load lib
@@ -98,7 +98,7 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     lockfence s3 get "$O" | cmp big -
 }
 
-@test "P06: a writer that is killed during the upload leaves no partial object" {
+@test "a writer that is killed during the upload leaves no partial object" {
     local writer
     put one "$O" -t 7
     head -c 60000000 /dev/urandom >big

@@ -211,7 +211,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                     + [("Content-Length", str(len(found["body"])))])
 
     def list(self):
-        """With two keys on a page."""
+        """Lists the bucket, with only two keys per page so that clients have to page."""
         bucket, query = self.name().split("?")
         bucket, query = bucket.rstrip("/") + "/", dict(parse_qsl(query))
         keys = [f"<Key>{name[len(bucket):]}</Key>" for name in sorted(objects)

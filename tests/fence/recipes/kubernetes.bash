@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The recipe "A Kubernetes object". See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the recipe "A Kubernetes object".
 
 recipe_start() {
     local etcd kubernetes
@@ -18,8 +18,8 @@ recipe_start() {
     wait_for is_denied kubectl delete --dry-run=server configmap report
 }
 
-# Only the highest token can replace any mark. The mark has no effect once the label is gone,
-# and can then be removed.
+# The policy protects the mark, so first remove the label with the highest possible token,
+# which beats any mark. Without the label the mark has no effect, and can be removed.
 recipe_reset() {
     local grant
     grant=$(kubectl get configmap report \
@@ -35,7 +35,7 @@ recipe_read() { kubectl get configmap report --output='jsonpath={.data.value}{"\
 printed_claim() { . ./function.sh && . ./claim.sh && printf '%s\n' "$value"; }
 printed_write() { . ./function.sh && . ./write.sh; }
 
-# remove_label TOKEN GRANT
+# remove_label TOKEN GRANT: take the ConfigMap out of the fence, as that holder.
 remove_label() {
     kubectl patch configmap report --type=merge --patch='{"metadata": {
         "labels": {"holdfast.example/fenced": null},

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The recipe "MySQL and MariaDB". See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the recipe "MySQL and MariaDB".
 . "$HF_SRC/tests/fence/recipes/mariadb_server.bash"
 
 recipe_start() {

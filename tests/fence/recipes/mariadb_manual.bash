@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# OTHER RESOURCES of lockfence(1), in MariaDB. See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the section OTHER RESOURCES of
+# lockfence(1), in MariaDB.
 . "$HF_SRC/tests/fence/recipes/mariadb_server.bash"
 
 recipe_start() {

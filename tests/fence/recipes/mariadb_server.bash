@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A MariaDB server with the database t, for the recipes that need one.
+# Starts a MariaDB server with the database t, for the recipes that need one.
 
 mariadb_start() {
     local as=()
@@ -17,5 +17,5 @@ mariadb_start() {
     wait_for mariadb --no-defaults --socket=socket -u root -e 'CREATE DATABASE t' 2>/dev/null
 }
 
-# The client. It stops at the first error.
+# Runs the MariaDB client, which stops at the first error.
 my() { mariadb --no-defaults --socket=socket -u root -N -B -D t "$@"; }

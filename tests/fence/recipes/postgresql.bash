@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The recipe "Guard a row without functions or triggers". See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the recipe "Guard a row without functions
+# or triggers".
 
 recipe_start() {
     pg_bin >/dev/null || skip 'no PostgreSQL server here'

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# The recipe "Redis". See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the recipe "Redis".
 
-# recipe_start [OPTION...]: options of redis-server.
+# recipe_start [OPTION...]: the OPTIONs are passed to redis-server.
 recipe_start() {
     command -v redis-server >/dev/null || skip 'no Redis here'
     snippet redis-script >fence.lua

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The recipe "A REST service". See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the recipe "A REST service".
 
 recipe_start() {
     command -v python3 >/dev/null || skip 'no Python here'
@@ -16,7 +16,8 @@ recipe_reset() {
     "$python" -IS -c 'import sqlite3
 with sqlite3.connect("documents.db") as db:
     db.execute("DELETE FROM doc")
-    # The service never stores a document without a mark, so its CHECK forbids that.
+    # The service never stores a document without a mark, and its CHECK constraint forbids
+    # that.
     db.execute("PRAGMA ignore_check_constraints = ON")
     db.execute("INSERT INTO doc VALUES (?, ?, 0, ?)", ("/doc", b"0", ""))'
 }

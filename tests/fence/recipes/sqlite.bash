@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The recipe "SQLite". See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the recipe "SQLite".
 
 recipe_start() {
     command -v python3 >/dev/null || skip 'no Python here'

@@ -20,7 +20,7 @@ pairs = [argument.split("=", 1) for argument in sys.argv[2:]]
 by_name = {name: typed(value) for name, value in pairs if name}
 by_position = [typed(value) for _, value in pairs]
 
-# Without a timeout of its own, so that only the recipe's has an effect.
+# Connect without a busy timeout, so that only the one that the recipe sets has an effect.
 with sqlite3.connect("db", timeout=0) as db:
     db.execute("PRAGMA synchronous = OFF")
     for statement in first:

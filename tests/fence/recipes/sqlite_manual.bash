@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# OTHER RESOURCES of lockfence(1), in SQLite. See ../recipe.bash.
+# Implements the functions of ../recipe.bash for the section OTHER RESOURCES of
+# lockfence(1), in SQLite.
 . "$HF_SRC/tests/fence/recipes/sqlite.bash"
 
 recipe_start() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The claim of a recipe does not wait without limit for an older holder that is suspended
-# within a transaction, and the documented way finds that holder.
+# Tests that a recipe's claim does not wait forever for an older holder that is suspended
+# within a transaction, and that the documented query finds that holder.
 
 load ../lib
 load ../recipe
@@ -20,7 +20,9 @@ suspended_after() {
     wait_for grep -q '^written' old.out
 }
 
-# claim_gives_up MESSAGE: the default limits of the servers are 50 seconds, none, and no wait at all.
+# claim_gives_up MESSAGE: the claim must fail with MESSAGE after 4 to 30 seconds. That shows
+# that the recipe sets the limit, because by default MariaDB waits for 50 seconds,
+# PostgreSQL forever, and SQLite not at all.
 claim_gives_up() {
     local started=$SECONDS
     expect 1 holder 10 new timeout 30 bash -c recipe_claim

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# With each recipe, as printed, 1,000 increments by holders that are suspended at random.
-# See ../increments.py.
+# Tests each recipe, as printed, with 1,000 increments by holders that are suspended at
+# random. ../increments.py describes the method.
 
 load ../lib
 load ../recipe
@@ -9,7 +9,8 @@ load ../recipe
 setup() { recipe_setup; }
 teardown() { recipe_teardown; }
 
-# needs_its_claim RECIPE: without the claim, the holders read as anybody can.
+# needs_its_claim RECIPE: no increment may be lost with the recipe's claim, and some must be
+# lost if the holders use a plain read instead.
 needs_its_claim() {
     use_recipe "$1"
     no_increment_is_lost recipe_claim 'recipe_write VALUE'

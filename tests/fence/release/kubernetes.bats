@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The recipe for Kubernetes in docs/fencing.md, as printed, on a real kube-apiserver. Case K70.
+# Tests the recipe for Kubernetes in docs/fencing.md, as printed, on a real kube-apiserver.
 
 load ../lib
 load ../recipe
@@ -11,7 +11,7 @@ setup() {
 }
 teardown() { recipe_teardown; }
 
-# denied MESSAGE COMMAND...
+# denied MESSAGE COMMAND...: the admission policy must deny COMMAND with MESSAGE.
 denied() {
     expect 1 "${@:2}"
     contains "denied request: $1"
@@ -88,7 +88,7 @@ manifest() {
     manifest 10/new/nonce | kubectl create --namespace=shop -f -
     denied 'a fenced object' kubectl delete --namespace=shop configmap report
     kubectl delete namespace shop --wait=false
-    # This is the request of the namespace controller.
+    # The namespace controller would send this request, but no controller runs here.
     wait_for kubectl delete --raw /api/v1/namespaces/shop/configmaps
     expect 1 kubectl get --namespace=shop configmap report
 }

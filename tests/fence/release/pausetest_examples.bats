@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The pause tests in docs/fencing.md and lockfence(1), as they are printed.
+# Runs the pause tests in docs/fencing.md and lockfence(1), as they are printed.
 
 load ../lib
 load ../snippet
