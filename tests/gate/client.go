@@ -2,9 +2,10 @@
 
 package main
 
-// Two kinds of clients: lockrun with a job, and users of the HTTP API. Those are cheap,
-// and rely on a hold for the whole TTL, whatever they are told later. They do what
-// clients/go refuses to do: they use old tokens, renew late, and choose their arbiter.
+// The clients of the gate. There are two kinds: lockrun with a job, and direct users of the
+// HTTP API. The latter are cheap, and rely on a hold for its whole TTL, whatever they are
+// told later. They also do what clients/go refuses to do: they use old tokens, renew late,
+// and choose their arbiter.
 
 import (
 	"bytes"
@@ -30,7 +31,7 @@ import (
 
 const (
 	shortTTL  = 2 * time.Second
-	steadyTTL = 10 * time.Second // of holders that no single fault should harm
+	steadyTTL = 10 * time.Second // for holders that no single fault should harm
 )
 
 var contended = []string{"gate/load/a", "gate/load/b", "gate/load/mixed"}
@@ -43,7 +44,8 @@ func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
 
 func (e event) isGrant() bool { return e.What == "acquire" && e.Answer == "granted" }
 
-// exchange returns the status 0 if there was no whole answer.
+// exchange sends one JSON request and decodes the answer. The status is 0 if there was no
+// complete answer.
 func exchange(via *http.Client, limit time.Duration, method, url string, request object, answer any) (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -69,7 +71,7 @@ type client struct {
 	name     string
 	cluster  *cluster
 	http     *http.Client
-	arbiter  int // changes after each failure
+	arbiter  int // the index of the arbiter to ask; changes after each failure
 	patience time.Duration
 }
 
@@ -175,7 +177,8 @@ func (c *client) keep(ctx context.Context, l *lease) bool {
 	}
 }
 
-// try takes and releases a key that nobody else wants. It never changes the arbiter.
+// try takes and releases a key that nobody else wants, and reports whether that worked. It
+// works on a copy of the client, so a failure does not change the client's arbiter.
 func (c client) try() bool {
 	l := c.acquire(c.cluster.newKey("probe"), "exclusive", shortTTL, 0)
 	if l != nil {
@@ -186,7 +189,7 @@ func (c client) try() bool {
 
 // ---- the guarded resource
 
-// For package pq.
+// Dial and DialTimeout let package pq connect from this host.
 func (h *host) Dial(n, address string) (net.Conn, error) {
 	return h.dial(context.Background(), n, address)
 }
@@ -202,7 +205,8 @@ func database(ip string, from *host) *sql.DB {
 	return sql.OpenDB(connector)
 }
 
-// write is recorded before it is sent, too, since the writer may be killed.
+// write writes to the guarded register in PostgreSQL. It also records the event before it
+// sends it, because the writer may be killed.
 func write(db *sql.DB, e event) {
 	e.What, e.From, e.Value, e.Answer = "write", now(), 1+rand.Int64N(1<<50), "unknown"
 	record(e)
@@ -227,7 +231,8 @@ func (c *cluster) lockrun(h *host, store, key string, ttl, wait, work time.Durat
 		"--", must(os.Executable()), "job", h.name, fmt.Sprint(now()), work.String(), c.postgres.ip)
 }
 
-// deadline reads LOCK_STATE. It returns 0 if that does not say that the key is held.
+// deadline returns the deadline in the file LOCK_STATE, in microseconds, or 0 if the file
+// does not say that the key is held.
 func deadline() int64 {
 	text, _ := os.ReadFile(os.Getenv("LOCK_STATE"))
 	head, tail, _ := strings.Cut(string(text), "check ")
@@ -240,7 +245,8 @@ func deadline() int64 {
 	return must(strconv.ParseInt(words[7], 10, 64)) / 1000
 }
 
-// recordGrant is the first act of a job. It returns what all its events have in common.
+// recordGrant records that a job has got its lock; each job calls it first. It returns the
+// fields that all events of the job have in common.
 func recordGrant(name, asked string) event {
 	me := event{Who: name, Pid: os.Getpid(), hold: hold{os.Getenv("LOCK_KEY"), "exclusive",
 		must(strconv.ParseInt(os.Getenv("LOCK_TOKEN"), 10, 64)), os.Getenv("LOCK_SESSION")}}
@@ -250,7 +256,7 @@ func recordGrant(name, asked string) event {
 	return me
 }
 
-// job is the worst job that lockrun can get: it ignores SIGTERM, and writes on after
+// job is the worst job that lockrun can get: it ignores SIGTERM, and goes on writing after
 // its deadline.
 func job(name, asked, work, postgres string) {
 	signal.Ignore(unix.SIGTERM)
@@ -331,7 +337,7 @@ func (c *client) contend(r *rand.Rand, db *sql.DB) {
 			c.release(former)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), between(r, 0, pick(r, []float64{0.1, 0.2, 1.5})))
-		if c.keep(ctx, l) && r.IntN(12) > 0 { // otherwise it has crashed
+		if c.keep(ctx, l) && r.IntN(12) > 0 { // otherwise, simulate a crash
 			c.release(l)
 		}
 		cancel()

@@ -2,6 +2,8 @@
 
 package main
 
+// Builds the cluster of one history: etcd, arbiters, PostgreSQL and clients.
+
 import (
 	"crypto/tls"
 	"database/sql"
@@ -19,18 +21,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A cluster is everything of one history. It has its own processes, mounts and network,
-// all of which end with the process that runs it. Its data is in memory, below /run.
+// A cluster has all hosts and state of one history. It has its own processes, mounts and
+// network, all of which end with the process that runs it. Its data is in memory, below
+// /run.
 type cluster struct {
 	network
 	reader
 	plan
-	random            *rand.Rand // for the choices of the faults only
+	random            *rand.Rand // used only for the choices that faults make
 	members, arbiters []*host
-	clients           []*host // of the load
-	victim            *host   // for the clients of a fault
-	observer          *host   // the gate's own, which is never cut off
-	longHost          *host   // of the long jobs
+	clients           []*host // run the background load
+	victim            *host   // runs the clients that a fault brings
+	observer          *host   // the gate's own host, which is never cut off
+	longHost          *host   // runs the long jobs; see liveness.go
 	postgres, proxy   *host
 	nameServers       []*host
 	ca                *credential
@@ -105,7 +108,7 @@ func urls(format string, hosts []*host, first int) string {
 	return strings.Join(list, ",")
 }
 
-// program finds one of ours, or the mutant that takes its place.
+// program returns the path of one of our programs, or of the mutant that replaces it.
 func (c *cluster) program(name string) string {
 	if filepath.Base(c.Planted) == name {
 		return c.Planted
@@ -132,7 +135,7 @@ func (c *cluster) open(args ...string) {
 	await("lockctl "+strings.Join(args, " ")+" works", func() bool {
 		out, err := c.arbiters[0].run(slices.Concat([]string{built("lockctl"), "--store=unix:/run/arbiter0.socket"}, args)...)
 		note("lockctl %s: %s", strings.Join(args, " "), strings.TrimSpace(out))
-		return err == nil || asker.try() // only its answer may have been lost
+		return err == nil || asker.try() // it may have worked although its answer was lost
 	})
 }
 
@@ -140,7 +143,7 @@ func (c *cluster) etcdProgram(name string) string { return filepath.Join(etcdFol
 func dataOf(m *host) string                       { return "/run/" + m.name + "/data" }
 func peerURL(m *host) string                      { return "http://" + m.ip + ":2380" }
 
-// identity has the options that etcd and etcdutl share.
+// identity returns the options that name a member, which etcd and etcdutl share.
 func identity(m *host, members []*host) []string {
 	var all []string
 	for _, other := range members {
@@ -159,7 +162,7 @@ func (c *cluster) startMember(m *host, more ...string) {
 
 type object = map[string]any
 
-// etcdAnswer has what the gate needs of all answers of etcd's JSON gateway.
+// etcdAnswer has the fields that the gate needs from any answer of etcd's JSON gateway.
 type etcdAnswer struct {
 	Header struct {
 		Member   string `json:"member_id"`
@@ -186,7 +189,8 @@ func (c *cluster) insist(m *host, path string, request object) (answer etcdAnswe
 	return
 }
 
-// revision also shows that the member is part of a majority.
+// revision returns the revision of a member. The read is linearizable, so it also shows
+// that the member is part of a majority.
 func (c *cluster) revision(m *host) int64 {
 	return c.insist(m, "kv/range", object{"key": []byte("gate")}).Header.Revision
 }
@@ -276,7 +280,8 @@ func (c *cluster) awaitGrant(arbiters ...*host) {
 	}
 }
 
-// run makes one history.
+// run makes one history: it builds the cluster, starts the load, and injects the faults of
+// the plan in turn.
 func (c *cluster) run() {
 	c.random = rand.New(rand.NewPCG(c.Seed, 1))
 	note("seed %d, etcd %s", c.Seed, c.Etcd)

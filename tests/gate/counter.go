@@ -21,7 +21,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A counter has two shell commands. The second one stores $VALUE.
+// A counter has a key and two shell commands: Read prints the counter, and Write stores
+// $VALUE.
 type counter struct{ Key, Read, Write string }
 
 func fileCounter(c *cluster) {
@@ -50,11 +51,12 @@ func s3Counter(c *cluster) {
 		if err != nil {
 			fail("there is no S3 server; ./dev deps --peers gets it")
 		}
-		// It shares the host of PostgreSQL, which no fault reaches.
+		// SeaweedFS runs on the host of PostgreSQL, which no fault reaches.
 		h, keys := c.postgres, "export AWS_ACCESS_KEY_ID=gatekey AWS_SECRET_ACCESS_KEY=gatesecret; "
 		check(os.Mkdir("/run/s3", 0o700))
-		// It makes sockets in /tmp, with the same names in each history. The program is opened
-		// first, because it may be below /tmp itself.
+		// SeaweedFS creates sockets in /tmp with the same names in each history, so it gets
+		// a /tmp of its own. The program is opened first, because it may be below /tmp
+		// itself.
 		const withOwnTmp = `exec 3<"$0"; mount -t tmpfs gate /tmp; exec /proc/self/fd/3 "$@"`
 		h.start("unshare", "--mount", "sh", "-ec", keys+withOwnTmp, filepath.Join(strings.TrimSpace(peers), "bin/weed"),
 			"mini", "-dir=/run/s3", "-ip="+h.ip, "-ip.bind="+h.ip, "-bucket=gate", "-admin.ui=false",
@@ -75,8 +77,8 @@ func (c *cluster) shell(line string) (string, error) {
 	return c.observer.run("sh", "-c", withTools(line))
 }
 
-// count provokes a lost update. The first time it also creates the counter, and starts jobs that
-// increment it during all later faults.
+// count tries to provoke a lost update behind a fence. The first time, it also creates the
+// counter, and starts jobs that increment it during all later faults.
 func (c *cluster) count(fence string, create func(key string) counter) {
 	key := "gate/counter/" + fence
 	i := slices.IndexFunc(c.counters, func(n counter) bool { return n.Key == key })
@@ -130,7 +132,8 @@ func (c *cluster) waitingReader(h *host, n counter, ttl time.Duration) (p *proce
 	return
 }
 
-// letWrite has a waiting job write. It returns the answer, or "" if the job was killed before.
+// letWrite tells a waiting job to write. It returns the answer, or "" if the job was killed
+// before.
 func (c *cluster) letWrite(job event) (answer string) {
 	unix.Kill(job.Pid, unix.SIGUSR1)
 	unix.Kill(job.Pid, unix.SIGCONT)
@@ -144,8 +147,8 @@ func (c *cluster) letWrite(job event) (answer string) {
 	return
 }
 
-// K30: a host stands still after its job has read. The next holder reads, the first job wakes
-// and writes, and then the next holder writes.
+// overtakeReader freezes a host after its job has read the counter. Then the next holder
+// reads, the first job continues and writes, and the next holder writes.
 func (c *cluster) overtakeReader(n counter) {
 	for range 3 { // a busy machine may cost either job its lease too early
 		stale, staleJob := c.waitingReader(c.victim, n, shortTTL)
@@ -177,7 +180,7 @@ func counterJob(name, asked, pace, read, write string) {
 	if pace == "on-signal" {
 		<-proceed
 	}
-	// Recorded before it is sent, too, since the job may be killed.
+	// Also record the increment before it is sent, because the job may be killed.
 	e.What, e.From, e.Value, e.Answer = "increment", now(), 1+rand.Int64N(1<<50), "unknown"
 	record(e)
 	out, err := output(exec.Command("sh", "-c", withTools(fmt.Sprintf("VALUE=%s.%d; %s", value, e.Value, write))))
@@ -200,7 +203,8 @@ func (c *cluster) readCounters() {
 	}
 }
 
-// counterFinding is an accepted increment that is not in its counter once, or a refused one that is.
+// counterFinding looks for an accepted increment that is not in its counter exactly once,
+// or a refused increment that is in it.
 func counterFinding(events []event) *finding {
 	for _, last := range events {
 		if last.What != "counter" {

@@ -52,7 +52,8 @@ func (c *credential) withKey() []byte {
 	return append(c.public(), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(c.key))})...)
 }
 
-// writeCredentials gives everybody a new certificate from c.ca, which they trust beside others.
+// writeCredentials gives everybody a new certificate from c.ca. Everybody trusts c.ca and
+// the CAs in others.
 func (c *cluster) writeCredentials(others ...*credential) {
 	roots, own := c.ca.public(), issue(c.ca, "gate").withKey()
 	for _, ca := range others {
@@ -71,7 +72,7 @@ func (c *cluster) writeCredentials(others ...*credential) {
 	c.tls.Store(config)
 }
 
-// dialTLS connects from a host with the credentials of the moment.
+// dialTLS returns a dialer that connects from a host with the current credentials.
 func (c *cluster) dialTLS(h *host) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := h.dial(ctx, network, address)
@@ -89,7 +90,8 @@ func (c *cluster) dialTLS(h *host) func(context.Context, string, string) (net.Co
 	}
 }
 
-// Each arbiter has a port of its own, so that clients get to see 502 and 504.
+// The proxy has a separate port for each arbiter and no failover of its own, so that
+// clients get to see 502 and 504.
 const proxyConfig = `daemon off; user root; pid /run/nginx.pid;
 events {}
 http {
@@ -114,14 +116,15 @@ func (c *cluster) startProxy() {
 	c.proxy.daemon = c.proxy.start("nginx", "-e", "stderr", "-c", "/run/nginx.conf")
 }
 
-// direct and proxied are the two ways to name the store, beginning with one of the arbiters.
+// direct and proxied return the store setting that reaches the arbiters directly or through
+// the proxy, beginning with the arbiter `first`.
 func (c *cluster) direct(first int) string { return urls("https://%s:7420", c.arbiters, first) }
 func (c *cluster) proxied(first int) string {
 	return fmt.Sprintf("https://%[1]s:%[2]d,https://%[1]s:%[3]d", c.proxy.dnsName(), 7420+first, 7421-first)
 }
 
-// A new CA replaces the old one in the usual three steps. Then all connections end, so a
-// running job needs both its new certificate and the new root.
+// credentialsRotated replaces the CA in the usual three steps. Then all connections end, so
+// a running job needs both its new certificate and the new root.
 func credentialsRotated(c *cluster) {
 	step := func(what string, others ...*credential) {
 		note("%s", what)

@@ -2,7 +2,8 @@
 
 package main
 
-// The faults of servers and links. Each returns when it is over; links are healed for it.
+// The faults of servers and links. Each function returns when its fault is over. The caller
+// then heals all links.
 
 import (
 	"fmt"
@@ -86,7 +87,7 @@ func faultNamed(name string) fault {
 	return faults[i]
 }
 
-// aWhile is longer than the TTL of the load.
+// aWhile returns a random duration that is longer than the TTL of the load.
 func (c *cluster) aWhile() time.Duration { return shortTTL + between(c.random, 0.3, 1.5) }
 
 func (c *cluster) follower() *host {
@@ -100,11 +101,13 @@ func leaderKilled(c *cluster) {
 	c.startMember(m)
 }
 
-// The leader is cut off as it sends a grant to its followers. Either they do not get it,
-// or they do, and the next leader commits what nobody was told.
+// leaderCut cuts off etcd's leader as it sends a grant to its followers. Either they do not
+// get the grant, or they do, and the next leader commits a grant that no client was told
+// about.
 func leaderCut(c *cluster) {
-	// For ten seconds after a time-out, an arbiter has more patience with etcd. A call that
-	// was lost can still time out after grants have resumed.
+	// For ten seconds after a timeout, an arbiter waits longer for etcd, which would
+	// distort the measurement. A lost call can still time out after grants have resumed. So
+	// wait 13 s after an earlier cut.
 	if before := c.find(func(e event) bool { return e.Text == resumed.name }); before != nil {
 		time.Sleep(13*time.Second - time.Duration(now()-before[len(before)-1].At)*time.Microsecond)
 	}
@@ -123,7 +126,7 @@ func leaderCut(c *cluster) {
 		go c.client(fmt.Sprint("rival", i), c.victim, i).acquire(key, "exclusive", shortTTL, 10*time.Second)
 	}
 	for end := time.Now().Add(5 * time.Second); at.Load() == 0; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) { // it was the leader no longer
+		if time.Now().After(end) { // m is no longer the leader
 			c.settle()
 			leaderCut(c)
 			return
@@ -140,7 +143,8 @@ func leaderCut(c *cluster) {
 	measure(resumed, last-at.Load())
 }
 
-// The steady clock jumps too, as it does in a virtual machine that was suspended.
+// leaderClock makes the wall clock of etcd's leader jump. Its steady clock jumps too, as it
+// does in a virtual machine that was suspended.
 func leaderClock(c *cluster) {
 	m, wall := c.leader(), pick(c.random, []time.Duration{-48 * time.Hour, 48 * time.Hour})
 	note("%s: wall clock %v, steady clock 10m", m, wall)
@@ -153,7 +157,8 @@ func leaderClock(c *cluster) {
 	m.daemon.setClocks(0, 0)
 }
 
-// K17: the wall clock jumps to and fro, and the steady one gains up to 0.5 %.
+// arbiterClock makes the wall clock of an arbiter jump back and forth, and its steady clock
+// gain up to 0.5 %.
 func arbiterClock(c *cluster) {
 	a := pick(c.random, c.arbiters)
 	note("%s: the clocks jump and drift", a)
@@ -201,8 +206,8 @@ func slowFsync(c *cluster) {
 	tracer.end(unix.SIGTERM)
 }
 
-// A member whose disk is full ends as soon as its database has to grow. After a restart
-// that takes more than 10 MB.
+// diskFull fills the disk of a member, which then exits as soon as its database has to
+// grow. After a restart, it takes more than 10 MB of writes to get there.
 func diskFull(c *cluster) {
 	m := pick(c.random, c.members)
 	var disk unix.Statfs_t
@@ -222,7 +227,7 @@ func diskFull(c *cluster) {
 	c.startMember(m)
 }
 
-// This is the alarm that etcd raises at its quota. It then refuses every put.
+// noSpace raises the alarm that etcd raises at its quota. etcd then refuses every put.
 func noSpace(c *cluster) {
 	m := c.leader()
 	id := c.insist(m, "maintenance/status", object{}).Header.Member
@@ -231,7 +236,8 @@ func noSpace(c *cluster) {
 	c.insist(m, "maintenance/alarm", object{"action": "DEACTIVATE", "alarm": "NOSPACE", "memberID": id})
 }
 
-// An arbiter's watch has to continue from a revision that is gone.
+// compaction compacts etcd while an arbiter is cut off, so that the arbiter's watch has to
+// continue from a revision that is gone.
 func compaction(c *cluster) {
 	a := only(pick(c.random, c.arbiters))
 	c.bothWays(a, c.members, cut)
@@ -257,7 +263,7 @@ func (c *cluster) snapshot() {
 	})
 }
 
-// K18, with memberReplaced: maintenance under load.
+// defragmentation saves a snapshot and defragments each member, under load.
 func defragmentation(c *cluster) {
 	c.snapshot()
 	for _, m := range c.members {
@@ -282,7 +288,8 @@ func (c *cluster) join(m, via *host, all []*host) {
 		return c.idOf(m, via) != ""
 	})
 	await(m.name+" has joined", func() bool {
-		if m.daemon.ended.Load() { // also if it has asked a member that did not know it yet
+		// it also exits if it has asked a member that did not know of it yet
+		if m.daemon.ended.Load() {
 			c.startMember(m, append(identity(m, all), "--initial-cluster-state=existing")...)
 		}
 		_, ok := c.etcd(m, "kv/range", object{"key": []byte("gate")})
@@ -301,7 +308,8 @@ func memberReplaced(c *cluster) {
 	c.join(m, via, c.members)
 }
 
-// To the next version of etcd, if there is one. Then the arbiters are restarted.
+// rollingUpgrade restarts each member with the next version of etcd, if there is one. Then
+// it restarts the arbiters.
 func rollingUpgrade(c *cluster) {
 	for _, m := range c.members {
 		await("the cluster has the version of its members", func() bool {
@@ -325,7 +333,7 @@ func rollingUpgrade(c *cluster) {
 
 // disaster ends all members. `rebuild` brings the cluster back with older data.
 func (c *cluster) disaster(rebuild func()) {
-	// The recorder must get every grant of this life before it is lost.
+	// The recorder must have seen every grant before etcd loses its data.
 	c.bothWays(c.arbiters, c.members, cut)
 	c.catchUp()
 	c.stream.cancel()
@@ -357,11 +365,13 @@ func (c *cluster) disaster(rebuild func()) {
 	}
 }
 
-// With the same names and addresses, and so with the same cluster id.
+// restore restores all members from a snapshot, with the same names and addresses, and so
+// with the same cluster id.
 func restore(c *cluster) {
 	c.snapshot()
 	time.Sleep(c.Age)
-	// The snapshot knows nothing of the longest lease, which must be waited for all the same.
+	// Take a lease with the longest TTL after the snapshot. The restored cluster knows
+	// nothing of it, but the advance must still wait for it.
 	key := c.newKey("forgotten")
 	c.client("forgotten", c.victim, 1).acquire(key, "exclusive", c.longestTTL(), 0)
 	time.Sleep(time.Second)
@@ -375,7 +385,8 @@ func restore(c *cluster) {
 	c.takeOver(key)
 }
 
-// On a member that was behind.
+// forceNewCluster rebuilds the cluster with --force-new-cluster, from a member that was
+// behind.
 func forceNewCluster(c *cluster) {
 	m := c.members[0]
 	m.daemon.end(unix.SIGKILL)

@@ -16,7 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// victimJob starts a job that never ends, with arbiter0, and waits for its first write.
+// victimJob starts a job that never ends and that uses arbiter0, and waits for its first
+// write.
 func (c *cluster) victimJob(ttl time.Duration) (p *process, job event) {
 	await("a job runs", func() bool {
 		if p == nil || p.ended.Load() {
@@ -32,7 +33,8 @@ func (c *cluster) victimJob(ttl time.Duration) (p *process, job event) {
 	return
 }
 
-// takeOver waits for the key, writes with the new token, and returns when it was granted.
+// takeOver waits for the key and writes with the new token. It returns the time of the
+// grant.
 func (c *cluster) takeOver(key string) (at int64) {
 	next := c.client("successor", c.observer, 1)
 	var l *lease
@@ -59,7 +61,8 @@ func expectLost(p *process, job event) {
 	}
 }
 
-// K02: a whole host stands still for two TTLs, and the job is the first to wake.
+// holderStopped freezes a whole host for two TTLs. The job is the first process to
+// continue, and the fence must refuse its write.
 func holderStopped(c *cluster) {
 	p, job := c.victimJob(c.TTL)
 	c.victim.signalAll(unix.SIGSTOP)
@@ -77,19 +80,19 @@ func holderStopped(c *cluster) {
 	})
 	c.victim.signalAll(unix.SIGCONT)
 	expectLost(p, job)
-	if late == nil { // it had lost its lease before it was stopped
+	if late == nil { // the job had lost its lease before it was stopped; try again
 		holderStopped(c)
 	} else if late[0].Answer != "stale" {
 		record(event{Who: "gate", What: "violation", hold: job.hold, Text: "PostgreSQL has accepted a late write"})
 	}
 }
 
-// K01: the holder is cut off. K02: every other time its lockrun hangs as well, so that
-// the guardian has to kill the job.
+// holderCut cuts a holder off from the arbiters. In half of the cases its lockrun hangs as
+// well, so that the guardian has to kill the job.
 func holderCut(c *cluster) {
 	p, job := c.victimJob(c.TTL)
 	if c.random.IntN(2) == 0 {
-		c.awaitRenewal(p, job, now()) // by then there is a guardian
+		c.awaitRenewal(p, job, now()) // by then the guardian has started
 		p.signal(unix.SIGSTOP)
 	}
 	c.cutOff(p, job)
@@ -132,14 +135,15 @@ func (c *cluster) awaitRenewal(p *process, job event, from int64) (renewed bool)
 func holderCrashed(c *cluster) {
 	_, job := c.victimJob(c.TTL)
 	time.Sleep(between(c.random, 0, c.TTL.Seconds()/3))
-	c.victim.signalAll(unix.SIGSTOP) // so that nobody lives to release the key
+	c.victim.signalAll(unix.SIGSTOP) // so that no process can release the key
 	from := now()
 	c.victim.signalAll(unix.SIGKILL)
 	measure(freed, c.takeOver(job.Key)-from-c.TTL.Microseconds())
 }
 
-// A lease is ended in two steps, and the arbiter does not learn that the first has worked.
-// The key must not have to wait for the sweep that comes once a minute.
+// endInterrupted cuts an arbiter off while it ends a lease. That takes two steps, and the
+// arbiter does not learn that the first has worked. The key must become free without
+// waiting for the sweep that runs once a minute.
 func endInterrupted(c *cluster) {
 	var l *lease
 	dead := c.client("dead", c.victim, 0)
@@ -148,8 +152,10 @@ func endInterrupted(c *cluster) {
 		return l != nil
 	})
 	from := now()
-	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond}) // so it comes second
-	const deleteOp = "\x1a\x22\x0a\x20"                                      // in protobuf, before a key of 32 bytes
+	// so that arbiter0 acts first
+	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond})
+	// the protobuf of a delete, up to its 32-byte key
+	const deleteOp = "\x1a\x22\x0a\x20"
 	c.when(c.arbiters[:1], deleteOp+"/holdfast/lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
 	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
 	if measure(swept, late); seconds(late) > 40 {
@@ -157,9 +163,10 @@ func endInterrupted(c *cluster) {
 	}
 }
 
-// K16: the connection stays open, but no answer arrives. The other arbiter works.
+// arbiterSilent drops the answers of a holder's arbiter, while the connection stays open.
+// The holder must renew at the other arbiter.
 func arbiterSilent(c *cluster) {
-	for range 3 { // a busy machine may cost it the lease once
+	for range 3 { // a busy machine may cost the job its lease, so try again
 		p, job := c.victimJob(steadyTTL)
 		c.oneWay(c.arbiters[:1], only(c.victim), cut)
 		renewed := c.awaitRenewal(p, job, now())
@@ -175,7 +182,8 @@ func arbiterSilent(c *cluster) {
 	fail("lockrun does not renew at the other arbiter")
 }
 
-// K17: the last answer is old when it arrives, as if the arbiter had paused before it.
+// answersLate delays the last answer that a holder gets before it is cut off, as if the
+// arbiter had paused before answering.
 func answersLate(c *cluster) {
 	p, job := c.victimJob(2 * shortTTL)
 	c.oneWay(c.arbiters, only(c.victim), link{delay: 1300 * time.Millisecond})
@@ -183,12 +191,14 @@ func answersLate(c *cluster) {
 	c.cutOff(p, job)
 }
 
-// A grant does not reach etcd, which its arbiter cannot know. The other arbiter grants the
-// key. Then the link is back, and the kernel may still deliver the first grant.
+// grantLost keeps a grant from reaching etcd, which its arbiter cannot know. The other
+// arbiter grants the key. Then the link is healed, and the kernel may still deliver the
+// first grant.
 func grantLost(c *cluster) {
 	var first sync.WaitGroup
 	key, lost := c.newKey("victim"), make(chan bool, 1)
-	// No other client of the gate has this TTL, which is written with the grant.
+	// The TTL identifies the packet: it is written with the grant, and no other client of
+	// the gate uses it.
 	c.when(c.arbiters[:1], `"ttl_ms":7000`, func(a *host) {
 		c.oneWay(only(a), c.members, cut)
 		lost <- true
@@ -204,11 +214,12 @@ func grantLost(c *cluster) {
 	first.Wait()
 }
 
-// An arbiter dies before it can tell of a grant. lockrun asks the other one and gets
-// that grant, of whose lease much is used up.
+// answerLost kills an arbiter before it can answer with a grant. lockrun asks the other
+// arbiter and gets the same grant, although much of its lease has already passed.
 func answerLost(c *cluster) {
 	key, a := c.newKey("victim"), c.arbiters[0]
-	// No other client of the gate has this TTL, which is written with the grant.
+	// The TTL identifies the packet: it is written with the grant, and no other client of
+	// the gate uses it.
 	c.when(only(a), `"ttl_ms":3000`, func(*host) { c.oneWay(c.members, only(a), cut) })
 	p := c.lockrun(c.victim, c.direct(0), key, 3*time.Second, 0, time.Hour)
 	seen := func(is func(event) bool) (found []event) {
@@ -228,7 +239,8 @@ func answerLost(c *cluster) {
 	}
 }
 
-// Renewals cross the arbiters' decisions to end their leases.
+// renewalsLate sends renewals around the moment at which the arbiters decide to end those
+// leases.
 func renewalsLate(c *cluster) {
 	c.bothWays(c.arbiters, c.members, link{delay: 100 * time.Millisecond})
 	var all sync.WaitGroup
@@ -246,8 +258,8 @@ func renewalsLate(c *cluster) {
 	all.Wait()
 }
 
-// One arbiter's reads are slow on their way, and see leases that began long after they
-// were sent. When those run out, its link is fast again.
+// readsLate delays one arbiter's reads on their way to etcd, so that they see leases that
+// began long after the reads were sent. When those leases run out, the link is fast again.
 func readsLate(c *cluster) {
 	c.oneWay(c.arbiters[1:], c.members, link{delay: 700 * time.Millisecond})
 	late := c.client("late", c.victim, 0)
@@ -259,9 +271,9 @@ func readsLate(c *cluster) {
 	time.Sleep(shortTTL)
 }
 
-// Exclusive and shared requests for a free key arrive together, while etcd is slow enough
-// for them to meet in one batch. Then a release is overtaken by its own repetition, and
-// by the next grant.
+// rivals sends exclusive and shared requests for a free key together, while etcd is slow
+// enough for them to meet in one batch. Then a release is overtaken by its own repetition,
+// and by the next grant.
 func rivals(c *cluster) {
 	c.oneWay(c.members, c.arbiters, link{delay: 30 * time.Millisecond})
 	var clients []*client
@@ -290,8 +302,8 @@ func rivals(c *cluster) {
 	}
 }
 
-// K13: many holders, each with its own connection, are gone at once. Their successors
-// start at once, and wait until all those leases run out together.
+// crowd makes many holders, each with its own connection, disappear at once. Their
+// successors start immediately, and wait until all those leases run out together.
 func crowd(c *cluster) {
 	prefix, from := c.newKey("crowd"), now()
 	for life := range 2 {

@@ -2,6 +2,9 @@
 
 package main
 
+// Judges a recorded history: with lockaudit check, with Porcupine, and with the gate's own
+// checks.
+
 import (
 	"bytes"
 	"cmp"
@@ -19,13 +22,14 @@ type finding struct {
 	At        int64
 }
 
-// A verdict is all that is kept of a history.
+// A verdict is the result of judging one history. Nothing else of the history stays in
+// memory.
 type verdict struct {
 	plan
 	operations             int
 	audit, porcupine, gate *finding
 	liveness               *finding
-	trouble                string // no progress, or a failure of the gate itself
+	trouble                string // set if there was no progress, or the gate itself failed
 	strikes                []strike
 	figures                []event
 }
@@ -33,13 +37,14 @@ type verdict struct {
 type strike struct {
 	fault string
 	gap   int64 // the longest time without a grant
-	lost  int   // sessions of the steady holders
+	lost  int   // how many sessions of the steady holders were lost
 }
 
 func (v verdict) violation() *finding { return cmp.Or(v.audit, v.porcupine, v.gate, v.liveness) }
 
-// trust tells until when each holder relied on its hold: its last deadline, unless it
-// let go before. A job may be killed at any time, so its last sign of life counts.
+// trust returns until when each holder relied on its hold: until its last deadline, unless
+// it stopped earlier. A job may be killed at any time, so it counts as stopped at its last
+// event.
 func trust(events []event) map[hold]int64 {
 	until, stopped := map[hold]int64{}, map[hold]int64{}
 	for _, e := range events {
@@ -56,7 +61,8 @@ func trust(events []event) map[hold]int64 {
 	return until
 }
 
-// askAudit gives the first checker the changes of etcd and PostgreSQL, with the deadlines.
+// askAudit runs the first checker, lockaudit check, on the changes of etcd and PostgreSQL
+// and on the holders' deadlines.
 func askAudit(events []event, path string) *finding {
 	var text bytes.Buffer
 	lines, times, trusted, wrote := json.NewEncoder(&text), []int64{0}, trust(events), map[int64]int64{}
@@ -88,8 +94,8 @@ func askAudit(events []event, path string) *finding {
 	return result.Violation
 }
 
-// ownFinding is what a fault has reported, or a grant that the store does not know.
-// Without the latter an empty stream would pass.
+// ownFinding returns a violation that a fault has recorded, or a grant that is missing from
+// the store's changes. Without the second check, an empty stream of changes would pass.
 func ownFinding(events []event) *finding {
 	stored, complete := map[hold]bool{}, int64(0)
 	for _, e := range events {
@@ -110,7 +116,8 @@ func ownFinding(events []event) *finding {
 	return nil
 }
 
-// strikes blames each fault for what happens until the next one begins.
+// strikes sums up the effect of each fault. A fault is charged with everything that happens
+// until the next one begins.
 func strikes(events []event) (all []strike) {
 	struck := slices.DeleteFunc(slices.Clone(events), func(e event) bool { return e.What != "fault" })
 	for i, f := range struck {

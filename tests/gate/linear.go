@@ -2,7 +2,7 @@
 
 package main
 
-// The second checker: Porcupine, with nothing but what the clients saw.
+// The second checker: Porcupine checks linearizability, using only what the clients saw.
 
 import (
 	"maps"
@@ -46,7 +46,8 @@ var lockModel = porcupine.Model{
 
 type register struct{ mark, value int64 }
 
-// A write without an answer never returns, so it can also be placed after all others.
+// In the model of the register, a write without an answer never returns, so it can also be
+// placed after all others.
 var registerModel = porcupine.Model{
 	Init: func() any { return register{} },
 	Step: func(state, input, _ any) (bool, any) {

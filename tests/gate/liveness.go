@@ -2,7 +2,7 @@
 
 package main
 
-// Two promises besides safety: a running job keeps its lock, and a dead client's key
+// Checks two promises besides safety: a running job keeps its lock, and a dead client's key
 // becomes free.
 
 import (
@@ -18,7 +18,8 @@ import (
 	"holdfast"
 )
 
-// One row of the table in lockrun-details(7), "A slow or broken network".
+// The outage and the delay that a job with this TTL must survive. They are one row of the
+// table in lockrun-details(7), "A slow or broken network".
 const (
 	longTTL        = 15 * time.Second
 	survivedOutage = 5 * time.Second
@@ -27,12 +28,14 @@ const (
 
 var longJobs = []string{"long-direct", "long-proxied", "long-library", "long-go"}
 
-// A mutant that is to break safety must get to do so.
+// judgesLiveness is false for mutants that are meant to break safety, so that a lost lock
+// does not end their history early.
 func (p plan) judgesLiveness() bool {
 	return p.Mutant == "" || slices.Contains(livenessMutants, p.Mutant)
 }
 
-// startLongJobs runs real clients that never let go. One that ends is started again.
+// startLongJobs runs real clients that never release their keys. A client that ends is
+// started again.
 func (c *cluster) startLongJobs() {
 	for i, name := range longJobs {
 		store := c.direct((int(c.Seed) + i/2) % 2)
@@ -91,7 +94,8 @@ func libraryHolder(name, store, key string, ttl time.Duration) []string {
 	return []string{"env", "LD_LIBRARY_PATH=" + built(""), built("tests/gate/holder"), name, store, key, fmt.Sprint(ttl.Milliseconds())}
 }
 
-// awaitLongJobs waits until each has an answer to a request that it sent after `from`.
+// awaitLongJobs waits until each long job has an answer to a request that it sent after
+// `from`.
 func (c *cluster) awaitLongJobs(from int64) {
 	for _, name := range longJobs {
 		c.first(name+" renews", func(e event) bool {
@@ -103,13 +107,15 @@ func (c *cluster) awaitLongJobs(from int64) {
 	}
 }
 
-// recordOutage says that the time since `from` has cost the clients this much of their lease.
+// recordOutage records an outage that began at `from`, and has used up `cost` of the
+// clients' leases.
 func recordOutage(from int64, cost time.Duration, why string) {
 	record(event{Who: "gate", What: "outage", From: from, Value: cost.Microseconds(), Text: why})
 }
 
-// watchQuorum records the times in which no member answered a linearizable read. A starved
-// machine shows here, too. It asks no arbiter, so a faulty one cannot excuse itself.
+// watchQuorum records the periods in which no member answered a linearizable read, which
+// includes those in which the machine was overloaded. It asks etcd directly, so that a
+// faulty arbiter cannot pass off its own failure as an outage.
 func (c *cluster) watchQuorum() {
 	var last atomic.Int64
 	last.Store(now())
@@ -138,7 +144,8 @@ func outageBetween(events []event, from, to int64) (sum time.Duration) {
 	return
 }
 
-// livenessFinding is a key that stayed taken, or a long job that ended without an excuse.
+// livenessFinding looks for a key that stayed taken, or a long job that lost its lock
+// although the outages were short enough to survive.
 func livenessFinding(events []event) *finding {
 	latest := map[string]event{} // by key: a long job's last sign of life with a deadline
 	for _, e := range events {
@@ -158,7 +165,7 @@ func livenessFinding(events []event) *finding {
 	return nil
 }
 
-// openHolds are those that etcd has now, and when they were granted.
+// openHolds returns the holds that etcd has now, with the times of their grants.
 func openHolds(events []event) map[hold]int64 {
 	open := map[hold]int64{}
 	for _, e := range events {
@@ -177,8 +184,8 @@ func openHolds(events []event) map[hold]int64 {
 	return open
 }
 
-// awaitFree waits until the chosen holds of this moment are gone from etcd. Outages do not
-// count towards the limit.
+// awaitFree waits until those current holds for which isDead is true are gone from etcd.
+// Outages do not count towards the limit.
 func (c *cluster) awaitFree(limit time.Duration, isDead func(hold) bool) {
 	c.catchUp()
 	from := now()
@@ -193,8 +200,9 @@ func (c *cluster) awaitFree(limit time.Duration, isDead func(hold) bool) {
 	}
 }
 
-// awaitDeadClients ends a history. Only those who hold for ever may keep their keys, if they
-// know of them and have not lost them. The limit leaves time for the arbiters' slow sweep.
+// awaitDeadClients is the last check of a history: all keys must become free. The
+// exceptions are the keys of steady holders and long jobs that know of their grant and have
+// not lost it. The limit leaves time for the arbiters' slow sweep.
 func (c *cluster) awaitDeadClients() {
 	c.awaitFree(c.longestTTL()+80*time.Second, func(h hold) bool {
 		if !strings.HasPrefix(h.Key, "gate/steady/") && !strings.HasPrefix(h.Key, "gate/long/") {
@@ -206,7 +214,8 @@ func (c *cluster) awaitDeadClients() {
 	})
 }
 
-// J11: every answer is nearly as late as the manual allows, for two renewals.
+// answersSlow delays every answer to the long jobs by nearly as much as the manual allows,
+// for two renewals.
 func answersSlow(c *cluster) {
 	from, delay := now(), survivedDelay*9/10
 	c.oneWay(append(only(c.proxy), c.arbiters...), only(c.longHost), link{delay: delay})
@@ -214,7 +223,8 @@ func answersSlow(c *cluster) {
 	recordOutage(from, survivedOutage*9/10, "answers are slow")
 }
 
-// Nearly as long as the manual allows, and at the worst moment: just before a renewal.
+// blackout cuts off the long jobs for nearly as long as the manual allows, and at the worst
+// moment: just before a renewal.
 func blackout(c *cluster) {
 	name := pick(c.random, longJobs)
 	signs := c.find(func(e event) bool { return e.Who == name && e.Until != 0 })
@@ -226,8 +236,9 @@ func blackout(c *cluster) {
 	recordOutage(from, time.Duration(now()-from)*time.Microsecond, "blackout")
 }
 
-// J10: a partition takes the name servers too. The resolver waits for longer than the gate
-// does, so a fence callback that waits for it never comes.
+// libraryCut cuts a user of libholdfast off from everything, including the name servers.
+// Its resolver waits for longer than the gate does, so if the fence callback waited for the
+// resolver, the gate would fail.
 func libraryCut(c *cluster) {
 	var p *process
 	var key string

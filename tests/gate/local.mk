@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Real clusters under faults: docs/gate.md.
+# The suite "gate" runs real clusters under faults; see docs/gate.md.
 EXTRA_DIST += tests/gate
 if HAVE_ETCD
 SUITES += gate

@@ -27,7 +27,7 @@ import (
 
 var versions = []string{"3.5", "3.6", "3.7"}
 
-// A plan is what one history is to be.
+// A plan has the parameters of one history.
 type plan struct {
 	Name            string
 	Seed            uint64
@@ -35,7 +35,7 @@ type plan struct {
 	Faults          []string
 	TTL, Age        time.Duration
 	Crowd           int
-	Mutant, Planted string // its name and its program
+	Mutant, Planted string // the mutant's name, and the path of its program
 	Database        string
 }
 
@@ -71,7 +71,8 @@ var (
 	again     = flag.String("judge", "", "only judge the history in this folder again")
 )
 
-// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 15 have all.
+// dealt returns the three faults of a seed. They are taken in turn from a shuffled list of
+// all faults, so that seeds 1 to 15 cover every fault.
 func dealt(seed uint64) (names []string) {
 	size := uint64(len(faults))
 	for i := range uint64(3) {
@@ -121,7 +122,7 @@ func plans(seeds int) (all []plan) {
 	return
 }
 
-// attempt turns a call of fail into a text.
+// attempt runs f. If f calls fail, it returns the message.
 func attempt(f func()) (trouble string) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -137,7 +138,7 @@ func attempt(f func()) (trouble string) {
 
 // carryOut runs a history as the first process of new namespaces, and judges it.
 func carryOut(ctx context.Context, p plan) verdict {
-	runtime.LockOSThread() // Pdeathsig is about the thread
+	runtime.LockOSThread() // Pdeathsig fires when this thread ends
 	defer runtime.UnlockOSThread()
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(1+len(p.Faults))*(3*time.Minute+p.Age+2*p.TTL))
 	defer cancel()
@@ -172,13 +173,14 @@ func (v verdict) passed() bool {
 	return v.violation() == nil && v.trouble == ""
 }
 
-// isTight tells whether a fault leaves the long jobs only about a second for their renewal. On
-// a crowded machine each answer takes that long, and the manual does not promise both at once.
+// isTight tells whether a fault leaves the long jobs only about a second for their renewal.
+// On an overloaded machine each answer takes that long, and the manual does not promise
+// that a job survives both at once.
 func (p plan) isTight() bool {
 	return p.Mutant == "" && (slices.Contains(p.Faults, "blackout") || slices.Contains(p.Faults, "answers-slow"))
 }
 
-// weight is the number of places that a history takes.
+// weight is how many of the parallel job slots a history takes.
 func (p plan) weight() int {
 	if p.isTight() {
 		return max(*jobs/2, 1)
@@ -205,7 +207,7 @@ func runAll(all []plan) []verdict {
 		running.Go(func() {
 			p.Database = database
 			v := carryOut(ctx, p)
-			// A mutant may need luck to do harm.
+			// A mutant may need the right timing to do harm, so try other seeds.
 			for try := 1; try < 8 && p.Mutant != "" && !v.passed() && ctx.Err() == nil; try++ {
 				p.Seed, p.Faults = p.Seed+1, append(p.Faults, p.Faults[0])
 				v = carryOut(ctx, p)
@@ -214,14 +216,14 @@ func runAll(all []plan) []verdict {
 			if p.Mutant != "" {
 				word += ", mutant"
 			}
-			// Each line begins with the word, because tests/run shows only such lines.
+			// Each line begins with the verdict, because tests/run shows only such lines.
 			fmt.Println(word, strings.ReplaceAll(v.String(), "\n", "\n"+word))
 			verdicts[i] = v
 			for range p.weight() {
 				<-places
 			}
 		})
-		time.Sleep(500 * time.Millisecond) // starting is the most work
+		time.Sleep(500 * time.Millisecond) // stagger the starts, which need the most CPU
 	}
 	if running.Wait(); ctx.Err() != nil {
 		fail("interrupted")
@@ -280,7 +282,7 @@ func command() bool {
 		longJob(args[1], args[2])
 	case len(args) == 2 && args[0] == "history" && os.Getpid() == 1:
 		var c cluster
-		os.Setenv("GOMAXPROCS", "1") // etcd then spends less time looking for work
+		os.Setenv("GOMAXPROCS", "1") // etcd then spends less time spinning
 		unix.Umask(0o022)
 		check(json.Unmarshal([]byte(args[1]), &c.plan))
 		c.run()

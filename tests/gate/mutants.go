@@ -2,6 +2,8 @@
 
 package main
 
+// The deliberate bugs that the gate has to find.
+
 import (
 	"os/exec"
 	"slices"
@@ -30,16 +32,17 @@ var mutants = []mutant{
 	{"no_hedged_request", "lockrun-https", "timekeeper-paused"},
 	{whoMutant, "arbiter", "rivals"},
 	{"no_fence", "", "holder-stopped"}, // see startPostgres
-	// see count
+	// The next three have no patch; see count in counter.go.
 	{"no_claim_file", "", "counter-file"},
 	{"no_claim_postgres", "", "counter-postgres"},
 	{"no_claim_s3", "", "counter-s3"},
 }
 
-// This one must make an answer of lockaudit who wrong.
+// whoMutant must make an answer of lockaudit who wrong.
 const whoMutant = "trail_begins_holds_late"
 
-// These must cost a job its lock, or leave a key taken. All others must break safety.
+// livenessMutants must cost a job its lock, or leave a key taken. All other mutants must
+// break safety.
 var livenessMutants = []string{"no_hedged_request", "no_adoption"}
 
 func chooseMutants(names string) (chosen []mutant) {

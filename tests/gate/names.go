@@ -16,8 +16,8 @@ import (
 
 func (h *host) dnsName() string { return h.name + ".gate.test" }
 
-// renumber gives the host's name a new address. The old one falls silent. The gate itself,
-// the proxy and etcd's peers use h.ip, which stays.
+// renumber gives the host's name a new address, and the old address stops answering. The
+// gate itself, the proxy and etcd's peers use h.ip, which does not change.
 func (h *host) renumber() {
 	own := int32(net.ParseIP(h.ip).To4()[3])
 	old := h.named.Load()
@@ -43,7 +43,8 @@ func (c *cluster) startNameServers() {
 	for name, text := range map[string]string{"resolv.conf": resolver, "nsswitch.conf": "hosts: dns\n"} {
 		check(os.WriteFile("/run/etc/"+name, []byte(text), 0o644))
 	}
-	// Not a bind mount: resolv.conf may be a link into /run, which is hidden by now.
+	// Use an overlay, not a bind mount: resolv.conf may be a link into /run, which is
+	// hidden by now.
 	check(unix.Mount("gate", "/etc", "overlay", unix.MS_RDONLY, "lowerdir=/run/etc:/etc"))
 }
 
@@ -57,7 +58,7 @@ func serveNames(socket net.PacketConn, named []*host) {
 		reply := slices.Concat(query[:2], []byte{0x85, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, question)
 		for _, h := range named {
 			if string(question) == fmt.Sprintf("%c%s\x04gate\x04test\x00\x00\x01\x00\x01", len(h.name), h.name) {
-				reply[7] = 1 // answers
+				reply[7] = 1 // the number of answers
 				reply = append(reply, 0xc0, header, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 192, 0, 2, byte(h.named.Load()))
 			}
 		}
@@ -65,7 +66,8 @@ func serveNames(socket net.PacketConn, named []*host) {
 	}
 }
 
-// startWithBadNames has an arbiter and a new job start, and running jobs connect again.
+// startWithBadNames restarts an arbiter and starts a new job while DNS is faulty, and waits
+// until the running jobs have connected again.
 func (c *cluster) startWithBadNames() {
 	c.restartArbiter(pick(c.random, c.arbiters))
 	c.victimJob(steadyTTL)
@@ -73,7 +75,7 @@ func (c *cluster) startWithBadNames() {
 	c.awaitLongJobs(now())
 }
 
-// J13: the first of two.
+// nameServerDead cuts off the first of the two name servers.
 func nameServerDead(c *cluster) {
 	c.oneWay(c.nameServers[:1], c.hosts, cut)
 	c.startWithBadNames()
@@ -84,7 +86,7 @@ func namesSlow(c *cluster) {
 	c.startWithBadNames()
 }
 
-// No name can be looked up, and the arbiters have to connect to etcd again.
+// namesDead cuts off both name servers, and makes the arbiters connect to etcd again.
 func namesDead(c *cluster) {
 	c.oneWay(c.nameServers, c.hosts, cut)
 	from := now()
@@ -95,7 +97,8 @@ func namesDead(c *cluster) {
 	c.awaitLongJobs(from)
 }
 
-// J12: in the end no address is left that anybody knew at the start.
+// addressesChanged moves every server to a new address, so that none of the addresses known
+// at the start is left.
 func addressesChanged(c *cluster) {
 	for _, m := range c.members {
 		m.renumber()

@@ -24,25 +24,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The last byte of an address, modulo this, is the number of its host.
+// The last byte of an address, modulo hostsMax, is the number of its host.
 const hostsMax = 32
 
 type host struct {
 	name, ip       string
 	namespace, tun *os.File
 	daemon         *process
-	named          atomic.Int32 // the last byte of the address that its name has
+	named          atomic.Int32 // the last byte of the address to which its name resolves
 }
 
 // A link is one direction between two hosts.
 type link struct {
-	loss  float64 // 0 to 1
+	loss  float64 // the share of packets that are dropped, from 0 to 1
 	delay time.Duration
 }
 
 var cut = link{loss: 1}
 
-// A trap springs at the first packet from one of some hosts that contains a text.
+// A trap calls spring at the first packet that comes from one of the hosts in from and
+// contains text.
 type trap struct {
 	from   []*host
 	text   []byte
@@ -57,7 +58,8 @@ type network struct {
 	fresh map[*host]map[uint16]bool // the ports of connections that began after sever
 }
 
-// visit runs f on a thread that is in the gate's own namespace again afterwards.
+// visit runs f on a locked thread, and then moves that thread back to the gate's own
+// network namespace.
 func visit(f func()) {
 	runtime.LockOSThread()
 	home := must(os.Open("/proc/thread-self/ns/net"))
@@ -79,8 +81,9 @@ func (h *host) do(f func()) {
 
 var makingSocket sync.Mutex
 
-// dial puts a socket of the host in the place of Go's own. To connect inside of `do`
-// would take a thread for each client of a crowd.
+// dial connects from the host, by replacing Go's socket with one that was created in the
+// host's namespace. Connecting inside of `do` would need a thread for each client of a
+// crowd.
 func (h *host) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: 3 * time.Second, Control: func(_, _ string, c syscall.RawConn) error {
 		makingSocket.Lock()
@@ -146,8 +149,8 @@ func (n *network) route(from *host, packet []byte) (*host, link) {
 	return to, n.links[[2]*host{from, to}]
 }
 
-// sever silences the connections that a host has to etcd, as a firewall does that has lost
-// its state. New ones work.
+// sever drops all packets of a host's existing connections to etcd, like a firewall that
+// has lost its state. New connections work.
 func (n *network) sever(h *host) {
 	n.Lock()
 	defer n.Unlock()
@@ -177,7 +180,8 @@ func (n *network) trapped(from *host, packet []byte) *trap {
 	return t
 }
 
-// when calls spring just before the next such packet is carried.
+// when sets the trap: spring is called just before the next packet from these hosts that
+// contains text is delivered.
 func (n *network) when(from []*host, text string, spring func(from *host)) {
 	n.Lock()
 	defer n.Unlock()

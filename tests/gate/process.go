@@ -2,6 +2,8 @@
 
 package main
 
+// Starts and signals processes on the hosts, and changes their clocks.
+
 import (
 	"bytes"
 	"debug/elf"
@@ -23,7 +25,7 @@ type process struct {
 	name  string
 	cmd   *exec.Cmd
 	ended atomic.Bool
-	ahead time.Duration // its steady clocks
+	ahead time.Duration // how far its steady clocks have been moved forward
 }
 
 // start runs a program on the host. Its output goes to the host's log.
@@ -75,7 +77,7 @@ func (p *process) pause(d time.Duration) {
 func (h *host) signalAll(s unix.Signal) {
 	note("%s to everything on %s", unix.SignalName(s), h.name)
 	own := must(h.namespace.Stat())
-	for range 2 { // one of them may just be forking
+	for range 2 { // twice, because a process may just be forking
 		for _, path := range must(filepath.Glob("/proc/[0-9]*/ns/net")) {
 			pid := must(strconv.Atoi(strings.Split(path, "/")[2]))
 			if info, err := os.Stat(path); err == nil && os.SameFile(info, own) && pid != os.Getpid() {

@@ -28,8 +28,8 @@ type event struct {
 	Until    int64  `json:"until,omitempty"` // the local deadline
 	Revision int64  `json:"revision,omitempty"`
 	Grant    string `json:"grant,omitempty"`
-	Value    int64  `json:"value,omitempty"`  // that a write stores
-	Before   int64  `json:"before,omitempty"` // that it replaces
+	Value    int64  `json:"value,omitempty"`  // the value that a write stores
+	Before   int64  `json:"before,omitempty"` // the value that a write has replaced
 	Pid      int    `json:"pid,omitempty"`
 	Text     string `json:"text,omitempty"`
 }
@@ -82,7 +82,8 @@ func (r *reader) all() []event {
 		if !whole {
 			return r.events
 		}
-		// A job that is killed in a write may leave the beginning of a line.
+		// A job that is killed during a write may leave the beginning of a line, so skip to
+		// the last event.
 		var e event
 		check(json.Unmarshal(line[bytes.LastIndex(line, []byte(`{"at":`)):], &e))
 		r.events, r.rest = append(r.events, e), rest
@@ -98,7 +99,7 @@ func (r *reader) find(is func(event) bool) (found []event) {
 	return
 }
 
-// first waits for such an event.
+// first waits for the first event for which `is` returns true.
 func (r *reader) first(what string, is func(event) bool) event {
 	i := 0
 	await(what, func() bool {
@@ -112,7 +113,8 @@ func (r *reader) first(what string, is func(event) bool) event {
 	return r.events[i]
 }
 
-// await is how progress is judged. The limit is far beyond what a busy machine needs.
+// await waits until `is` returns true, and fails after 100 seconds. This is how the gate
+// checks progress; the limit is far beyond what a busy machine needs.
 func await(what string, is func() bool) {
 	began := time.Now()
 	for !is() {

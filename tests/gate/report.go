@@ -2,7 +2,7 @@
 
 package main
 
-// What people read: a history as text and as a picture, and the report of a run.
+// The output for people: a history as text and as a picture, and the report of a run.
 
 import (
 	"bytes"
@@ -14,10 +14,11 @@ import (
 	"strings"
 )
 
-// A figure depends on the speed of the machine, so only -timed judges it.
+// A figure is a measured value with a target. It depends on the speed of the machine, so
+// only -timed judges it.
 type figure struct {
 	name       string
-	percentile float64 // that must not exceed
+	percentile float64 // this percentile of the values must not exceed the target
 	target     float64
 }
 
@@ -127,7 +128,7 @@ func picture(events []event, found *finding) []byte {
 
 type table [][]string
 
-// tables also tells whether all targets were met.
+// tables returns the tables of the report, and whether all targets were met.
 func tables(verdicts []verdict) (all []table, met bool) {
 	struck, values := map[string][]strike{}, map[string][]float64{}
 	planted := table{{"mutant", "fault", "lockaudit", "Porcupine", "the gate", "liveness"}}

@@ -2,7 +2,7 @@
 
 package main
 
-// The store's side of the history. It is read from etcd itself, so that a faulty
+// Records the store's side of the history. It is read from etcd itself, so that a faulty
 // arbiter cannot hide anything.
 
 import (
@@ -17,10 +17,10 @@ import (
 )
 
 type stream struct {
-	revision atomic.Int64 // everything up to it is recorded
+	revision atomic.Int64 // all changes up to this revision are recorded
 	cancel   func()
 	running  sync.WaitGroup
-	holds    map[string]event // by their keys in etcd
+	holds    map[string]event // the open holds, by their keys in etcd
 }
 
 type etcdEvent struct {
@@ -47,7 +47,8 @@ func (c *cluster) follow(after int64) {
 	})
 }
 
-// watch returns when the member has been silent for a second.
+// watch records the changes that one member reports, and returns when that has been silent
+// for a second.
 func (c *cluster) watch(ctx context.Context, m *host) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -59,7 +60,7 @@ func (c *cluster) watch(ctx context.Context, m *host) {
 		return
 	}
 	defer answer.Body.Close()
-	patience := 3 * time.Second // it may have much to catch up on
+	patience := 3 * time.Second // the member may have much to catch up on
 	for lines := json.NewDecoder(answer.Body); ; patience = time.Second {
 		var line struct{ Result struct{ Events []etcdEvent } }
 		if lines.Decode(&line) != nil {

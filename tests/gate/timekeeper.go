@@ -2,8 +2,8 @@
 
 package main
 
-// Faults of the arbiter at which sessions renew, which keeps their time. Each lasts until
-// the other arbiter has done all the work alone.
+// Faults of the timekeeper: the arbiter at which sessions renew, and which runs their
+// timers. Each fault lasts until the other arbiter has done all the work alone.
 
 import (
 	"context"
@@ -29,9 +29,10 @@ func (c *cluster) leaseAt(keeper int, name, prefix string) (one *client, l *leas
 	return
 }
 
-// withoutTimekeeper has three kinds of holders. One dies. One keeps asking its timekeeper, and
-// must get no "yes" for a lease that was ended elsewhere. The others move, and must not be
-// harmed by old timers when the timekeeper is back.
+// withoutTimekeeper injects a fault into the timekeeper of three kinds of holders. One
+// holder dies. One keeps asking its timekeeper, which must not renew a lease that was ended
+// elsewhere. The others move to the other arbiter, and must not be harmed by old timers
+// when the timekeeper is back.
 func (c *cluster) withoutTimekeeper(strike, repair func(*host)) {
 	var holders sync.WaitGroup
 	keeper := c.random.IntN(2)
@@ -57,14 +58,14 @@ func (c *cluster) withoutTimekeeper(strike, repair func(*host)) {
 
 	strike(c.arbiters[keeper])
 	from := now()
-	// Sooner than the sweep that comes once a minute.
+	// The limit is shorter than the interval of the sweep, which runs once a minute.
 	c.awaitFree(30*time.Second, func(h hold) bool { return strings.HasPrefix(h.Key, "gate/orphan/") })
 	measure(adopted, now()-from-keptTTL.Microseconds())
 	c.client("successor", c.observer, 1-keeper).acquire(l.Key, "exclusive", keptTTL, 0)
 	c.awaitLongJobs(from)
 	repair(c.arbiters[keeper])
 	c.settle()
-	time.Sleep(time.Second) // for old timers to do their harm
+	time.Sleep(time.Second) // gives old timers a chance to do harm
 }
 
 func timekeeperKilled(c *cluster) {
@@ -75,13 +76,14 @@ func timekeeperPaused(c *cluster) {
 	c.withoutTimekeeper(func(a *host) { a.daemon.signal(unix.SIGSTOP) }, func(a *host) { a.daemon.signal(unix.SIGCONT) })
 }
 
-// From etcd only. Its clients still reach it.
+// timekeeperCut cuts the timekeeper off from etcd. Its clients still reach it.
 func timekeeperCut(c *cluster) {
 	c.withoutTimekeeper(func(a *host) { c.bothWays(only(a), c.members, cut) }, func(*host) { c.heal() })
 }
 
-// alternate is part of the load. It changes the arbiter at each renewal, and then dies. It
-// renews so seldom that an arbiter's old timer often runs out before it comes back.
+// alternate is part of the load. It switches to the other arbiter for each renewal, and
+// then abandons its lease. It renews so seldom that an arbiter's old timer often runs out
+// before the client comes back.
 func (c *client) alternate(pause time.Duration) {
 	for ; ; time.Sleep(pause) {
 		l := c.acquire(c.cluster.newKey("alternating"), "exclusive", shortTTL, 0)

@@ -2,7 +2,8 @@
 
 package main
 
-// Each arbiter is asked who held a key at random moments, and the recorder judges the answers.
+// Asks each arbiter who held a key at random moments, and checks the answers against the
+// recorded history.
 
 import (
 	"encoding/json"
@@ -15,13 +16,14 @@ import (
 
 const (
 	questions = 24
-	// Two times are near each other if an arbiter has made fewer grants than this between
-	// them, one after the other. That is five seconds, and more on a starved machine.
+	// Two times count as near each other if an arbiter has made fewer than nearGrants
+	// consecutive grants between them. That is five seconds, and more on an overloaded
+	// machine.
 	nearGrants = 20
 	forever    = math.MaxInt64
 )
 
-// Only after these may a trail lack changes, or their times.
+// trailFaults are the only faults after which a trail may lack changes, or their times.
 var trailFaults = []string{"compaction", "restore", "force-new-cluster", "arbiter-clock"}
 
 // A tenure is what the recorder knows of a hold. It did not begin before it was asked for,
@@ -61,7 +63,8 @@ func tenures(events []event) (all []*tenure) {
 	return
 }
 
-// wallOffset is what the wall clock is ahead of the recorder's, between these bounds.
+// wallOffset returns a lower and an upper bound for how far the wall clock is ahead of the
+// recorder's clock.
 func wallOffset() (least, most int64) {
 	before, wall := now(), time.Now().UnixMicro()
 	return wall - now(), wall - before
@@ -89,7 +92,8 @@ func (c *cluster) ask(q *question, offset int64) {
 	})
 }
 
-// mistake is empty if the answer fits. The clocks may differ by `slack`.
+// mistake describes what is wrong with the answer, or returns "" if it fits the history.
+// The clocks may differ by `slack`.
 func (q *question) mistake(all []*tenure, offset, slack int64) string {
 	named := map[int64]bool{}
 	for _, h := range q.Holds {
@@ -109,7 +113,7 @@ func (q *question) mistake(all []*tenure, offset, slack int64) string {
 	return ""
 }
 
-// isExcused tells whether "not known" is a fair answer.
+// isExcused tells whether "not known" is an acceptable answer.
 func (c *cluster) isExcused(q *question, all []*tenure) bool {
 	grants := c.find(func(e event) bool { return e.isGrant() && e.Who == "probe-"+q.arbiter.name })
 	near := func(a, b int64) bool {
@@ -133,12 +137,13 @@ func (c *cluster) isExcused(q *question, all []*tenure) bool {
 			before, after = before || f.At < q.at, after || f.From > q.at
 		}
 	}
-	// A hold from one gap to the next would have left no row.
+	// A hold that began in one gap and ended in the next would have left no row in the
+	// trail.
 	if before && after || len(q.Gaps) > 0 && near(q.at, grants[0].From) {
 		return true
 	}
 	return slices.ContainsFunc(all, func(t *tenure) bool {
-		// One that expires during the question has no row yet, and so no time.
+		// A hold that expires while the question is asked has no row yet, and so no time.
 		if t.Key == q.key && t.ended > q.askedAt && t.ended != forever && t.trusted < now() {
 			return true
 		}
@@ -149,7 +154,8 @@ func (c *cluster) isExcused(q *question, all []*tenure) bool {
 	})
 }
 
-// askWho needs the wallOffset from the start of the history.
+// askWho asks the questions and checks the answers. least and most are the wallOffset from
+// the start of the history.
 func (c *cluster) askWho(least, most int64) {
 	all, from, until := tenures(c.all()), c.first("a grant", event.isGrant).At, now()
 	var kinds []string
@@ -162,7 +168,8 @@ func (c *cluster) askWho(least, most int64) {
 	}
 	asked := make([]question, questions)
 	for i := range asked {
-		// Half are about the contended keys. Half of all are at a time when the key was held.
+		// About half of the questions are about the contended keys. Half of all questions
+		// are about a time when the key was held.
 		t := pick(c.random, byKind[pick(c.random, []string{"load", pick(c.random, kinds)})])
 		first, last := from, until
 		if i%4 < 2 && t.granted < min(t.ended, until) {
