@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The guardian keeps nothing of the caller open, and the job has the same session, process
-# group and terminal as without it.
+# Tests that the guardian, the process that kills a job if lockrun cannot, is invisible to
+# the caller. It must keep none of the caller's descriptors open, and the job must have the
+# same session, process group and terminal as without it.
 load guardian
 
 setup() { guardian_setup; }
@@ -20,7 +21,7 @@ teardown() {
 
 @test "the guardian of a background job keeps none of the caller's descriptors open" {
     mkfifo pipe
-    # The caller's pipe and two more descriptors; the command closes all of them.
+    # Pass the caller's pipe on four descriptors. The command closes all of them.
     bash -c 'exec lockrun --key t/n/k -- bash -c "exec >&- 2>&- 5>&- 6>&-; exec sleep 300"' \
         >pipe 2>&1 5>pipe 6>pipe 3>&- &
     started=$!
@@ -45,7 +46,7 @@ leaves_everything() {
     guardian=$(guardian_of "$started")
     job=$(pgrep -P "$guardian")
     [ "$(readlink "/proc/$guardian/cwd")" = / ]
-    # Its own session and process group, and no terminal.
+    # The guardian has its own session and process group, and no terminal.
     read -r sid pgid tpgid < <(ps -o sid=,pgid=,tpgid= -p "$guardian")
     [ "$sid" = "$guardian" ]
     [ "$pgid" = "$guardian" ]
@@ -96,7 +97,7 @@ END
     [ "$status" = 0 ] || { echo "$output"; return 1; }
 }
 
-@test "C32: ^Z, fg, bg and ^C work as without lockrun" {
+@test "^Z, fg, bg and ^C work as without lockrun" {
     on_terminal <<'END'
 type("lockrun --key t/n/k -- sh -c 'echo up; read -r x; echo got $x; read -r y; echo and $y'\n")
 read_until("up\r\n")
@@ -127,7 +128,7 @@ read_until("status 130")
 END
 }
 
-@test "F16: when the terminal is closed, the job ends and no guardian is left" {
+@test "when the terminal is closed, the job ends and no guardian is left" {
     mark=$D/terminal
     on_terminal <<END
 type("lockrun --key t/n/k -- sh -c 'touch \"\$1.up\"; sleep 300; :' x $mark\n")
@@ -140,7 +141,7 @@ os.waitpid(pid, 0)
 END
     within 10 none_runs "$mark"
     within 10 is_free
-    # The same after lockrun and the command were killed.
+    # No guardian is left either after lockrun and the command were killed.
     launch double --ttl 60s -- sh -c 'touch "$1"; exec sleep 300' x "$D/up.double"
     appears "$D/up.double"
     guardian=$(guardian_of "$started")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Other ways to end: a service manager that signals all processes, memory that runs out,
-# and processes that cannot be killed.
+# Tests other ways in which a job ends: a service manager signals all processes, memory runs
+# out, or processes cannot be killed.
 load guardian
 
 setup() { guardian_setup; }
@@ -52,7 +52,7 @@ counts_terms() {
         within 10 gone "$guardian"
     done
 }
-@test "F30: SIGTERM to each process of the job, in any order, reaches the job once" {
+@test "SIGTERM to each process of the job, in any order, reaches the job once" {
     counts_terms
 }
 
@@ -90,11 +90,11 @@ END
         done
     done
 }
-@test "F30: signals that a service manager sends to each process, with SIGCONT, reach the job once" {
+@test "signals that a service manager sends to each process, with SIGCONT, reach the job once" {
     as_a_manager
 }
 
-@test "F30: SIGTERM to lockrun alone reaches the job and its leftover processes once" {
+@test "SIGTERM to lockrun alone reaches the job and its leftover processes once" {
     cat >"$D/two" <<'END'
 trap 'echo child >>"$1"; exit 0' TERM
 touch "$1.up"
@@ -109,7 +109,7 @@ END
 }
 
 # Most handlers reset the signal first, so a second SIGTERM would end the clean-up.
-@test "F30: SIGTERM to each process does not interrupt the clean-up of such a handler" {
+@test "SIGTERM to each process does not interrupt a handler that has reset the signal" {
     local n
     cat >"$D/once" <<'END'
 trap 'trap - TERM; echo TERM >"$1"; sleep 0.4; echo cleaned >>"$1"; exit 6' TERM
@@ -132,8 +132,8 @@ END
     done
 }
 
-# A process that the command left behind, and a service manager that signals all.
-@test "F30: leftover processes also get SIGTERM once" {
+# The command leaves a process behind, and a service manager signals all processes.
+@test "leftover processes also get SIGTERM once" {
     local n left
     cat >"$D/once" <<'END'
 trap 'trap - TERM; echo TERM >"$1"; sleep 0.4; echo cleaned >>"$1"; exit 6' TERM
@@ -169,7 +169,7 @@ END
     [ "$status" = 143 ]
 }
 
-@test "F27: when memory runs out, the kernel kills neither lockrun nor its guardian" {
+@test "when memory runs out, the kernel kills neither lockrun nor its guardian" {
     [ "$(id -u)" = 0 ] || skip 'only root may make a cgroup here'
     command -v python3 >/dev/null || skip 'no python3 here'
     memory=/sys/fs/cgroup/memory/holdfast-test-$$
@@ -207,7 +207,8 @@ END
         next memory -n -- true
         [ "$status" = 0 ] || break
     done
-    # Move lockrun to the cgroup whose memory ran out before: its events do not count.
+    # Move a new lockrun into the cgroup whose memory ran out before. That earlier event
+    # must not be reported for it.
     lockrun --store="$D/store/memory" --key t/n/k --json-fd 7 -- \
         sh -c 'touch "$1"; while [ ! -e "$1.stop" ]; do sleep 0.05; done' \
         x "$D/up.moved" 7>"$D/events.moved" 3>&- &
@@ -246,7 +247,7 @@ END
     rm -f up stop
 }
 
-@test "C28: if lockrun is killed, the guardian waits for a process that it may not kill" {
+@test "if lockrun is killed, the guardian waits for a process that it may not kill" {
     raises
     launch raise --ttl 5s --grace 200ms -- ./raise
     appears "$D/up"
@@ -262,7 +263,7 @@ END
     within 10 gone "$guardian"
 }
 
-@test "C28: after --max-run a process that may not be killed keeps the key beyond its TTL; lockrun exits with 124 and reports no stall" {
+@test "after --max-run a process that may not be killed keeps the key beyond its TTL; lockrun exits with 124 and reports no stall" {
     raises
     launch most --ttl 5s --max-run 1s --grace 200ms -- ./raise
     appears "$D/up"
@@ -275,7 +276,7 @@ END
     ! grep -q 'was stalled' "$D/err.most"
 }
 
-@test "F33: a process in an uninterruptible call is reported, lockrun waits for it, and the key stays taken" {
+@test "a process in an uninterruptible call is reported, lockrun waits for it, and the key stays taken" {
     [ "$(id -u)" = 0 ] || skip 'only root can freeze a file system here'
     # A process that writes to a frozen file system hangs, and no signal can end it.
     command -v mkfs.xfs >/dev/null && command -v xfs_freeze >/dev/null || skip 'no xfs here'
@@ -285,7 +286,7 @@ END
     mount -o loop "$D/disk" "$D/mnt" 2>/dev/null || skip 'no loop device here'
     xfs_freeze -f "$D/mnt" || { umount "$D/mnt"; skip 'no file system can be frozen here'; }
     thaw() { xfs_freeze -u "$D/mnt"; umount "$D/mnt"; }
-    # In the background, because a failed check has no effect on the left side of ||.
+    # Use a background subshell, because bash ignores failed checks on the left side of ||.
     (
         launch hang --ttl 60s --max-run 500ms --grace 200ms -- sh -c 'echo up >"$1"; exec sh -c "echo late >\"\$0/late\"" "$2"' x "$D/up.hang" "$D/mnt"
         appears "$D/up.hang"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Shared by the tests of the guardian, in addition to lockrun.bash: jobs that hide, a
-# witness file that shows if two jobs overlap, and ways to run without a cgroup. Sourced.
+# Helpers for the tests of the guardian, in addition to lockrun.bash: jobs whose processes
+# detach themselves, a witness file that shows if two jobs overlap, and ways to run without
+# a cgroup.
 . "${BASH_SOURCE[0]%/*}/../cli/lockrun.bash"
 
 guardian_setup() {
@@ -101,7 +102,8 @@ while :; do echo "$EPOCHREALTIME" >>"$1.beat"; sleep 0.1; done
 END
     chmod 755 "$D/hiding"
 }
-# The witness is not locked: all processes of the job are gone.
+# all_gone WITNESS: succeed if the witness file is not locked, which means that all
+# processes of the job are gone.
 all_gone() { [ ! -e "$1" ] || flock -n "$1" true; }
 # No shell has this text in its command line. (A lockrun that starts one may have it.)
 no_shell_runs() { ! pgrep -f -- "^(ba)?sh .*$1( |\$)" >/dev/null; }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun is killed at random moments: nothing of its job remains, two jobs never overlap,
-# and the next one does not have to wait until the lease expires.
-# HF_TRIES: number of tries per loop; `make long` uses 200.
+# Tests a lockrun that is killed at random moments. Nothing of its job may remain, two jobs
+# must never overlap, and the next job must not have to wait until the lease expires.
+# HF_TRIES sets the number of tries per loop; `make long` uses 200.
 load guardian
 
 setup() { guardian_setup; }
@@ -13,8 +13,8 @@ teardown() {
 
 tries=${HF_TRIES:-20}
 
-# One of many tries that run in parallel. The TTL is longer than all waits below, so the
-# next one can only get the key because the job is gone.
+# Makes one of many tries that run in parallel. The TTL is longer than all waits below, so
+# the next job can only get the key because the first is gone.
 killed_once() {
     local n=$1 mark=$D/mark.$1 w=$D/w.$1 limit=20
     launch "s$n" --ttl 60s --grace 200ms -- bash "$D/hiding" "$w" "$mark"
@@ -44,7 +44,7 @@ many() {
     [ "$failed" = 0 ]
 }
 
-@test "C29 F26: after a kill at a random moment nothing of the job is left, and the next one gets the key immediately" {
+@test "after a kill at a random moment nothing of the job is left, and the next job gets the key immediately" {
     each_way many killed_once
 }
 
@@ -63,7 +63,7 @@ END
     [ "$status" = 0 ]
     [ "$(sort "$D/asked" | tr '\n' ' ')" = 'child first second ' ]
 }
-@test "F05: if lockrun is killed, its job gets SIGTERM first, and the grace period" {
+@test "if lockrun is killed, its job gets SIGTERM first, and the grace period" {
     each_way dies_in_order
 }
 
@@ -79,7 +79,7 @@ group_killed() {
     [ "$status" = 0 ]
     [ ! -e "$w.two" ]
 }
-@test "C13: if lockrun and the command are killed together, no child is left and the key is free" {
+@test "if lockrun and the command are killed together, no child is left and the key is free" {
     each_way group_killed
 }
 
@@ -111,7 +111,7 @@ group_killed() {
     none_runs "$D/mark.both"
 }
 
-@test "the same, but the next holder is another user of the group, and is told which processes it may not kill" {
+@test "if lockrun and its guardian are killed, another user of the group gets the key and is told what it may not kill" {
     [ "$(id -u)" = 0 ] || skip 'only root may make a cgroup here'
     chgrp 60100 "$D/store"
     chmod 2770 "$D/store"
@@ -183,7 +183,7 @@ deaf_guardian() {
     each_way deaf_guardian
 }
 
-@test "F24: after SIGINT and SIGTERM, which the job ignores, and SIGKILL the key is free without anybody's help" {
+@test "after SIGINT and SIGTERM, which the job ignores, and SIGKILL the key is free without anybody's help" {
     cat >"$D/j" <<'END'
 trap '' INT TERM
 echo up >"$1"
@@ -219,11 +219,11 @@ END
     next bomb -w 10 -- true
     [ "$status" = 0 ]
 }
-@test "C31: if lockrun is killed, its fork bomb is killed completely" {
+@test "if lockrun is killed, its fork bomb is killed completely" {
     each_way fork_bomb
 }
 
-@test "C30: if lockrun is killed, its frozen job is killed" {
+@test "if lockrun is killed, its frozen job is killed" {
     [ "$(id -u)" = 0 ] || skip 'only root may make a cgroup here'
     launch frozen --ttl 60s --grace 200ms --verbose -- bash "$D/hiding" "$D/w.frozen" "$D/mark.frozen"
     appears "$D/w.frozen.up"

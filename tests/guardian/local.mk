@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The guardian: lockrun is killed or stopped at random moments, or its job hides.
+# The suite "guardian" kills or stops lockrun at random moments, with jobs whose processes
+# detach themselves.
 EXTRA_DIST += tests/guardian
 SUITES += guardian
 suite_guardian = tests/guardian

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun is killed or stopped beyond its lease, where no cgroup is available for one
-# reason or another, and in namespaces.
+# Tests a lockrun that is killed or stopped beyond its lease where no cgroup is available,
+# and in namespaces.
 load guardian
 
 setup() {
@@ -116,7 +116,7 @@ for_all() {
     [ "$status" = 0 ]
 }
 
-@test "F14: in a pid namespace, killing its first process ends everything, and the key is free" {
+@test "in a pid namespace, killing its first process ends everything, and the key is free" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     for n in 1 2 3; do
         rm -f "$D/up.ns"
@@ -134,7 +134,7 @@ for_all() {
     done
 }
 
-@test "F14: if lockrun is not the first process, the guardian ends the job inside the namespace" {
+@test "if lockrun is not the first process, the guardian ends the job inside the namespace" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     unshare -Urpf --mount-proc sh -c '
         lockrun --store="$1/store/in" --key t/n/k --grace 200ms -- bash -c "
@@ -148,7 +148,7 @@ for_all() {
     [ ! -s "$D/seen" ] || { cat "$D/seen"; false; }
 }
 
-@test "F24: a removed container leaves nothing behind, and the key is free immediately" {
+@test "a removed container leaves nothing behind, and the key is free immediately" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     unshare -Urpf --mount-proc lockrun --store="$D/store/ci" --key t/n/k --ttl 60s -- \
         sh -c 'trap "" INT TERM; touch "$1"; while :; do sleep 0.1; done' x "$D/up.ci" 3>&- &

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockrun is stopped beyond its lease: alone, with its job, or with everything.
-# HF_TRIES: number of tries per loop; `make long` uses 200.
+# Tests a lockrun that is stopped beyond its lease: alone, with its job, or with everything
+# including its guardian. HF_TRIES sets the number of tries per loop; `make long` uses 200.
 load guardian
 
 setup() { guardian_setup; }
@@ -19,7 +19,8 @@ stopped_once() {
     pause $(((RANDOM * 32768 + RANDOM) % 120000))
     kill -STOP "$first"
     next "s$n" -w 20 -- bash -c 'exec 9>>"$1"; flock -n 9 || echo "the next one at $EPOCHREALTIME" >>"$1.two"; sleep 0.2' x "$w"
-    # If it is stopped in a transaction, it blocks the store, and the message says so.
+    # If lockrun was stopped inside a transaction, it blocks the store, and the message says
+    # so.
     if [ "$status" = 69 ] && [[ $output == *"is stopped, resume or kill it"* ]]; then
         kill -CONT "$first"
         kill -9 "$first"
@@ -36,7 +37,7 @@ stopped_once() {
     [ ! -e "$w.up" ] || ran=yes
     [ ! -e "$w.beat" ] || beats=$(wc -l <"$w.beat")
     kill -CONT "$first" 2>/dev/null || :
-    # If it was stopped before it had the key, it gets the key now.
+    # If lockrun was stopped before it had the key, it gets the key now.
     if [ -n "$ran" ]; then
         ended "$first"
         [ "$status" = 79 ] || { echo "try $n: status $status"; cat "$D/err.s$n"; return 1; }
@@ -61,7 +62,7 @@ many() {
     [ "$failed" = 0 ]
 }
 
-@test "C29: if lockrun is stopped at a random moment, the job is gone by the deadline and the next one gets the key" {
+@test "if lockrun is stopped at a random moment, the job is gone by the deadline and the next job gets the key" {
     each_way many stopped_once
 }
 
@@ -95,7 +96,7 @@ END
     stopped_at=$(now_us)
     next group -w 20 -- sh -c 'echo "second" >>"$1"; lockfence held; echo "held $?"' x "$D/beat.group"
     [ "$status" = 0 ]
-    # According to the state file of the first one, it does not hold the lock any more.
+    # The state file of the first job must say that it no longer holds the lock.
     runs env LOCK_STATE=/proc/self/fd/8 lockfence held
     [ "$status" = 1 ] || { echo "held: $status $output"; false; }
     exec 8<&-
@@ -106,7 +107,7 @@ END
     [ "$(tail -n 1 "$D/beat.group")" = second ]
     [ "$(tail -n 2 "$D/beat.group" | head -n 1)" -le "$stopped_at" ]
 }
-@test "if the whole process group is stopped beyond the TTL, the second one gets the key, and the first job runs no further command" {
+@test "if the whole process group is stopped beyond the TTL, a second job gets the key, and the first job runs no further command" {
     each_way group_stopped
 }
 
@@ -137,12 +138,13 @@ all_brought_back() {
         brought_back "$n" 143 sh -c 'echo >"$1"; sleep 300' x "$D/up.$n" &
         jobs+=($!)
     done
-    # These stop themselves, often before lockrun waits for anything.
+    # These jobs stop their own process group, often before lockrun has begun to wait for
+    # them.
     for n in 3 4; do
         brought_back "$n" 143 sh -c 'echo >"$1"; kill -STOP 0; sleep 300' x "$D/up.$n" &
         jobs+=($!)
     done
-    # These are stopped while a command is being started, when no signal is handled.
+    # These jobs are stopped inside vfork, where they handle no signal.
     local ways=([5]=-uVFORK [6]=-uVFORK [7]=VFORK=blocked [8]=VFORK=thread)
     for n in 5 6 7 8; do
         brought_back "$n" 6 env "${ways[n]}" "$HF_BUILD/tests/guardian/in_vfork" "$D/up.$n" "$D/go.$n" sleep 300 &
@@ -161,7 +163,7 @@ asked_in_vfork() {
     set +m
     appears "$D/up.asked"
     kill -TSTP -- "-$started"
-    # With SIGTERM alone it would remain stopped, and could not handle the signal.
+    # With SIGTERM alone the job would remain stopped, and could not handle the signal.
     ended "$started"
     [ "$status" = 124 ]
     grep -q 'the command exited with 6$' "$D/err.asked" || { cat "$D/err.asked"; false; }
@@ -210,7 +212,7 @@ END
     each_way asks_in_time
 }
 
-# all_stopped NAME: stop all processes of a run, including the guardian.
+# all_stopped: stop all processes of the run $started, including the guardian.
 all_stopped() {
     mapfile -t all < <(tree_of "$started")
     kill -STOP "${all[@]}"
@@ -235,11 +237,12 @@ taken() {
     echo "$(($(wc -l <"$D/beat.taken") - beats)) beats, the last $((last - $(cat "$D/went_on"))) us after all went on"
     [ "$last" -le $(($(cat "$D/went_on") + 50000)) ]
 }
-@test "C19: if everything was stopped and the key was taken, the job is dead within 50 ms after it continues" {
+@test "if everything was stopped and the key was taken, the job is dead within 50 ms after it continues" {
     each_way taken
 }
 
-# As after a stall of the whole machine: the next holder happens to run first.
+# Simulates a stall of the whole machine, after which the next holder happens to run before
+# the guardian.
 guardian_is_late() {
     launch tardy --ttl 5s --grace 300ms -- bash "$D/hiding" "$D/w" "$D/mark"
     appears "$D/w.up"
@@ -249,7 +252,7 @@ guardian_is_late() {
     exec 8<"$(echo "$D"/store/tardy.run/s-*)"
     before=$(cksum </proc/self/fd/8)
     pause 7500000
-    # Whoever wants the key, or takes it, says so in the session file.
+    # A lockrun that wants or takes the key records that in the holder's session file.
     is_asked() { [ "$(cksum </proc/self/fd/8)" != "$before" ]; }
     {
         within 20 is_asked || :
@@ -260,7 +263,7 @@ guardian_is_late() {
     wait $!
     [ "$status" = 0 ]
 }
-@test "C29: however long the lease has been over, the next holder gives the guardian time to kill the job" {
+@test "however long the lease has been over, the next holder gives the guardian time to kill the job" {
     each_way guardian_is_late
 }
 
@@ -282,7 +285,7 @@ taken_by_none() {
     next none -w 20 -- true
     [ "$status" = 0 ]
 }
-@test "C19 F28: if everything was stopped and nobody took the key, the lease is renewed and the job continues" {
+@test "if everything was stopped and nobody took the key, the lease is renewed and the job continues" {
     each_way taken_by_none
 }
 
@@ -302,7 +305,7 @@ late_one_by_one() {
     next late -w 20 -- true
     [ "$status" = 0 ]
 }
-@test "F28: a guardian that continues first waits until lockrun has asked the store" {
+@test "a guardian that continues first waits until lockrun has asked the store" {
     each_way late_one_by_one
 }
 
@@ -352,7 +355,8 @@ gate_is_taken() {
     while flock -n "$D/store/gate" true; do sleep 0.02; done
     rm "$D/store/gate.mark"
     within 20 gone "$job"
-    # Long enough to be reported as a stall, but shorter than the limit for this lock.
+    # Block the store long enough that it could be mistaken for a stall, but not so long
+    # that lockrun gives up on the store's lock.
     sleep 2.5
     rm "$D/gate"
     ended "$started"
@@ -387,7 +391,7 @@ END
     pids+=($!)
     appears "$D/there"
 }
-file_hangs() { # SIGNAL [STATUS]: sent to lockrun meanwhile
+file_hangs() { # [SIGNAL [STATUS]]: lockrun gets SIGNAL while execve hangs
     printf '#!/bin/sh\necho first >>"$1"\n' >"$D/slow"
     chmod 755 "$D/slow"
     : >"$D/ran"
@@ -412,11 +416,11 @@ can_hold_up() {
     can_hold_up
     each_way file_hangs
 }
-@test "the same, if lockrun is killed meanwhile" {
+@test "a command whose file hangs beyond the lease never runs, also if lockrun is killed meanwhile" {
     can_hold_up
     each_way file_hangs KILL 137
 }
-@test "the same, if lockrun is stopped meanwhile" {
+@test "a command whose file hangs beyond the lease never runs, also if lockrun is stopped meanwhile" {
     can_hold_up
     each_way file_hangs STOP
 }
@@ -439,12 +443,12 @@ stopped_before_it_runs() {
     [ "$status" = 0 ] || { echo "status $status"; cat "$D/err.before"; false; }
     [ -e "$D/ran" ]
 }
-@test "C32: ^Z while the command is being started does not leave it stopped" {
+@test "^Z while the command is being started does not leave it stopped" {
     can_hold_up
     each_way stopped_before_it_runs
 }
 
-# The guardian continues after the deadline, but before another one may take the key: there
+# The guardian continues after the deadline, but before another job may take the key. There
 # is time to kill the job, but not to wait for a lockrun that is stopped.
 woken_late() {
     cat >"$D/late.py" <<'END'

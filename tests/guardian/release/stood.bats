@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# A run is stopped beyond its lease, starting with the nth system call of lockrun or its
+# Tests a run that is stopped beyond its lease, at the nth system call of lockrun or its
 # guardian. Wherever that is, two jobs must never overlap, every exit status must have its
-# reason, and the job must continue if nobody took the key meanwhile.
-# HF_EVERY: try only every nth system call; `make long` tries all.
+# reason, and the job must continue if nobody took the key meanwhile. With HF_EVERY=N only
+# every Nth system call is tried; `make long` tries all.
 load ../guardian
 
 every=${HF_EVERY:-3}
@@ -20,7 +20,8 @@ teardown() {
     guardian_teardown
 }
 
-# Check the result of a try in directory $at.
+# Checks the result of a try in the directory $at. Returns 2 if the only fault is that the
+# job was killed although nobody took its key.
 judge() { # STATUS WITH TAKEN
     local said order
     said=$(grep -v 'the job has ended$' "$at/err")
@@ -32,7 +33,8 @@ judge() { # STATUS WITH TAKEN
     esac
     if [ -n "$3" ]; then
         [[ $order == *'second begin'*'second end'* ]] || { echo 'no second'; return 1; }
-        # What was not the command yet must not become it alongside the second one.
+        # A process that was stopped before execve must not start the command while the
+        # second job runs.
         [ "$whose" != command ] || [[ $order != *'second begin'*'first begin'*'second end'* ]] ||
             { echo 'it began beside the second'; return 1; }
         # If everything was stopped, the job runs for a moment when it continues. Only a
@@ -69,13 +71,16 @@ stood_once() { # WHOSE NTH WITH TAKEN
     echo "$* ${AS:+user}: status $status, $(paste -s -d ' ' "$at/turns")"
     [ "$status" != 200 ] || { : >"$D/last.$1"; return 0; }
     judge "$status" "$3" "$4" || { verdict=$?; cat "$at/err"; }
-    # After a stall the guardian waits between 25 ms and a second for lockrun, and 80 of
-    # them wake together here. To kill the job is safe, and wrong only if it happens again.
+    # After a stall, the guardian waits between 25 ms and a second for lockrun, and here 80
+    # of them continue at the same time. So it may kill a job that could have continued.
+    # That is safe, and counts as a failure only if it happens again.
     [[ $verdict == 2 && -z ${again-} ]] || return "$verdict"
     again=.again stood_once "$@"
 }
 
-# stood WHOSE WITH [TAKEN]
+# stood WHOSE WITH [TAKEN]: make one try for each system call of WHOSE (lockrun, guardian or
+# command). WITH says what is stopped: that process (one), its process group (group), or
+# everything (all). With TAKEN, a second job takes the key meanwhile.
 stood() {
     local nth n=0
     for ((nth = 1; nth < 600; nth += every)); do
@@ -89,29 +94,30 @@ stood() {
     [ ! -e "$D/failed" ]
 }
 
-@test "everything stops at a system call of lockrun, and another one takes the key" {
+@test "a run is safe if everything stops at any system call of lockrun and another job takes the key" {
     each_way stood lockrun all taken
 }
-@test "everything stops at a system call of lockrun, and nobody takes the key" {
+@test "the job continues if everything stops at any system call of lockrun and nobody takes the key" {
     each_way stood lockrun all
 }
-@test "lockrun and its process group stop at one of its system calls" {
+@test "jobs never overlap if lockrun and its process group stop at any of its system calls" {
     each_way stood lockrun group taken
 }
-@test "only lockrun stops at one of its system calls" {
+@test "jobs never overlap if only lockrun stops at any of its system calls" {
     each_way stood lockrun one taken
 }
-@test "everything stops at a system call of the guardian, and another one takes the key" {
+@test "a run is safe if everything stops at any system call of the guardian and another job takes the key" {
     each_way stood guardian all taken
 }
-@test "everything stops at a system call of the guardian, and nobody takes the key" {
+@test "the job continues if everything stops at any system call of the guardian and nobody takes the key" {
     each_way stood guardian all
 }
-@test "only the guardian stops at one of its system calls" {
+@test "a run ends properly if only the guardian stops at any of its system calls" {
     each_way stood guardian one
 }
-# Without a cgroup: with one it is started by vfork, and the next holder would kill it.
-@test "everything stops at a system call of the new process, before it becomes the command" {
+# This runs without a cgroup. With one, the new process is started by vfork, and the next
+# holder would kill it.
+@test "a new process that is stopped before execve does not start the command beside the next job" {
     local every=1 least=5
     AS='setpriv --reuid 65534 --regid 65534 --clear-groups'
     [ "$(id -u)" = 0 ] || AS=
