@@ -1,14 +1,15 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Nobody logs in: the Ansible role of the examples sets up three servers and a host, and another
-# host enrolls itself with the example for cloud-init.
+# Tests a setup without any manual login: the Ansible role of the examples sets up three
+# servers and a host, and another host enrolls itself with the example for cloud-init.
 load hosts
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [new]=192.0.2.12)
 
 export ANSIBLE_HOME=$BATS_FILE_TMPDIR/ansible XDG_CACHE_HOME=$BATS_FILE_TMPDIR/cache
 
-# Ansible runs out here, and uses the ssh of web1, which is in the machines' network.
+# Runs the playbook. Ansible itself runs outside the machines, and uses the ssh client of
+# web1 to reach their network.
 playbook() {
     printf '#!/bin/sh\nexec nsenter -t %s -n -m -p nsenter -t %s -a ssh "$@"\n' \
         "$(<"$D/hub.pid")" "$(<"$D/web1.pid")" | install /dev/stdin "$D/ssh"
@@ -25,7 +26,7 @@ playbook() {
     [ "${PIPESTATUS[0]}" = 0 ]
 }
 
-@test "the role sets up the servers and a host, and doctor is content" {
+@test "the role sets up the servers and a host, and doctor finds no problem" {
     for name in s1 s2 s3; do on $name 'dpkg -i packages/*.deb'; done
     for name in web1 new; do on $name 'dpkg -i packages/holdfast_*.deb'; done
     run playbook --limit=s2

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What a reader of docs/cron.md does: an arbiter and three hosts, set up by "Five hosts in ten
-# minutes" of arbiter(8), with real cron and local mail.
+# Follows docs/cron.md as a reader would, with real cron and local mail. An arbiter and
+# three hosts are set up as in "Five hosts in ten minutes" of arbiter(8).
 load hosts
 
 declare -gA ip=([locks]=192.0.2.1 [web1]=192.0.2.11 [web2]=192.0.2.12 [web3]=192.0.2.13)
@@ -17,7 +17,7 @@ mail_of() { for name in $hosts; do on "$name" "cat /var/mail/$1 2>/dev/null || :
 has_mail() { mail_of "$1" | grep "$2"; }
 has_one_mail() { within 60 has_mail "$@" && [ "$(mail_of "$1" | grep -c '^Subject: Cron')" = 1 ]; }
 
-@test "set up, as arbiter(8) says" {
+@test "an arbiter and three hosts are set up as arbiter(8) says" {
     on locks 'dpkg -i packages/holdfast{,-arbiter}_*.deb'
     for name in $hosts; do on $name 'dpkg -i packages/holdfast_*.deb'; done
     { echo 'cat >/etc/holdfast/arbiter.yaml <<END'; recipe arbiter.8 'listen:'; echo END; } | at_arbiter
@@ -26,8 +26,8 @@ has_one_mail() { within 60 has_mail "$@" && [ "$(mail_of "$1" | grep -c '^Subjec
     recipe arbiter.8 'store: unix:' | on locks 'cat >/etc/holdfast/holdfast.yaml'
 }
 
-# The hosts start their lines 0, 5 and 10 s late. Three more lines run only once, and have
-# trouble. Their mail goes to alice, bob and carol.
+# The hosts start their lines 0, 5 and 10 s late. Three more lines run only once, and their
+# jobs fail, hang or cannot start. The mail about those goes to alice, bob and carol.
 @test "three hosts get the same crontab" {
     local late=0 name minute
     for name in $hosts; do
@@ -54,7 +54,7 @@ END
     done
 }
 
-@test "the other recipes of arbiter(8)" {
+@test "the other recipes of arbiter(8) work as printed" {
     on web1 "systemd-run $(recipe arbiter.8 'sleep 60')"
     within 60 on web2 'lockctl ls | grep team/jobs/nightly'
     exits 75 'on web1 since' web2 "$(recipe arbiter.8 'sleep 60')"
@@ -70,7 +70,7 @@ END
     [ -z "$output" ]
 }
 
-@test "the recipes of lockrun(1) for systemd and its journal" {
+@test "the recipes of lockrun(1) for systemd and its journal work as printed" {
     { printf '[Service]\nType=oneshot\n'; recipe lockrun.1 'ExecStart='; } |
         on web1 'cat >/etc/systemd/system/report.service'
     on web1 'printf "#!/bin/sh\ntouch /run/reported\n" | install /dev/stdin /usr/local/bin/report
@@ -80,10 +80,11 @@ END
     exits 0 'poll is held by' web1 "$(recipe lockrun.1 'history poll')"
 }
 
-@test "two persons who were set up by the guide force the lock of a cron line" {
+@test "two people who were set up by the guide force the lock of a cron line" {
     recipe docs/cron.md 'persons:' | at_arbiter
     within 150 on locks 'lockctl ls | grep stuck.sh'
-    # A force-release ends the time in which the other hosts are duplicates.
+    # Wait until the other hosts have skipped their runs. A force-release ends the duplicate
+    # window, so they would otherwise run the job.
     for name in web2 web3; do
         within 60 on $name 'journalctl | grep "CMD.*stuck[.]sh" && ! pgrep -f "stuck[.]sh"'
     done

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# Machines under systemd-nspawn, in a network of their own. Each is an overlay over the
-# bare root, in memory. $D has the files NAME.pid and NAME.log of each.
+# Helpers that run machines under systemd-nspawn, in a network of their own. Each machine is
+# an overlay in memory over a bare Debian root. $D has the files NAME.pid and NAME.log of
+# each.
 #
-# The tests of a file that loads this are the steps of one story. The file names its machines
-# in the associative array `ip`, with their addresses. The stories run side by side.
+# The tests of a file that loads this one are consecutive steps of one scenario. The file
+# lists its machines and their addresses in the associative array `ip`. Different files run
+# in parallel.
 load ../lib/recipe
 load ../package/release
 
@@ -24,7 +26,8 @@ cgroups() {
     done
 }
 
-# The hub holds the bridge and the mounts. All machines end with it.
+# Starts the hub, a set of namespaces that holds the bridge and the mounts. All machines end
+# with it.
 hub_start() {
     mkdir "$D/memory"
     unshare --net --mount --pid --fork --kill-child --mount-proc sh -ec '
@@ -45,13 +48,13 @@ hub_stop() {
     for group in $(cgroups); do within 60 no_cgroup "$group"; done
 }
 
-# on NAME LINE: run a shell line there, as root.
+# on NAME LINE: run a shell line on that machine, as root.
 on() {
     hub nsenter -t "$(cat "$D/$1.pid")" -a env -i HOME=/root LC_ALL=C.UTF-8 \
         PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -e -o pipefail -c "cd; $2"
 }
 
-# power_on NAME: a new machine, from $root. Wait for it with is_up.
+# power_on NAME: boot a new machine from $root. Wait for it with is_up.
 power_on() {
     local folder=$D/memory/$1-$RANDOM$RANDOM
     hub sh -ec 'name=$1 folder=$2 root=$3; shift 3
@@ -71,7 +74,7 @@ is_up() {
         on "$1" "ip address replace ${ip[$1]}/24 dev host0; ip link set host0 up"
 }
 
-# power_off NAME: at once, and its disk is lost.
+# power_off NAME: kill that machine at once. Its disk is lost.
 has_no_link() { ! hub ip link show "vb-$1" >/dev/null 2>&1; }
 power_off() {
     hub ip link set "vb-$1" down
@@ -95,7 +98,8 @@ setup_file() {
     D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-hosts.XXXXXX")
     export D root=$D/root
     need_packages
-    # With what the packages need, but without them. HF_ROOT names one that is ready.
+    # Build a root that has the dependencies of our packages, but not the packages
+    # themselves. HF_ROOT can name such a root that already exists.
     needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
         dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
     if [ -n "${HF_ROOT-}" ]; then
@@ -142,14 +146,16 @@ teardown() {
     done
 }
 
-# exits STATUS TEXT NAME LINE
+# exits STATUS TEXT NAME LINE: on the machine NAME, LINE must exit with STATUS and print
+# TEXT.
 exits() {
     run on "$3" "$4"
     echo "$output"
     [[ $status = "$1" && $output == *"$2"* ]]
 }
 
-# write_job MACHINE NAME LINE: a job that records the minute in which it starts.
+# write_job MACHINE NAME LINE: create the job NAME.sh, which records the minute in which it
+# starts and then runs LINE.
 write_job() {
     printf '#!/bin/sh\necho $(($(date +%%s) / 60)) >>%s.ran\n%s\n' "$2" "$3" |
         on "$1" "install /dev/stdin $2.sh"
@@ -158,7 +164,8 @@ write_job() {
 # runs_of JOB: the minute of each of its runs on any machine, in order.
 runs_of() { for name in "${!ip[@]}"; do on "$name" "cat $1.ran 2>/dev/null || :"; done | sort -n; }
 
-# Cron has a child for each job, until its mail is sent.
+# Succeeds if no cron has a child. Cron keeps a child for each job until the job's mail is
+# sent.
 is_cron_idle() { for name in "${!ip[@]}"; do on "$name" '[ "$(pgrep -cx cron)" = 1 ]' || return; done; }
 
 # force_by_guide MACHINE KEY: alice asks, and bob approves, as docs/cron.md says.

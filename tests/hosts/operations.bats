@@ -20,7 +20,7 @@ job_lives() {
         grep -c "$(cat token)")" = 1'
 }
 
-@test "J70: set up, by three commands" {
+@test "three servers are set up with three commands" {
     on s1 'dpkg -i packages/holdfast{,-arbiter}_*.deb; arbiter bootstrap main s1 s2 s3'
     exits 78 'install the package holdfast-etcd' s1 'arbiter join s1.join'
     on s1 'dpkg -i packages/holdfast-etcd_*.deb'
@@ -44,7 +44,7 @@ job_lives() {
         test "$before" = "$(sums)"; arbiter --check'
 }
 
-@test "J73: a host is enrolled; its certificate opens the arbiters, but not etcd" {
+@test "a host is enrolled; its certificate opens the arbiters, but not etcd" {
     guide 'Enroll a host'
     guide 'Enroll a host' 2
     on web1 'lockctl doctor; systemctl is-enabled holdfast-renew.timer
@@ -75,7 +75,7 @@ job_lives() {
     within 60 on web1 'test -s token'
 }
 
-@test "J70: a server is lost, and replaced" {
+@test "a server that is lost can be replaced" {
     power_off s3
     on web1 'lockrun --store=https://s3:7420,https://s2:7420 --key=jobs/failover -- true'
     power_on s3
@@ -97,7 +97,7 @@ job_lives() {
     job_lives
 }
 
-@test "J71: a new CA; the host keeps its settings and modes" {
+@test "after a rotation of the CA, the host keeps its settings and file modes" {
     on web1 'cd /etc/holdfast; cp web1.pem ~/old.pem; echo "log: journal" >>holdfast.yaml
         chgrp alice web1.pem; chmod 640 web1.pem'
     old='curl -fksS --cert old.pem https://s2:7420/healthz'
@@ -129,7 +129,7 @@ has_cron_run() { runs_of job | grep .; }
     [ -z "$(runs_of job | uniq -d)" ]
 }
 
-@test "two persons force a lock" {
+@test "two people force a lock" {
     recipe docs/cron.md 'persons:' | on s1 'sh -e'
     on s1 'systemd-run -d lockrun --key=jobs/stuck --ttl=30s -- \
         sh -c "printenv LOCK_TOKEN >stuck; exec sleep 1000"'
