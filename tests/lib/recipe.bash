@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Takes recipes out of the documentation, so that tests run them as they are printed. A
-# PAGE is a manual, such as lockrun.1, or the path of a Markdown file. Sourced.
+# Helpers that extract recipes from the documentation, so that tests run them as they are
+# printed. A PAGE is a manual, such as lockrun.1, or the path of a Markdown file.
 
 # recipes PAGE: print its literal blocks and lines, each with a form feed at its end.
 recipes() {
@@ -23,8 +23,9 @@ recipe() {
     }
 }
 
-# script_of_crontab: copy the input, without the five fields of the time in crontab lines.
-# It fails for empty input, and at a percent sign in such a line, where cron would cut it.
+# script_of_crontab: copy standard input, without the five time fields of crontab lines.
+# Fails if the input is empty, or if such a line has an unescaped percent sign, at which
+# cron would cut it.
 script_of_crontab() {
     awk '/^[*0-9]/ { if (/[^\\]%/) exit 1; for (i = 0; i < 5; i++) sub(/^[^ ]+ +/, "") }
         { print } END { if (!NR) exit 1 }'
