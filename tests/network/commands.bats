@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Every command of every installed tool, over https, with the first address dead.
+# Tests every command of every installed tool over HTTPS, while the first address of the
+# store is dead.
 load network
 load ../fence/pg
 
@@ -12,8 +13,8 @@ teardown_file() { pg_stop; }
 setup() { network_setup; }
 teardown() { arbiter_teardown; }
 
-# COMMAND|ARGUMENTS|STATUS|part of the output. All run at once. Where the status is not 0,
-# the text follows from what the arbiter has answered.
+# Prints a row for each command: COMMAND|ARGUMENTS|STATUS|part of the output. All commands
+# run at once. Where the status is not 0, the text shows that the arbiter has answered.
 rows() {
     cat <<'END'
 lockrun|--key=t/n/run -- echo ran|0|ran
@@ -66,8 +67,9 @@ lockaudit check||0|
 END
 }
 
-# These talk to no arbiter, or only as root on its socket. doctor reports a dead
-# address; see arbiter/setup.bats. For host enroll, see arbiter/join_tokens.bats.
+# Prints the commands that are not tested here. They talk to no arbiter, or only as root on
+# its socket. doctor reports a dead address; see arbiter/setup.bats. For host enroll, see
+# arbiter/join_tokens.bats.
 others() {
     printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' 'cluster '{snapshot,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \
@@ -75,7 +77,7 @@ others() {
     printf 'lockaudit %s\n' export archive verify import
 }
 
-# From the command tables, which --help prints.
+# Prints all commands of all tools, as --help lists them.
 commands() {
     echo lockrun
     for tool in lockctl lockfence lockaudit; do
@@ -99,7 +101,8 @@ prepare() {
     starts tick sh -c "while lockrun --store=unix:$socket --key=t/n/tick -- sleep 0.3; do :; done"
 }
 
-# all_work FIRST-ADDRESS
+# all_work FIRST-ADDRESS: all rows must give their results with this address before the
+# working one.
 all_work() {
     local command arguments wanted text status failed=0
     local -A running
@@ -113,7 +116,8 @@ all_work() {
     while IFS='|' read -r command arguments wanted text; do
         status=0
         wait "${running[$command]}" || status=$?
-        # Each arbiter counts its own refusals, so some commands must name one that is away.
+        # Each arbiter counts its own refusals, so some commands rightly mention the one
+        # that is away. Ignore that line.
         sed -i '/^lockctl: the runs that one arbiter has refused are not counted/d' "$command.out"
         [[ $status == "$wanted" && $(<"$command.out") == *"$text"* ]] &&
             lacks "$command.out" 'cannot reach|does not answer' && continue
@@ -123,14 +127,14 @@ all_work() {
     return $failed
 }
 
-@test "no command is forgotten here" {
+@test "this file lists every command of every tool" {
     diff <(commands | sort) <({ rows | cut -d'|' -f1; others; } | sort)
 }
 
-@test "J16, J18: every command works if the first address refuses" {
+@test "every command works if the first address refuses" {
     all_work $REFUSING
 }
 
-@test "J16, J18: every command works if the first address is silent" {
+@test "every command works if the first address is silent" {
     all_work $SILENT
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Jobs and programs on a bad network. tests/unit/test_failover.c has the exact times.
+# Tests jobs and programs on a bad network. tests/unit/test_failover.c checks the exact
+# timing.
 load network
 
 setup_file() {
@@ -13,7 +14,7 @@ teardown() { arbiter_teardown; }
 
 short_class() { echo 'ttl: {min: 6s, default: 6s}' >classes/default.yaml; }
 
-@test "J10: the fence is called while the name servers are silent, or a file blocks" {
+@test "the fence callback is called while the name servers are silent, or a file blocks" {
     short_class
     serve
     cp web1.pem key.pem
@@ -40,7 +41,7 @@ short_class() { echo 'ttl: {min: 6s, default: 6s}' >classes/default.yaml; }
     ends "$started" 79
 }
 
-@test "J11: a job lives while answers take 2.5 s, and a handshake may take 11 s" {
+@test "a job lives while answers take 2.5 s, and a handshake may take 11 s" {
     serve
     starts handshake python3 -c 'import socket, ssl, time
 line = socket.create_connection(("127.0.0.1", 7420))
@@ -56,7 +57,7 @@ ssl._create_unverified_context().wrap_socket(line)'
     ends "$handshake" 0
 }
 
-@test "J13: the first name server is dead" {
+@test "a job starts although the first name server is dead" {
     serve
     printf 'nameserver 127.0.0.%s\n' 54 53 >resolv.conf
     "${IN[@]}" lockrun --key=t/n/k -- true
@@ -85,7 +86,7 @@ ssl._create_unverified_context().wrap_socket(line)'
     lockrun --store="unix:$socket" -n --key=t/n/job -- true
 }
 
-@test "J15: 502 and 504 from nginx end no wait, and the release is repeated" {
+@test "502 and 504 from nginx end no wait, and the release is repeated" {
     serve
     openssl x509 -in web1.pem >certificate.pem
     openssl pkey -in web1.pem >key.pem
@@ -123,7 +124,7 @@ END
     ends "$started" 0
 }
 
-@test "J16: a waiter leaves a silent address" {
+@test "a waiter leaves a silent address" {
     serve
     holds job --store=$DIRECT
     starts waiter lockrun --store=$RELAYED,$DIRECT --key=t/n/job --ttl=12s -w 30s -- true
@@ -132,13 +133,13 @@ END
     ends "$started" 0
 }
 
-@test "J16: the first IP address of a name is silent" {
+@test "a job starts although the first IP address of a name is silent" {
     serve
     touch several cut
     "${IN[@]}" lockrun --key=t/n/k -- true
 }
 
-@test "J17: no refusal by an arbiter opens a class" {
+@test "no refusal by an arbiter lets an open class run without a lock" {
     echo 'quorum_loss: open' >classes/open.yaml
     serve --operations=3
     "${IN[@]}" lockrun --class=open --key=t/n/k -- true
@@ -161,7 +162,7 @@ END
     [ ! -e ran ]
 }
 
-@test "J19: only holdfast.yaml names a proxy" {
+@test "only the proxy in holdfast.yaml is used, not one from the environment" {
     serve
     export https_proxy=http://127.0.0.1:3128 ALL_PROXY=http://127.0.0.1:3128 no_proxy= NO_PROXY=
     exits 0 :3128 "${IN[@]}" lockrun --key=t/n/k -- printenv https_proxy

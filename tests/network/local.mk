@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The installed tools and library on a bad network: names, proxies, dead addresses.
+# The suite "network" tests the installed tools and library with faulty name servers,
+# proxies and dead addresses.
 EXTRA_DIST += tests/network
 if HAVE_OPENSSL
 if HAVE_CURL

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Gives each test namespaces with the installed tree, an arbiter, and ./servers.
-# "${IN[@]}" COMMAND runs a command there, as an enrolled host.
+# Helpers that give each test its own namespaces, with the installed tools, an arbiter, and
+# the faulty network of ./servers. "${IN[@]}" COMMAND runs a command there, as an enrolled
+# host.
 load ../arbiter/arbiter
 load ../arbiter/force
 
@@ -36,10 +37,10 @@ network_setup() {
     enroll web1
 }
 
-# For arbiter_run.
+# Makes arbiter_run start the arbiter inside the namespaces.
 arbiter() { exec "${IN[@]}" arbiter "$@"; }
 
-# enroll HOST [STATE-FOLDER]
+# enroll HOST [STATE-FOLDER]: enroll HOST with the CA in $D/STATE-FOLDER (default: state).
 enroll() { (arbiter enroll "$1" --store="sqlite:$D/${2:-state}/lock.db" --address=locks.test:7421); }
 
 serve() {
@@ -47,21 +48,23 @@ serve() {
         --listen="unix:$socket,https:127.0.0.1:7420" --address=locks.test:7421 "$@"
 }
 
-# starts NAME COMMAND...: in the background, as $started, with its output in NAME.out.
+# starts NAME COMMAND...: start COMMAND in the namespaces, in the background. Its pid is in
+# $started, and its output in NAME.out.
 starts() {
     "${IN[@]}" "${@:2}" >"$1.out" 2>&1 3>&- &
     started=$!
     pids+=("$started")
 }
 
-# holds NAME [OPTION...]: a job that has the key t/n/NAME until the file NAME.end exists.
+# holds NAME [OPTION...]: start a job that holds the key t/n/NAME until the file NAME.end
+# exists.
 holds() {
     starts "$1" lockrun --key="t/n/$1" "${@:2}" -- sh -c 'echo "$LOCK_STATE" >$0.state
         echo "$LOCK_TOKEN" >$0.token; until [ -e $0.end ]; do sleep 0.1; done' "$1"
     within 60 test -s "$1.token" || { cat "$1.out"; false; }
 }
 
-# ends PID STATUS
+# ends PID STATUS: wait for the process, which must exit with STATUS.
 ends() {
     local status=0
     within 60 gone "$1" || { tail ./*.out; return 1; }
