@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Tokens that no provider would issue, and lockctl login with a real Keycloak.
+# The suite "oidc" tests tokens that no provider would issue. The suite "keycloak" tests
+# lockctl login with a real Keycloak.
 EXTRA_DIST += tests/oidc
 if HAVE_OPENSSL
 if HAVE_CURL

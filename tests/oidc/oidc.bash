@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# What the tests of logins share. Load ../arbiter/arbiter before.
+# Helpers for the tests of logins. Load this file after ../arbiter/arbiter.bash.
 
-# Sets $provider, the address of a provider that is still to be started with tls.pem.
+# Creates tls.pem for the provider, and sets $provider to the address at which the test is
+# to start it.
 oidc_setup() {
     arbiter_setup
     cd "$D"
@@ -11,7 +12,7 @@ oidc_setup() {
     provider=https://127.0.0.1:$(free_port)
 }
 
-# issuer_start: tests/oidc/issuer at $provider, with the key "one".
+# issuer_start: start tests/oidc/issuer at $provider, with the key "one".
 issuer_start() {
     [ -e published ] || echo one >published
     "$HF_SRC/tests/oidc/issuer" serve "$provider" 2>>issuer.log 3>&- &
@@ -24,7 +25,8 @@ issuer_stop() {
     wait "$issuer_pid" || :
 }
 
-# serve SETTING...: an arbiter with its own CA on $port, and with these lines in arbiter.yaml.
+# serve SETTING...: start an arbiter with its own CA on $port, and with these lines in
+# arbiter.yaml.
 serve() {
     : "${port:=$(free_port)}"
     printf '%s\n' "store: sqlite:$D/lock.db" "classes: $D/classes" "address: localhost:$port" \

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The service-account tokens of Kubernetes as identities. The suite "pods" has real pods.
+# Tests the service-account tokens of Kubernetes as identities. The suite "pods" uses real
+# pods.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load oidc
@@ -29,7 +30,8 @@ start() {
     printf '%s\n' "store: https://localhost:$port" "ca: $D/ca.pem" "token_file: $D/token" >pod.yaml
 }
 
-# gets STATUS TEXT TOKEN PATH [CURL-OPTION...]
+# gets STATUS TEXT TOKEN PATH [CURL-OPTION...]: send a request with this bearer token. The
+# answer must have STATUS and contain TEXT.
 gets() {
     run curl -s -w ' %{http_code}' --cacert ca.pem -H "Authorization: Bearer $3" \
         "https://localhost:$port/v1/$4" "${@:5}"
@@ -71,7 +73,8 @@ invalid|one|{"sub": "system:serviceaccount:shop"}
 END
     gets 503 'does not have the key' "$(sign two)" locks
     gets 400 'may not send' "$(<token)" locks -H 'X-Forwarded-Client-Cert: Cert="x"'
-    # What a connection has shown before does not count for its next request.
+    # A valid token in one request must not count for the next request on the same
+    # connection.
     request=(-s -o /dev/null -w '%{http_code} %{num_connects},' --cacert ca.pem
         "https://localhost:$port/v1/locks")
     for second in 'Authorization: Bearer x' 'X: y'; do
@@ -95,7 +98,8 @@ END
     gets 503 'does not have the key' "$(<token)" locks/t/new -d '{}'
     gets 503 'does not have the key' "$(<token)" locks
 
-    # Anybody can forge a token now, and read the id of the session before.
+    # Without the keys the arbiter cannot tell a forged token from a real one, and the
+    # attacker may have read the id of the session earlier.
     forged=$(sign two) guess=$(printf %032d 7)
     ask GET /v1/locks/t/job >hold
     session=$(member session <hold)

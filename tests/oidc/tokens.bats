@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# What the arbiter does with wrong tokens and wrong settings.
+# Tests what the arbiter does with invalid login tokens and with wrong settings for OIDC.
 load ../arbiter/arbiter
 load ../arbiter/force
 load oidc

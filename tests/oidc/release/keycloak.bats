@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl login, with a real Keycloak.
+# Tests `lockctl login` with a real Keycloak.
 load ../../arbiter/arbiter
 load ../../arbiter/force
 load ../oidc
@@ -8,7 +8,7 @@ load ../oidc
 setup() { oidc_setup; }
 teardown() { arbiter_teardown; }
 
-# user NAME [GROUP]
+# user NAME [GROUP]: print the JSON of a Keycloak user whose password is NAME.
 user() {
     echo "{\"username\": \"$1\", \"enabled\": true, \"email\": \"$1@example.org\",
         \"firstName\": \"$1\", \"lastName\": \"$1\", \"groups\": [${2:+\"$2\"}],
@@ -43,10 +43,10 @@ END
     done
 }
 
-# by NAME ARGUMENT...: lockctl of that person. All are on one host.
+# by NAME ARGUMENT...: run lockctl with the login of that person. All people share one host.
 by() { XDG_STATE_HOME=$D/$1 lockctl "${@:2}"; }
 
-# logs_in NAME accept|cancel
+# logs_in NAME accept|cancel: run `lockctl login`, and press that button in the browser.
 logs_in() {
     local status=0
     : >said
@@ -58,7 +58,7 @@ logs_in() {
     return $status
 }
 
-@test "two persons log in on one host and force a lock" {
+@test "two people log in on one host and force a lock" {
     keycloak_start
     port=$(free_port)
     cat >arbiter.yaml <<END
@@ -87,7 +87,8 @@ END
     exits 77 'you are alice, who asked for this as oidc:alice' \
         lockctl --store="unix:$socket" "${approve[@]}"
 
-    # After a logout a copy cannot be refreshed; looking needs no login.
+    # After a logout, a copy of the login cannot be refreshed. Commands that only read need
+    # no login.
     cp -a alice copy
     by alice logout
     exits 77 'which person cert:web1 is' by alice "${force[@]}"
