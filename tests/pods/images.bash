@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# Container images without a registry. They are kept below $POD_DIR. Sourced.
+# Helpers that build container images without a registry, and keep them below $POD_DIR.
 
 in_storage() {
     buildah --root "$POD_DIR/images" --runroot "$POD_DIR/images.run" --storage-driver vfs "$@"
 }
 
-# image_of_folder FOLDER NAME [OPTION OF buildah config...]
+# image_of_folder FOLDER NAME [OPTION...]: build the image NAME from the files in FOLDER.
+# The OPTIONs are those of `buildah config`.
 image_of_folder() {
     local container
     container=$(in_storage from scratch)
@@ -14,5 +15,5 @@ image_of_folder() {
     in_storage commit -q --rm "$container" "$2" >/dev/null
 }
 
-# image_save NAME FILE: as an OCI archive.
+# image_save NAME FILE: write the image to FILE as an OCI archive.
 image_save() { in_storage push -q "$1" "oci-archive:$2:$1"; }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# examples/kubernetes, on a cluster of one node with an arbiter beside it. The tests are the
-# steps of one story; the others run while the CronJobs wait for their minute.
+# Tests examples/kubernetes on a cluster of one node, with an arbiter beside it. The tests
+# are consecutive steps of one scenario. The first creates the CronJobs, and the others run
+# while those wait for their minute.
 load ../arbiter/arbiter
 load ../etcd/etcd
 load ../package/release
@@ -9,7 +10,7 @@ load images
 
 examples=$HF_SRC/examples/kubernetes
 
-# HF_IMAGE names an archive that is ready.
+# Builds $D/image.tar. HF_IMAGE can name such an archive that already exists.
 build_image() {
     need_packages
     debian "$D/base"
@@ -65,10 +66,11 @@ kube() {
     nsenter --net --target "$(pgrep -P "$(<"$D/node.pid")" -x unshare)" kubectl -n shop "$@"
 }
 
-# apply NAMESPACE FILE SED-SCRIPT
+# apply NAMESPACE FILE SED-SCRIPT: apply that example manifest, edited by SED-SCRIPT.
 apply() { sed "$3" "$examples/$2" | kube -n "$1" apply -f -; }
 
-# The programs of the examples are not in the image.
+# The programs that the examples name are not in the image, so these sed scripts replace
+# them.
 as_report='s|args: .*|args: [echo, ran]|'
 as_scheduler="s|args: .*|args: [sh, -c, 'trap exit TERM; echo works; sleep 9999 \\& wait']|"
 
@@ -108,7 +110,7 @@ working() { kube logs --prefix -l app=scheduler | grep -c works; }
     ((took <= 5000))
 }
 
-@test "a rolling update ends" {
+@test "a rolling update completes, and one new replica holds the key" {
     old=$(kube get pods -l app=scheduler -o name)
     kube rollout restart deployment scheduler
     kube rollout status deployment scheduler --timeout=300s
