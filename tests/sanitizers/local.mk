@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Tests of other suites again, against an arbiter that is built with sanitizers.
+# The suite "sanitizers" repeats tests of other suites against an arbiter that is built with
+# sanitizers.
 EXTRA_DIST += tests/sanitizers
 if HAVE_ETCD
 if HAVE_CURL

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Shows that tests/sanitizers/run can fail. An arbiter in the background commits a fault
-# of planted.c, in a test that passes and looks at neither its exit status nor its log.
+# Shows that tests/sanitizers/run can fail. An arbiter in the background executes one of the
+# deliberate bugs in planted.c, during a test that passes and checks neither the arbiter's
+# exit status nor its log.
 
 setup_file() {
     "$BATS_TEST_DIRNAME/build"
@@ -11,7 +12,8 @@ setup_file() {
         '@test "it starts" { arbiter_start; }' >"$careless"
 }
 
-# run_with KIND FAULT. The inner bats must not see the variables of this one.
+# run_with KIND FAULT: run that test with the sanitizer KIND and the bug FAULT. The inner
+# bats must not see the variables of this one.
 run_with() {
     run env -i PATH="${PATH#"$BATS_LIBEXEC:"}" HF_SRC="$HF_SRC" HF_BUILD="$HF_BUILD" \
         HF_PLANTED_FAULT="$2" "$BATS_TEST_DIRNAME/run" \
@@ -19,7 +21,7 @@ run_with() {
     echo "$output"
 }
 
-# is_reported KIND FAULT TEXT
+# is_reported KIND FAULT TEXT: the run must fail with a report that contains TEXT.
 is_reported() {
     run_with "$1" "$2"
     [ "$status" = 1 ]
