@@ -31,7 +31,7 @@ HF_SIMULATE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS)
 tests_sim_simulate_LDADD = $(HF_SIMULATE_LIBS) $(JANSSON_LIBS)
 
-# For tests/sim/plant.
+# Prints the objects and libraries of the simulator, for tests/sim/plant.
 print-link-tests/sim:
 	@echo $(tests_sim_simulate_OBJECTS) $(tests_sim_simulate_LDADD)
 
