@@ -1,4 +1,4 @@
-# Epochs, and sealed stores.
+# Tests epochs and sealed stores.
 
 chapter tokens_rise_after_an_advance
 c1 open -> done

@@ -1,4 +1,5 @@
-# Two persons end a hold. Each client is a person and an operator, with its own service.
+# Tests force-release, in which two people end a hold. Each client is a person and an
+# operator, and has its own service.
 
 chapter an_advisory_key_is_free_when_its_holder_has_stopped
 store shared

@@ -1,4 +1,5 @@
-# c9 freezes t/n/. Each client has its own service, which knows nothing of that yet.
+# Tests freezes. c9 freezes t/n/. Each client has its own service, which does not know of
+# the freeze yet.
 
 chapter a_grant_that_was_decided_before_the_freeze_does_not_commit
 c1 open 60s -> done

@@ -1,4 +1,4 @@
-# Who gets a key, and how many commits that costs.
+# Tests who gets a key, and how many commits that costs.
 
 chapter a_job_costs_two_commits
 c1 open -> done

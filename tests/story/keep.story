@@ -1,4 +1,5 @@
-# A key that stays taken for a while, whatever happens to its holder (--hold-min).
+# Tests the minimum hold (--hold-min): a key stays taken for a while, whatever happens to
+# its holder.
 
 chapter a_kept_key_outlives_its_release
 c1 open -> done

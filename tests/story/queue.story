@@ -1,4 +1,4 @@
-# Waiting: the order of the queue, passing the key on, and leaving.
+# Tests waiting: the order of the queue, passing the key on, and leaving the queue.
 
 chapter the_key_is_handed_over_in_one_commit
 c1 open 60s -> done

@@ -1,4 +1,4 @@
-# Releasing, renewing and losing a key.
+# Tests releasing, renewing and losing a key.
 
 chapter release_with_old_token_changes_nothing
 c1 open -> done

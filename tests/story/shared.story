@@ -1,4 +1,4 @@
-# One service for clients with different identities, as an arbiter has it.
+# Tests one service for clients with different identities, as in an arbiter.
 
 chapter nobody_uses_the_session_of_another
 store shared

@@ -1,4 +1,4 @@
-# Slots are ordinary keys. A class that has slots can lock no others.
+# Tests slots. They are ordinary keys, and a class that has slots can lock no other keys.
 
 chapter a_class_with_two_slots_has_no_third_holder
 c1 open -> done

@@ -1,5 +1,6 @@
-# Requests whose answer is missing, or whose outcome is unknown. A fault hits some
-# requests, but always the same ones: `why` shows that it hit the right one.
+# Tests requests whose answer is missing, or whose outcome is unknown. A fault hits only
+# some requests, but the same ones in each run. The `why` lines check that it has hit the
+# intended one.
 
 chapter an_unknown_grant_that_was_done_is_found
 c1 open -> done

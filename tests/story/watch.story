@@ -1,4 +1,4 @@
-# Watching what happens to keys, and why.
+# Tests watches, which report what happens to keys, and why.
 
 chapter a_grant_and_its_release_are_reported
 c1 open 60s -> done

@@ -1,4 +1,5 @@
-# The duplicate window of the class batch: for 30 s from a grant, only its owner runs the line.
+# Tests the duplicate window of the class batch: for 30 s from a grant, only the owner of
+# that grant may run the cron line again.
 
 chapter another_host_is_a_duplicate_during_and_after_the_job
 store shared
