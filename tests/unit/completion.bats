@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The completion for bash, with the tools of opts_tools.c. tests/cli/completion.bats runs
-# all three shells.
+# Tests the completion for bash, with the made-up tools of opts_tools.c.
+# tests/cli/completion.bats runs all three shells.
 
 tool() { "$HF_BUILD/tests/unit/opts_print" "$name" "$@"; }
 
-# offers ARGUMENT...: what bash offers for the last argument. The arguments are split as
-# bash does it, so "=" is a separate one.
+# offers ARGUMENT...: print what bash offers for the last argument. The arguments are split
+# as bash does it, so "=" is a separate one.
 offers() {
     local name=$1 line=$* last=${!#}
     line=${line// = /=}
