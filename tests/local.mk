@@ -1,14 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-# To add a suite: SUITES += NAME, and list its items in suite_NAME. CI runs it. A suite
-# that is slow and seldom fails goes into RELEASE_SUITES instead, which only
-# `./dev check --release` and `make check` run; its .bats files are in a folder release/.
-# An item is a test program (also listed in check_PROGRAMS; it uses cmocka, or its
-# last line is "N passed, N failed"), a script, or a directory of .bats files.
-# jobs_NAME = 1 runs the items one at a time, "waits" two for each processor, and
-# "idle" beside the other suites,
-# for those that no delay can disturb. needs_NAME lists programs that the items call.
-# `make check-NAME` runs one suite. See also the top of tests/run.
-# Unit tests are listed in tests/unit/local.mk.
+# Defines the test suites, and the libraries that test programs link.
+#
+# To add a suite, write SUITES += NAME, and list its items in suite_NAME. CI then runs it. A
+# suite that is slow and seldom fails goes into RELEASE_SUITES instead, which only `./dev
+# check --release` and `make check` run; its .bats files are in a folder release/.
+#
+# An item is a script, a directory of .bats files, or a test program. A test program is also
+# listed in check_PROGRAMS, and either uses cmocka or prints "N passed, N failed" as its
+# last line. needs_NAME lists the programs that the items call.
+#
+# jobs_NAME = 1 runs the items one at a time, and "waits" runs two for each processor.
+# "idle" runs the suite at idle priority beside the others; use it only if no delay can make
+# the suite fail.
+#
+# `make check-NAME` runs one suite. See also the top of tests/run. Unit tests are listed in
+# tests/unit/local.mk.
 
 # The libraries that a program needs to use a directory of src, in link order.
 HF_API_LIBS = src/api/libhf_api.a src/http/libhf_http.a
@@ -22,16 +28,16 @@ HF_ETCD_LIBS = src/store/libhf_etcd.a $(HF_STORE_LIBS) $(ETCD_LIBS) \
 	$(OPENSSL_LIBS) $(JANSSON_LIBS)
 HF_CORE_LIBS = src/core/libhf_core.a $(HF_API_LIBS) $(HF_STORE_LIBS) $(JANSSON_LIBS)
 HF_SERVICE_LIBS = src/service/libhf_service.a $(HF_CORE_LIBS)
-# The fences that need no third-party library. Keys and tokens are in core.
+# For the fences that need no third-party library. They need core for keys and tokens.
 HF_FENCE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
 	src/core/libhf_core.a $(HF_API_LIBS) $(HF_BASE_LIBS)
-# A tool that uses the embedded store, and the third-party libraries for it.
+# For a tool that uses the embedded store. It also needs HF_EXTERN_LIBS.
 HF_LOCAL_LIBS = src/client/libhf_client.a src/client/libhf_https_other.a \
 	$(HF_BELOW_CLIENT_LIBS)
 HF_BELOW_CLIENT_LIBS = src/http/libhf_http.a \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \
 	src/store/libhf_sqlite.a $(HF_STORE_LIBS)
-# The same with libcurl.
+# For a tool that also reaches arbiters over HTTPS, with libcurl.
 HF_HTTPS_LIBS = src/client/libhf_client.a src/client/libhf_https.a \
 	src/client/libhf_client.a $(HF_BELOW_CLIENT_LIBS) $(CURL_LIBS)
 if HAVE_CURL
@@ -44,7 +50,7 @@ HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
 EXTRA_DIST += tests/run tests/BUDGET \
 	tests/arch tests/fence tests/peers tests/quality
 
-# Rules for the sources that no compiler checks.
+# The suite "arch" checks rules for the sources that no compiler checks.
 SUITES += arch
 suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
 	tests/arch/programs tests/arch/selftest \
