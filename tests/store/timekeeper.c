@@ -122,6 +122,35 @@ static int tear_down(void **state)
     return 0;
 }
 
+static void a_transaction_that_is_too_long_for_etcd_fails(void **state)
+{
+    enum { BRANCHES = 16 };
+    static char value[HF_STORE_VALUE_BYTES_MAX];
+    static char keys[BRANCHES][HF_STORE_ACTIONS_MAX][2];
+    static struct hf_action puts[BRANCHES][HF_STORE_ACTIONS_MAX];
+    struct hf_branch branches[BRANCHES];
+    struct hf_store_request request = {.branches = branches,
+                                       .branch_count = BRANCHES};
+
+    (void)state;
+    for (int i = 0; i < BRANCHES; i++) {
+        for (int j = 0; j < HF_STORE_ACTIONS_MAX; j++) {
+            keys[i][j][0] = (char)('a' + i);
+            keys[i][j][1] = (char)('a' + j);
+            puts[i][j] = (struct hf_action){.kind = HF_DO_PUT,
+                                            .key = {keys[i][j], 2},
+                                            .value = {value, sizeof(value)}};
+        }
+        branches[i] = (struct hf_branch){.then = puts[i],
+                                         .then_count = HF_STORE_ACTIONS_MAX};
+    }
+    hf_store_submit(a, &request, now);
+    run(a, &request);
+    assert_int_equal(request.outcome, HF_OUTCOME_FAILED);
+    hf_store_request_clear(&request);
+    assert_true(renews(a));
+}
+
 static void a_renewal_restarts_the_timer(void **state)
 {
     (void)state;
@@ -356,6 +385,7 @@ static void an_advance_waits_for_a_grant_without_an_answer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_transaction_that_is_too_long_for_etcd_fails),
         TEST(a_renewal_restarts_the_timer),
         TEST(who_has_only_read_the_record_ends_nothing),
         TEST(an_old_timer_ends_nothing),
