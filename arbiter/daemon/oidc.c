@@ -177,8 +177,13 @@ enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
             continue;
         err = arbiter_jwt_check_pod(cluster->options, usable_keys(cluster, sys),
                                     token, sys->wall(sys), identity, error);
-        if (err == HF_ERR_SUSPENDED)
-            cluster->fetch_at = cluster->not_before;
+        if (err != HF_ERR_SUSPENDED)
+            return err;
+        cluster->fetch_at = cluster->not_before;
+        /* Anybody can name an unknown key. While the issuer answers, that must
+         * not keep a session alive whose real token has expired. */
+        if (usable_keys(cluster, sys) && !cluster->has_failed)
+            identity[0] = '\0';
         return err;
     }
     return hf_error_set(error, HF_ERR_DENIED,

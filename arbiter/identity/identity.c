@@ -85,8 +85,10 @@ enum hf_err identity_read_pod_token(const struct arbiter_context *context,
     err = platform->ops->verify_pod(platform, header, pod->identity, error);
     if (!err)
         pod->state = HF_POD_VERIFIED;
+    else if (err == HF_ERR_SUSPENDED && pod->identity[0])
+        pod->state = HF_POD_UNCHECKED;
     else
-        pod->state = err == HF_ERR_SUSPENDED ? HF_POD_UNCHECKED : HF_POD_NONE;
+        pod->state = HF_POD_NONE;
     return err;
 }
 

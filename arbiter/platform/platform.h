@@ -111,7 +111,8 @@ struct arbiter_platform_ops {
                                 struct hf_buf *names, struct hf_error *error);
     /* The same for the token of a pod; only called if the settings name a
      * cluster of Kubernetes. Errors: DENIED; SUSPENDED if the key is not known,
-     * and `identity` is then what the token claims. */
+     * and `identity` is then what the token claims if the cluster's keys cannot
+     * be fetched, and otherwise empty. */
     enum hf_err (*verify_pod)(struct arbiter_platform *platform,
                               const char *header,
                               char identity[HF_IDENTITY_SIZE],

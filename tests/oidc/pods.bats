@@ -111,6 +111,15 @@ END
     answers 201 POST /v1/locks/t/job
 }
 
+@test "a token with an unknown key renews no session while the issuer answers" {
+    start
+    secret="{\"secret\":\"$(printf %032d 9)\"}"
+    gets 201 '' "$(<token)" locks/t/k -d "$secret"
+    renewal=("sessions/$(member session <<<"$output")" -X PUT -d "$secret")
+    gets 200 '' "$(<token)" "${renewal[@]}"
+    gets 503 'does not have the key' "$(sign two)" "${renewal[@]}"
+}
+
 @test "settings that would admit too much are refused" {
     checks() {
         printf '%s\n' "$@" >arbiter.yaml
