@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "arbiter/net/conn.h"
@@ -236,6 +237,10 @@ static bool ask(struct hf_conn *conn, const struct hf_http_message *request,
         }
         conn->is_known = true;
     }
+    /* Or a stolen certificate would count for as long as its connection is
+     * kept. This request is served, since a proxy could not repeat it. */
+    if (conn->peer.expires && conn->peer.expires <= time(NULL))
+        conn->is_last = true;
     conn->server->count.requests++;
     conn->server->newcomers[conn->peer.source] -= !conn->has_asked;
     conn->has_asked = conn->is_with_caller = true;

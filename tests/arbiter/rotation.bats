@@ -135,6 +135,18 @@ authority() {
     exits 78 'needs the setting ca' on web1 lockctl ls
 }
 
+@test "a connection ends when the certificate of its client has expired" {
+    lifetime=600 port=$(free_port)
+    rotate one
+    serve
+    lifetime=4 svid thief web1 one
+    run curl -sk --cert thief/svid.pem --key thief/key.pem --rate 5/s --fail --fail-early \
+        -o /dev/null -w '%{http_code} ' "https://127.0.0.1:$port/v1/locks#[1-75]"
+    echo "$output"
+    # 403 if the new connection resumes the TLS session, and otherwise no answer.
+    [[ $output =~ ^(200 )+(403|000)\ $ ]]
+}
+
 @test "files that do not fit together leave the arbiter its old certificate, and are logged" {
     lifetime=600 port=$(free_port)
     rotate one
