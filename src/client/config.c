@@ -187,6 +187,11 @@ enum hf_err hf_config_read_credentials(const char *path,
     enum hf_err err;
     int errnum;
 
+    /* libcurl would report this as an outage, which opens some classes. */
+    if (config->key && !hf_begins_with(config->key, "-----BEGIN") &&
+        faccessat(AT_FDCWD, config->key, R_OK, AT_EACCESS) != 0 &&
+        errno == EACCES)
+        return refuse_credentials(config->key, error);
     if (!config->credentials)
         return HF_ERR_OK;
     hf_config_credentials_path(path, config->credentials, file);

@@ -55,7 +55,8 @@ enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
 /*
  * If `credentials` is set, fill in `ca`, `certificate` and `key` from that
  * file. A relative path begins at the folder of `path`, the configuration file.
- * Errors: CONFIG, NOMEM; the caller still clears *config.
+ * Errors: CONFIG, also for a `key` file that the user may not read; NOMEM. The
+ * caller still clears *config.
  */
 enum hf_err hf_config_read_credentials(const char *path,
                                        struct hf_config *config,

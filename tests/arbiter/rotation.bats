@@ -147,6 +147,20 @@ authority() {
     [[ $output =~ ^(200 )+(403|000)\ $ ]]
 }
 
+@test "a key that the user may not read is a wrong setting, and no outage" {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    lifetime=600 port=$(free_port)
+    echo 'quorum_loss: open' >classes/open.yaml
+    rotate one
+    serve
+    settings web1 "$port" arbiter
+    job=(lockrun --class=open --key=t/k -- echo ran)
+    exits 0 ran on web1 "${job[@]}"
+    chmod 0 web1/key.pem
+    exits 78 "you may not read $D/web1/key.pem" on web1 \
+        setpriv --bounding-set=-dac_override,-dac_read_search "${job[@]}"
+}
+
 @test "files that do not fit together leave the arbiter its old certificate, and are logged" {
     lifetime=600 port=$(free_port)
     rotate one
