@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "arbiter/net/conn.h"
@@ -249,6 +250,10 @@ static bool deliver_request(struct hf_conn *conn,
         }
         conn->is_known = true;
     }
+    /* Or a stolen certificate would count for as long as its connection is
+     * kept. This request is served, since a proxy could not repeat it. */
+    if (conn->peer.expires && conn->peer.expires <= time(NULL))
+        conn->is_last = true;
     conn->server->count.requests++;
     if (!conn->has_asked)
         conn->server->newcomers[conn->peer.source]--;

@@ -132,7 +132,8 @@ struct arbiter_platform_ops {
      * Verify the token of a Kubernetes pod in the value of an Authorization
      * header, and set `identity`. This is called only if the settings name a
      * Kubernetes cluster. Errors: DENIED (the token is invalid); SUSPENDED (the
-     * signing key is not known, and `identity` is only what the token claims).
+     * signing key is not known). After SUSPENDED, `identity` is what the token
+     * claims if the cluster's keys cannot be fetched, and is empty otherwise.
      */
     enum hf_err (*verify_pod)(struct arbiter_platform *platform,
                               const char *header,

@@ -63,8 +63,8 @@ enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
 /*
  * If `credentials` is set, fill in `ca`, `certificate` and `key` from that
  * file. `path` is the configuration file, and a relative `credentials` is
- * resolved against its folder. Errors: CONFIG, NOMEM. The caller must clear
- * *config even after an error.
+ * resolved against its folder. Errors: CONFIG, also for a `key` file that the
+ * user may not read; NOMEM. The caller must clear *config even after an error.
  */
 enum hf_err hf_config_read_credentials(const char *path,
                                        struct hf_config *config,

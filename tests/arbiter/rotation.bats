@@ -138,6 +138,32 @@ authority() {
     exits 78 'needs the setting ca' on web1 lockctl ls
 }
 
+@test "a connection ends when the certificate of its client has expired" {
+    lifetime=600 port=$(free_port)
+    rotate one
+    serve
+    lifetime=4 svid thief web1 one
+    run curl -sk --cert thief/svid.pem --key thief/key.pem --rate 5/s --fail --fail-early \
+        -o /dev/null -w '%{http_code} ' "https://127.0.0.1:$port/v1/locks#[1-75]"
+    echo "$output"
+    # 403 if the new connection resumes the TLS session, and otherwise no answer.
+    [[ $output =~ ^(200 )+(403|000)\ $ ]]
+}
+
+@test "a key that the user may not read is a wrong setting, and no outage" {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    lifetime=600 port=$(free_port)
+    echo 'quorum_loss: open' >classes/open.yaml
+    rotate one
+    serve
+    settings web1 "$port" arbiter
+    job=(lockrun --class=open --key=t/k -- echo ran)
+    exits 0 ran on web1 "${job[@]}"
+    chmod 0 web1/key.pem
+    exits 78 "you may not read $D/web1/key.pem" on web1 \
+        setpriv --bounding-set=-dac_override,-dac_read_search "${job[@]}"
+}
+
 @test "if key and certificate do not match, the arbiter logs that and keeps its old certificate" {
     lifetime=600 port=$(free_port)
     rotate one
