@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated operator who advances the epoch; see control.h. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "service/service.h"
 #include "tests/sim/control.h"
-#include "tests/sim/door.h"
+#include "tests/sim/tap.h"
 
-#define LOOKS_EVERY hf_span_ms(5000)
+#define CHECK_EVERY hf_span_ms(5000)
 
 enum admin_state { IDLE, SHOWING, ADVANCING };
 
@@ -15,13 +16,17 @@ struct sim_admin {
     struct hf_service *service;
     struct hf_request request;
     enum admin_state state;
-    struct hf_time looks_at; /* when it checks again whether it is needed */
-    struct hf_time tries_at; /* after a failure: do not try again before this */
+    /* When the admin next checks whether an advance is needed. */
+    struct hf_time checks_at;
+    /* After a failure, the admin does not try again before this time. */
+    struct hf_time tries_at;
     struct hf_time planned[2];
     int planned_count;
     bool wanted;
-    bool hasty;     /* the current advance does not wait for deadlines */
-    bool was_hasty; /* such an advance may still be executed late */
+    /* The current advance does not wait for the deadlines of the holders. */
+    bool skips_deadlines;
+    /* An advance of that kind was sent, and may still be executed late. */
+    bool may_skip_deadlines;
 };
 
 static struct hf_time clock_now(const struct sim_run *run)
@@ -37,13 +42,13 @@ void sim_admin_init(struct sim_run *run)
     hf_assert(admin && store);
     hf_sim_set_clock(store, run->plan.clocks[SIM_CLIENTS_MAX]);
     admin->service =
-        hf_service_new(sim_door_new(run, store, "admin", SIM_DOOR_OPEN),
+        hf_service_new(sim_tap_new(run, store, "admin", SIM_TAP_UNLIMITED),
                        &run->classes, &run->core);
     hf_assert(admin->service);
-    admin->looks_at = hf_time_add(run->now, LOOKS_EVERY);
+    admin->checks_at = hf_time_add(run->now, CHECK_EVERY);
     admin->planned_count = run->plan.advances;
     for (int i = 0; i < admin->planned_count; i++) {
-        struct hf_span whole = {run->plan.calm_at.ns};
+        struct hf_span whole = {run->plan.faults_end_at.ns};
 
         admin->planned[i] = hf_time_add(run->now, sim_random_span(run, whole));
     }
@@ -60,13 +65,15 @@ void sim_admin_clear(struct sim_run *run)
     run->admin = NULL;
 }
 
-bool sim_admin_is_hasty(const struct sim_run *run)
+bool sim_admin_may_skip_deadlines(const struct sim_run *run)
 {
-    return run->admin && run->admin->was_hasty;
+    return run->admin && run->admin->may_skip_deadlines;
 }
 
-/* Only a local store repairs its own seal, and not one that belongs to an
- * advance. */
+/*
+ * Does the store need the admin? A sealed server store always does. A local
+ * store lifts its seal by itself, unless an unfinished advance has set it.
+ */
 static bool is_needed(const struct sim_run *run)
 {
     if (run->plan.kind == SIM_SERVER)
@@ -82,7 +89,7 @@ bool sim_admin_is_done(const struct sim_run *run)
 struct hf_time sim_admin_wake_at(const struct sim_run *run)
 {
     const struct sim_admin *admin = run->admin;
-    struct hf_time at = admin->looks_at;
+    struct hf_time at = admin->checks_at;
 
     if (admin->wanted && admin->state == IDLE)
         at = hf_time_min(at, admin->tries_at);
@@ -102,7 +109,7 @@ static void ask(struct sim_run *run, enum hf_request_kind kind)
     admin->request = (struct hf_request){.kind = kind};
     if (kind == HF_REQUEST_EPOCH_ADVANCE) {
         admin->request.in.advance.revision = seen;
-        admin->request.in.advance.now = admin->hasty;
+        admin->request.in.advance.now = admin->skips_deadlines;
         snprintf(admin->request.in.advance.by,
                  sizeof(admin->request.in.advance.by), "admin");
     }
@@ -114,7 +121,7 @@ static void try_again(struct sim_run *run, const char *what)
 {
     struct sim_admin *admin = run->admin;
 
-    sim_say(run, "admin %s: %s", what, admin->request.error.text);
+    sim_print(run, "admin %s: %s", what, admin->request.error.text);
     admin->state = IDLE;
     admin->tries_at = hf_time_add(hf_time_add(run->now, hf_span_ms(1000)),
                                   sim_random_span(run, hf_span_ms(9000)));
@@ -129,16 +136,16 @@ static void was_shown(struct sim_run *run)
         return;
     }
     if (!admin->request.out.epoch.exists) {
-        sim_say(run, "admin sees no epoch to advance");
+        sim_print(run, "admin sees no epoch to advance");
         admin->state = IDLE;
         admin->wanted = false;
         return;
     }
-    admin->hasty = sim_random_chance(run, 16384);
-    admin->was_hasty |= admin->hasty;
-    sim_say(run, "admin advances epoch %" PRIu32 "%s",
-            admin->request.out.epoch.epoch,
-            admin->hasty ? " without waiting for deadlines" : "");
+    admin->skips_deadlines = sim_random_chance(run, 16384);
+    admin->may_skip_deadlines |= admin->skips_deadlines;
+    sim_print(run, "admin advances epoch %" PRIu32 "%s",
+              admin->request.out.epoch.epoch,
+              admin->skips_deadlines ? " without waiting for deadlines" : "");
     admin->state = ADVANCING;
     ask(run, HF_REQUEST_EPOCH_ADVANCE);
 }
@@ -152,14 +159,14 @@ static void was_advanced(struct sim_run *run)
         return;
     }
     run->counts.advances++;
-    sim_say(run, "admin has advanced the epoch to %" PRIu32,
-            admin->request.out.epoch.epoch);
+    sim_print(run, "admin has advanced the epoch to %" PRIu32,
+              admin->request.out.epoch.epoch);
     admin->state = IDLE;
     admin->wanted = false;
-    admin->was_hasty = false;
+    admin->may_skip_deadlines = false;
 }
 
-static void look(struct sim_run *run)
+static void start_advance_if_due(struct sim_run *run)
 {
     struct sim_admin *admin = run->admin;
     for (int i = 0; i < admin->planned_count; i++) {
@@ -168,8 +175,8 @@ static void look(struct sim_run *run)
         admin->planned[i] = HF_TIME_NEVER;
         admin->wanted = true;
     }
-    if (hf_time_reached(admin->looks_at, run->now)) {
-        admin->looks_at = hf_time_add(run->now, LOOKS_EVERY);
+    if (hf_time_reached(admin->checks_at, run->now)) {
+        admin->checks_at = hf_time_add(run->now, CHECK_EVERY);
         admin->wanted |= is_needed(run);
     }
     if (!admin->wanted || admin->state != IDLE ||
@@ -195,6 +202,6 @@ void sim_admin_turn(struct sim_run *run)
         sim_oracle_drain(run);
     }
     sim_oracle_drain(run);
-    look(run);
+    start_advance_if_due(run);
     sim_oracle_drain(run);
 }

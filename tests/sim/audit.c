@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the events that WATCH reports; see audit.h. */
 #include "tests/sim/audit.h"
 
 #include <inttypes.h>
@@ -6,27 +7,31 @@
 #include <string.h>
 
 #include "service/service.h"
-#include "tests/sim/door.h"
+#include "tests/sim/tap.h"
 
-/* One change, as the oracle saw it. */
-struct truth {
+/* An event that WATCH must report, according to the oracle. */
+struct expected {
     uint64_t revision;
     enum hf_event_kind kind;
     int key;
     uint8_t grant[HF_GRANT_ID_SIZE];
-    bool told;
+    bool is_reported;
 };
 
 struct sim_audit {
     struct hf_service *service;
     struct hf_request request;
     bool out;
-    struct hf_time tries_at; /* used when no request is outstanding */
+    /* When to send the next request, if none is outstanding. */
+    struct hf_time tries_at;
     uint64_t after;
-    struct truth *truths;
+    struct expected *expected_events;
     size_t count;
     size_t room;
-    size_t next; /* the first that was not reported yet */
+    /*
+     * The index of the first expected event that the watch has not passed yet.
+     */
+    size_t next;
 };
 
 static const char *const kind_names[] = {[HF_EVENT_QUEUED] = "queued",
@@ -53,7 +58,7 @@ void sim_audit_init(struct sim_run *run)
     hf_assert(audit && store);
     hf_sim_set_clock(store, run->plan.clocks[SIM_CLIENTS_MAX]);
     audit->service =
-        hf_service_new(sim_door_new(run, store, "audit", SIM_DOOR_OPEN),
+        hf_service_new(sim_tap_new(run, store, "audit", SIM_TAP_UNLIMITED),
                        &run->classes, &run->core);
     hf_assert(audit->service);
     audit->after = hf_sim_world_revision(run->world);
@@ -66,7 +71,7 @@ void sim_audit_clear(struct sim_run *run)
         return;
     hf_service_close(run->audit->service);
     hf_request_clear(&run->audit->request);
-    free(run->audit->truths);
+    free(run->audit->expected_events);
     free(run->audit);
     run->audit = NULL;
 }
@@ -76,17 +81,18 @@ void sim_audit_expect(struct sim_run *run, uint64_t revision,
                       const uint8_t grant[HF_GRANT_ID_SIZE])
 {
     struct sim_audit *audit = run->audit;
-    struct truth *truth;
+    struct expected *expected;
 
     if (audit->count == audit->room) {
         audit->room = audit->room ? 2 * audit->room : 64;
-        audit->truths =
-            realloc(audit->truths, audit->room * sizeof(struct truth));
-        hf_assert(audit->truths);
+        audit->expected_events = realloc(audit->expected_events,
+                                         audit->room * sizeof(struct expected));
+        hf_assert(audit->expected_events);
     }
-    truth = &audit->truths[audit->count++];
-    *truth = (struct truth){.revision = revision, .kind = kind, .key = key};
-    memcpy(truth->grant, grant, sizeof(truth->grant));
+    expected = &audit->expected_events[audit->count++];
+    *expected =
+        (struct expected){.revision = revision, .kind = kind, .key = key};
+    memcpy(expected->grant, grant, sizeof(expected->grant));
 }
 
 struct hf_time sim_audit_wake_at(const struct sim_run *run)
@@ -99,8 +105,11 @@ struct hf_time sim_audit_wake_at(const struct sim_run *run)
                              hf_service_wake_at(audit->service));
 }
 
-/* If the store itself loses changes, nobody can report all of them, nor explain
- * those that are left. */
+/*
+ * Must WATCH report every event? Not if the store itself drops changes from its
+ * watches: the service then cannot see them all, nor determine the causes of
+ * the others.
+ */
 static bool must_be_whole(const struct sim_run *run)
 {
     return run->plan.store.faults.watch_lost == 0;
@@ -111,48 +120,51 @@ bool sim_audit_is_done(const struct sim_run *run)
     return run->audit->next == run->audit->count || !must_be_whole(run);
 }
 
-static bool is_it(const struct truth *truth, const struct hf_event *event)
+static bool matches(const struct expected *expected,
+                    const struct hf_event *event)
 {
-    return !truth->told && truth->kind == event->kind &&
-           truth->revision == event->revision &&
-           strcmp(sim_key_name(truth->key), event->info.key) == 0 &&
-           memcmp(truth->grant, event->info.who.grant, sizeof(truth->grant)) ==
-               0;
+    return !expected->is_reported && expected->kind == event->kind &&
+           expected->revision == event->revision &&
+           strcmp(sim_key_name(expected->key), event->info.key) == 0 &&
+           memcmp(expected->grant, event->info.who.grant,
+                  sizeof(expected->grant)) == 0;
 }
 
-static void was_told(struct sim_run *run, const struct hf_event *event)
+static void match_event(struct sim_run *run, const struct hf_event *event)
 {
     struct sim_audit *audit = run->audit;
     size_t i = audit->next;
 
-    while (i < audit->count && !is_it(&audit->truths[i], event))
+    while (i < audit->count && !matches(&audit->expected_events[i], event))
         i++;
     if (i == audit->count) {
-        sim_broken(run,
-                   "audit: \"%s\" of %s is reported at @%" PRIu64
-                   ", but did not happen like that, or was reported before",
-                   kind_names[event->kind], event->info.key, event->revision);
+        sim_violation(run,
+                      "audit: \"%s\" of %s is reported at @%" PRIu64
+                      ", but did not happen like that, or was reported before",
+                      kind_names[event->kind], event->info.key,
+                      event->revision);
         return;
     }
-    audit->truths[i].told = true;
+    audit->expected_events[i].is_reported = true;
 }
 
-/* All changes up to `revision` must have been reported by now. */
-static void pass_to(struct sim_run *run, uint64_t revision)
+/* Check that all events up to `revision` have been reported. */
+static void check_reported_up_to(struct sim_run *run, uint64_t revision)
 {
     struct sim_audit *audit = run->audit;
 
     for (; audit->next < audit->count; audit->next++) {
-        const struct truth *truth = &audit->truths[audit->next];
+        const struct expected *expected = &audit->expected_events[audit->next];
 
-        if (truth->revision > revision)
+        if (expected->revision > revision)
             return;
-        if (!truth->told && must_be_whole(run))
-            sim_broken(run,
-                       "audit: \"%s\" of %s at @%" PRIu64
-                       " was never reported, but all up to @%" PRIu64 " were",
-                       kind_names[truth->kind], sim_key_name(truth->key),
-                       truth->revision, revision);
+        if (!expected->is_reported && must_be_whole(run))
+            sim_violation(
+                run,
+                "audit: \"%s\" of %s at @%" PRIu64
+                " was never reported, but all up to @%" PRIu64 " were",
+                kind_names[expected->kind], sim_key_name(expected->key),
+                expected->revision, revision);
     }
 }
 
@@ -185,14 +197,15 @@ static void was_answered(struct sim_run *run)
         const struct hf_event *event = &request->out.watch.events[i];
 
         if (event->revision < last || event->revision <= audit->after)
-            sim_broken(run, "audit: @%" PRIu64 " is reported after @%" PRIu64,
-                       event->revision, last);
+            sim_violation(run,
+                          "audit: @%" PRIu64 " is reported after @%" PRIu64,
+                          event->revision, last);
         last = event->revision;
         if (must_be_whole(run))
-            was_told(run, event);
+            match_event(run, event);
         run->counts.audits++;
     }
-    pass_to(run, request->out.watch.revision);
+    check_reported_up_to(run, request->out.watch.revision);
     audit->after = request->out.watch.revision;
 }
 

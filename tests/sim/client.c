@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated clients and their processes; see client.h. */
 #include "tests/sim/client.h"
 
 #include <inttypes.h>
@@ -7,10 +8,12 @@
 
 #include "api/token.h"
 #include "tests/sim/control.h"
-#include "tests/sim/door.h"
 #include "tests/sim/job.h"
+#include "tests/sim/tap.h"
 
-/* More turns than this without any passing of time mean an endless loop. */
+/*
+ * A client that takes more turns than this at one moment is in an endless loop.
+ */
 enum { SPINS_MAX = 2000 };
 
 static struct hf_sim_clock clock_of(const struct sim_run *run, int client)
@@ -106,7 +109,10 @@ static void fill_options(struct sim_run *run, const struct sim_process *process,
 {
     *options =
         (struct hf_session_options){.ttl_ms = run->plan.ttl_ms, .grace = {-1}};
-    /* A client refuses a TTL that is too short for the delays of its store. */
+    /*
+     * The final probe must succeed, but a client refuses a TTL that is too
+     * short for the delays of its store.
+     */
     if (run->is_probing && options->ttl_ms < 15000)
         options->ttl_ms = 15000;
     memcpy(options->class_name, run->class.name, sizeof(run->class.name));
@@ -116,7 +122,8 @@ static void fill_options(struct sim_run *run, const struct sim_process *process,
     options->holder.pid = process->serial;
     for (size_t i = 0; i < sizeof(options->random); i++)
         options->random[i] = (uint8_t)hf_sim_random_next(&run->random);
-    if (!sim_is_calm(run) && sim_random_chance(run, run->plan.keep_chance))
+    if (!sim_faults_have_ended(run) &&
+        sim_random_chance(run, run->plan.keep_chance))
         options->hold_min = sim_random_span(run, run->plan.keep_max);
     if (options->hold_min.ns && options->hold_min.ns < 1000000000)
         options->hold_min.ns = 1000000000;
@@ -136,11 +143,11 @@ static void plan_process(struct sim_run *run, struct sim_process *process)
     process->abandons = HF_TIME_NEVER;
     process->crashes = HF_TIME_NEVER;
     process->deadline = HF_TIME_NEVER;
-    process->asks_at_most = SIM_DOOR_OPEN;
-    if (sim_is_calm(run))
+    process->request_limit = SIM_TAP_UNLIMITED;
+    if (sim_faults_have_ended(run))
         return;
-    if (sim_random_chance(run, run->plan.door_chance))
-        process->asks_at_most =
+    if (sim_random_chance(run, run->plan.cut_off_chance))
+        process->request_limit =
             1 + (uint32_t)hf_sim_random_below(&run->random, 15);
     if (sim_random_chance(run, run->plan.cancel_chance))
         process->abandons =
@@ -152,17 +159,17 @@ static void plan_process(struct sim_run *run, struct sim_process *process)
     process->has_cgroup = sim_random_chance(run, 32768);
 }
 
-/* Give the process a store handle, and a service on it. */
+/* Open a store handle for the process, and create a service on that handle. */
 static void open_store(struct sim_run *run, struct sim_process *process)
 {
     process->store = hf_sim_open(run->world);
     hf_assert(process->store);
     hf_sim_set_clock(process->store, clock_of(run, process->client));
     process->store_process = hf_sim_process(process->store);
-    process->door = sim_door_new(run, process->store, sim_process_name(process),
-                                 process->asks_at_most);
+    process->tap = sim_tap_new(run, process->store, sim_process_name(process),
+                               process->request_limit);
     process->transport.service =
-        hf_service_new(process->door, &run->classes, &run->core);
+        hf_service_new(process->tap, &run->classes, &run->core);
     hf_assert(process->transport.service);
 }
 
@@ -184,7 +191,7 @@ static void process_start(struct sim_run *run, struct sim_client *client)
     client->first = process;
     client->process = process;
     run->counts.processes++;
-    sim_say(run, "%s starts", sim_process_name(process));
+    sim_print(run, "%s starts", sim_process_name(process));
 }
 
 static void process_end(struct sim_run *run, struct sim_client *client)
@@ -197,7 +204,7 @@ static void process_end(struct sim_run *run, struct sim_client *client)
     transport_close(&process->transport.transport);
     client->process = NULL;
     client->starts = HF_TIME_NEVER;
-    if (client->rounds_left > 0 && !sim_is_calm(run)) {
+    if (client->rounds_left > 0 && !sim_faults_have_ended(run)) {
         client->rounds_left--;
         client->starts =
             hf_time_add(run->now, sim_random_span(run, run->plan.idle_max));
@@ -216,8 +223,8 @@ static void process_crash(struct sim_run *run, struct sim_client *client)
     bool alone = process->crashes_alone && process->job_runs;
 
     run->counts.crashes++;
-    sim_say(run, "%s dies%s", sim_process_name(process),
-            alone ? ", its job is still running" : "");
+    sim_print(run, "%s dies%s", sim_process_name(process),
+              alone ? ", its job is still running" : "");
     process->crashed = true;
     process->transport.dead = true;
     if (!alone)
@@ -243,9 +250,9 @@ static void want_key(struct sim_run *run, struct sim_process *process,
                        60000;
     else if (kind > 0)
         want.wait_ms = sim_random_span(run, run->plan.wait_max).ns / 1000000;
-    sim_say(run, "%s acquire %s %s wait %" PRId64 " ms",
-            sim_process_name(process), want.key, hf_mode_names[want.mode],
-            want.wait_ms);
+    sim_print(run, "%s acquire %s %s wait %" PRId64 " ms",
+              sim_process_name(process), want.key, hf_mode_names[want.mode],
+              want.wait_ms);
     process->acquired = true;
     hf_session_acquire(process->session, &want, now, sim_wall(run));
 }
@@ -255,12 +262,12 @@ static void release_orphan(struct sim_run *run, struct sim_process *process,
 {
     sim_job_stop(run, process);
     process->releasing = true;
-    sim_say(run, "%s release", sim_process_name(process));
+    sim_print(run, "%s release", sim_process_name(process));
     if (hf_session_job(process->session, HF_PHASE_GONE, NULL, now,
                        sim_wall(run)))
-        sim_say(run, "%s could not report that its job is gone",
-                sim_process_name(process));
-    /* Half of the jobs say how they ended. */
+        sim_print(run, "%s could not report that its job is gone",
+                  sim_process_name(process));
+    /* Half of the processes report the result of their job with the release. */
     if (hf_session_token(process->session) % 2)
         hf_session_set_result(process->session,
                               &(struct hf_result){.ending = HF_ENDING_EXIT});
@@ -290,10 +297,10 @@ static void was_granted(struct sim_run *run, struct sim_process *process,
     run->counts.grants++;
     if (request->out.acquire.waited)
         run->counts.grants_after_wait++;
-    sim_say(run, "%s granted %s token %" PRIu32 ":%" PRIu64 " until %.6f",
-            sim_process_name(process), sim_key_name(process->key),
-            hf_token_epoch(process->token), hf_token_revision(process->token),
-            (double)process->deadline.ns / 1e9);
+    sim_print(run, "%s granted %s token %" PRIu32 ":%" PRIu64 " until %.6f",
+              sim_process_name(process), sim_key_name(process->key),
+              hf_token_epoch(process->token), hf_token_revision(process->token),
+              (double)process->deadline.ns / 1e9);
     sim_oracle_granted(run, process);
     sim_control_granted(run);
     process->job_ends =
@@ -301,8 +308,8 @@ static void was_granted(struct sim_run *run, struct sim_process *process,
     if (hf_session_job(process->session, HF_PHASE_STARTED,
                        process->has_cgroup ? "/cgroup" : NULL, now,
                        sim_wall(run))) {
-        sim_say(run, "%s starts no job: the store did not record it",
-                sim_process_name(process));
+        sim_print(run, "%s starts no job: the store did not record it",
+                  sim_process_name(process));
         return;
     }
     sim_job_start(run, process);
@@ -317,8 +324,8 @@ static void was_renewed(struct sim_run *run, struct sim_process *process)
         return;
     note_deadline(run, process);
     run->counts.renewals++;
-    sim_say(run, "%s renewed until %.6f", sim_process_name(process),
-            (double)process->deadline.ns / 1e9);
+    sim_print(run, "%s renewed until %.6f", sim_process_name(process),
+              (double)process->deadline.ns / 1e9);
     sim_oracle_renewed(run, process);
 }
 
@@ -327,7 +334,7 @@ static void must_end(struct sim_run *run, struct sim_process *process)
     const struct hf_deadline *deadline = hf_session_deadline(process->session);
     struct hf_span soon = {deadline->grace.ns + deadline->grace.ns / 4};
 
-    sim_say(run, "%s sends SIGTERM to its job", sim_process_name(process));
+    sim_print(run, "%s sends SIGTERM to its job", sim_process_name(process));
     process->job_ends = hf_time_min(
         process->job_ends, hf_time_add(run->now, sim_random_span(run, soon)));
 }
@@ -336,8 +343,8 @@ static void must_die(struct sim_run *run, struct sim_process *process,
                      struct hf_time now)
 {
     run->counts.kills++;
-    sim_say(run, "%s kills its job: %s", sim_process_name(process),
-            hf_session_error(process->session)->text);
+    sim_print(run, "%s kills its job: %s", sim_process_name(process),
+              hf_session_error(process->session)->text);
     release_orphan(run, process, now);
 }
 
@@ -349,28 +356,28 @@ static void is_over(struct sim_run *run, struct sim_client *client,
     switch (news) {
     case HF_NEWS_BUSY:
         run->counts.busy++;
-        sim_say(run, "%s busy", sim_process_name(process));
+        sim_print(run, "%s busy", sim_process_name(process));
         break;
     case HF_NEWS_FAILED:
         run->counts.failed++;
-        sim_say(run, "%s failed: %s", sim_process_name(process),
-                hf_session_error(process->session)->text);
+        sim_print(run, "%s failed: %s", sim_process_name(process),
+                  hf_session_error(process->session)->text);
         break;
     case HF_NEWS_RELEASED:
-        sim_say(run, "%s released%s", sim_process_name(process),
-                hf_session_error(process->session)->code ? ", perhaps" : "");
+        sim_print(run, "%s released%s", sim_process_name(process),
+                  hf_session_error(process->session)->code ? ", perhaps" : "");
         if (!hf_session_error(process->session)->code)
             sim_oracle_released(run, process);
         break;
     default:
-        sim_say(run, "%s has left", sim_process_name(process));
+        sim_print(run, "%s has left", sim_process_name(process));
         break;
     }
     process_over(run, client);
 }
 
-static void hear(struct sim_run *run, struct sim_client *client,
-                 enum hf_news news, struct hf_time now)
+static void handle_event(struct sim_run *run, struct sim_client *client,
+                         enum hf_news news, struct hf_time now)
 {
     struct sim_process *process = client->process;
 
@@ -386,16 +393,16 @@ static void hear(struct sim_run *run, struct sim_client *client,
     case HF_NEWS_PLACE_LOST:
         run->counts.places_lost++;
         process->rejoined = true;
-        sim_say(run, "%s lost its place in the queue",
-                sim_process_name(process));
+        sim_print(run, "%s lost its place in the queue",
+                  sim_process_name(process));
         break;
     case HF_NEWS_DOUBT:
         run->counts.doubts++;
-        sim_say(run, "%s in doubt: %s", sim_process_name(process),
-                hf_session_error(process->session)->text);
+        sim_print(run, "%s in doubt: %s", sim_process_name(process),
+                  hf_session_error(process->session)->text);
         break;
     case HF_NEWS_RENEWED:
-        sim_say(run, "%s is no longer in doubt", sim_process_name(process));
+        sim_print(run, "%s is no longer in doubt", sim_process_name(process));
         break;
     case HF_NEWS_TERM:
         must_end(run, process);
@@ -428,7 +435,7 @@ static void own_timers(struct sim_run *run, struct sim_client *client,
     struct sim_process *process = client->process;
 
     if (hf_time_reached(process->crashes, run->now) ||
-        sim_door_is_closed(process->door)) {
+        sim_tap_is_cut_off(process->tap)) {
         process_crash(run, client);
         return;
     }
@@ -436,7 +443,7 @@ static void own_timers(struct sim_run *run, struct sim_client *client,
         process->abandons = HF_TIME_NEVER;
         process->abandoned = true;
         run->counts.cancels++;
-        sim_say(run, "%s gives up", sim_process_name(process));
+        sim_print(run, "%s gives up", sim_process_name(process));
         hf_session_abandon(process->session, now, sim_wall(run));
     }
     if (process->granted && !process->releasing &&
@@ -453,18 +460,21 @@ static void watch_spin(struct sim_run *run, struct sim_client *client)
         client->spins = 0;
     }
     if (++client->spins > SPINS_MAX)
-        sim_broken(run,
-                   "liveness: c%d takes turns without end, and no time passes",
-                   client->index + 1);
+        sim_violation(
+            run, "liveness: c%d takes turns without end, and no time passes",
+            client->index + 1);
 }
 
-/* If lockrun is not stopped, its job must not run beyond the deadline. */
-static void judge_deadline(struct sim_run *run,
+/*
+ * Check that the job does not run past its deadline. This is called only in a
+ * turn of the process, and so not while the process is paused.
+ */
+static void check_deadline(struct sim_run *run,
                            const struct sim_process *process)
 {
     if (process->job_runs && process->session &&
         run->now.ns > process->deadline.ns)
-        sim_broken(
+        sim_violation(
             run, "deadline: the job of %s still works after its deadline %.6f",
             sim_process_name(process), (double)process->deadline.ns / 1e9);
 }
@@ -479,21 +489,24 @@ static void process_turn(struct sim_run *run, struct sim_client *client)
            (news = hf_session_next(process->session, now, sim_wall(run)))) {
         sim_oracle_drain(run);
         was_renewed(run, process);
-        hear(run, client, news, now);
+        handle_event(run, client, news, now);
         sim_oracle_drain(run);
     }
     sim_oracle_drain(run);
     if (client->process == process)
-        sim_say_trace(run, process->transport.service);
+        sim_print_trace(run, process->transport.service);
     if (client->process == process && !run->broken) {
         was_renewed(run, process);
         own_timers(run, client, now);
         sim_oracle_drain(run);
     }
-    judge_deadline(run, process);
+    check_deadline(run, process);
 }
 
-/* Pause waiters more often: what they see afterwards may be out of date. */
+/*
+ * Waiters are paused more often than holders, because a waiter that resumes may
+ * act on an answer that is out of date.
+ */
 static uint32_t pause_chance(const struct sim_run *run,
                              const struct sim_process *process)
 {
@@ -510,7 +523,7 @@ void sim_client_turn(struct sim_run *run, struct sim_client *client)
             return;
         }
         client->paused_until.ns = 0;
-        sim_say(run, "c%d continues", client->index + 1);
+        sim_print(run, "c%d continues", client->index + 1);
     }
     if (!client->process && hf_time_reached(client->starts, run->now)) {
         client->starts = HF_TIME_NEVER;
@@ -518,7 +531,7 @@ void sim_client_turn(struct sim_run *run, struct sim_client *client)
     }
     if (client->process)
         process_turn(run, client);
-    if (client->process && !sim_is_calm(run) &&
+    if (client->process && !sim_faults_have_ended(run) &&
         sim_random_chance(run, pause_chance(run, client->process)))
         sim_client_pause(run, client);
     sim_jobs_turn(run, client);
@@ -562,9 +575,9 @@ void sim_client_pause(struct sim_run *run, struct sim_client *client)
         hf_time_add(run->now, sim_random_span(run, run->plan.pause_max));
     client->job_paused = !sim_random_chance(run, 16384);
     run->counts.pauses++;
-    sim_say(run, "c%d is stopped%s until %.6f", client->index + 1,
-            client->job_paused ? "" : ", its job is not",
-            (double)client->paused_until.ns / 1e9);
+    sim_print(run, "c%d is stopped%s until %.6f", client->index + 1,
+              client->job_paused ? "" : ", its job is not",
+              (double)client->paused_until.ns / 1e9);
 }
 
 bool sim_client_is_done(const struct sim_client *client)

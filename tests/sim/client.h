@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A client of the simulated world. Again and again it starts a process that
- * wants a key. Like lockrun, the process uses the real session and deadline
- * code, and the real service with its own store handle.
- * Its job is simulated.
+ * A simulated client. It repeatedly starts a process that requests a key and
+ * runs a simulated job (job.h). Like lockrun on a local store, the process uses
+ * the product's session and deadline code, and runs the product's service on a
+ * store handle of its own.
  */
 #ifndef HF_TESTS_SIM_CLIENT_H
 #define HF_TESTS_SIM_CLIENT_H
@@ -14,87 +14,118 @@
 
 /* A transport to a service in the same process, like that of client/local.c. */
 struct sim_transport {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* Must be the first member. */
     struct hf_service *service;
-    bool dead; /* the process is dead and sends nothing */
+    bool dead; /* The process has died, so it must not cancel its requests. */
 };
 
-/* Kept until the end of the run, because the oracle needs to know who did what.
+/*
+ * One process of a client. It is kept until the end of the run, because the
+ * oracle looks up the owner of each record.
  */
 struct sim_process {
     struct sim_process *older;
-    uint32_t serial;        /* also its pid */
-    uint32_t store_process; /* its number in the store */
+    /* Numbers the processes of the run. Also serves as the pid. */
+    uint32_t serial;
+    /* The number of this process in the simulated store. */
+    uint32_t store_process;
     int client;
-    /* From the simulated world; the door closes it. */
+    /* The handle on the simulated store. The tap closes it. */
     struct hf_store *store;
-    struct hf_store *door; /* around it; the service closes it */
+    /* Wraps `store` (see tap.h). The service closes it. */
+    struct hf_store *tap;
     struct sim_transport transport;
-    struct hf_session *session; /* NULL once it has ended */
+    struct hf_session *session; /* NULL once the process has ended. */
     int key;
     enum hf_mode mode;
 
-    bool acquired; /* has requested the key */
-    bool granted;  /* knows that it has the key; the next two are valid */
+    bool acquired; /* The process has requested the key. */
+    /*
+     * The process was told that it has the key, so `token` and `grant` are
+     * valid.
+     */
+    bool granted;
     uint64_t token;
     uint8_t grant[HF_GRANT_ID_SIZE];
     char session_id[HF_SESSION_ID_SIZE];
-    bool releasing; /* has requested the release */
-    bool abandoned; /* has stopped waiting */
-    bool rejoined;  /* lost its session while waiting, and started again */
-    bool over;      /* has exited by itself */
+    bool releasing; /* The process has requested the release. */
+    bool abandoned; /* The process has given up waiting. */
+    /*
+     * The process lost its session while waiting, and joined the queue again.
+     */
+    bool rejoined;
+    bool over; /* The process has exited normally. */
     bool crashed;
-    bool excused; /* an older state was restored, so its lease may end */
+    /*
+     * A restore or an advance with --now may legitimately have ended its lease.
+     */
+    bool may_lose_lease;
 
     bool job_runs;
     bool has_cgroup;
     bool is_probe;
-    struct hf_time sent_at;  /* last renewal, on its own clock */
-    struct hf_time deadline; /* when it must have stopped, in world time */
-    /* In world time; NEVER if not planned. */
+    /* When the last successful renewal was sent, by the client's own clock. */
+    struct hf_time sent_at;
+    /* When the job must have stopped, in world time. */
+    struct hf_time deadline;
+    /* The planned events of this process, in world time, or NEVER. */
     struct hf_time job_ends;
     struct hf_time next_write;
     struct hf_time abandons;
     struct hf_time crashes;
-    bool crashes_alone;    /* its job continues */
-    uint32_t asks_at_most; /* store requests before it dies; see door.h */
+    /* When the process crashes, its job continues to run. */
+    bool crashes_alone;
+    /* The process dies after this many store requests; see tap.h. */
+    uint32_t request_limit;
 };
 
 struct sim_client {
     int index;
-    struct sim_process *process; /* the current one, or NULL */
-    struct sim_process *first;   /* list of all its processes, newest first */
-    struct hf_time starts;       /* when the next one starts; NEVER: no more */
+    struct sim_process *process; /* The running process, or NULL. */
+    /* The list of all processes of this client, newest first. */
+    struct sim_process *first;
+    /* When the next process starts, or NEVER if none is planned. */
+    struct hf_time starts;
     int rounds_left;
-    struct hf_time paused_until; /* 0: not paused */
-    bool job_paused;             /* its job is paused as well */
-    struct hf_time spun_at;      /* counts turns at the same moment */
+    struct hf_time paused_until; /* 0 while the client is not paused. */
+    bool job_paused;             /* The pause stops the job too. */
+    /* `spins` counts the turns at this time, to detect an endless loop. */
+    struct hf_time spun_at;
     int spins;
 };
 
+/* Create the clients of the plan in run->clients, and free them. */
 void sim_clients_init(struct sim_run *run);
 void sim_clients_clear(struct sim_run *run);
-/* When it needs its next turn, in world time. */
+/* Return the world time at which the client needs its next turn. */
 struct hf_time sim_client_wake_at(const struct sim_run *run,
                                   const struct sim_client *client);
+/* Let the client and its jobs do everything that is due at run->now. */
 void sim_client_turn(struct sim_run *run, struct sim_client *client);
+/* Stop the client for a random time, as SIGSTOP would. */
 void sim_client_pause(struct sim_run *run, struct sim_client *client);
-/* Start a process that wants exclusive access to this key and waits for it
- * without a limit. */
+/*
+ * Start a process that requests `key` exclusively, and waits long enough for
+ * every lease that was left behind to expire.
+ */
 void sim_client_probe(struct sim_run *run, struct sim_client *client, int key);
-/* Returns whether it has nothing more to do. */
+/* Return whether the client has no process, and will start no more. */
 bool sim_client_is_done(const struct sim_client *client);
+/* Return the process with this serial number, or NULL. */
 struct sim_process *sim_process_find(const struct sim_run *run,
                                      uint32_t serial);
-/* Returns whether the process, or its job, is currently stopped. */
+/* Return whether this is the running process of a client that is paused. */
 bool sim_process_is_paused(const struct sim_run *run,
                            const struct sim_process *process);
-/* Client and serial number, such as "c2.7". The result is valid until eight
- * more calls. */
+/*
+ * Return the process's name, such as "c2.7" for client 2 and serial number 7.
+ * The string is overwritten after eight more calls.
+ */
 const char *sim_process_name(const struct sim_process *process);
 
-/* Writes of jobs that are on their way to a register. */
+/* Return when the next write of a job reaches its register, or NEVER. */
 struct hf_time sim_writes_wake_at(const struct sim_run *run);
+/* Apply the writes that are due to their registers, subject to the fence. */
 void sim_writes_arrive(struct sim_run *run);
 
 #endif

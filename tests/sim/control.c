@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Pauses clients, fills the store, and restores snapshots; see control.h. */
 #include "tests/sim/control.h"
 
 #include <stdlib.h>
@@ -15,18 +16,20 @@ static const char *const restore_names[] = {
     [HF_SIM_RESTORE_NEW_LIFE] = "a copy under a new name"};
 
 struct restore {
-    struct hf_time take_at; /* NEVER after it was taken */
-    struct hf_time put_at;  /* NEVER after it was restored */
+    /* When the snapshot is taken. NEVER once that has happened. */
+    struct hf_time take_at;
+    /* When the snapshot is restored. NEVER once that has happened. */
+    struct hf_time put_at;
     enum hf_sim_restore how;
-    bool follows_a_grant; /* it is restored soon after the next grant */
+    bool follows_a_grant; /* Restore the snapshot soon after the next grant. */
     struct hf_sim_snapshot *snapshot;
     struct sim_oracle_copy *copy;
 };
 
 struct sim_control {
     struct hf_time pause_at;
-    struct hf_time
-        space_at; /* when the store becomes full, or has room again */
+    /* When the store next becomes full, or has room again. */
+    struct hf_time space_at;
     bool full;
     struct restore restores[RESTORES_MAX];
     int restore_count;
@@ -35,7 +38,7 @@ struct sim_control {
 
 static struct hf_time at_random(struct sim_run *run)
 {
-    struct hf_span whole = {run->plan.calm_at.ns};
+    struct hf_span whole = {run->plan.faults_end_at.ns};
 
     return hf_time_add((struct hf_time){0}, sim_random_span(run, whole));
 }
@@ -120,7 +123,7 @@ void sim_control_clear(struct sim_run *run)
 struct hf_time sim_control_wake_at(const struct sim_run *run)
 {
     const struct sim_control *control = run->control;
-    struct hf_time at = run->plan.calm_at;
+    struct hf_time at = run->plan.faults_end_at;
 
     if (control->calm)
         return HF_TIME_NEVER;
@@ -146,24 +149,26 @@ static void turn_space(struct sim_run *run)
 {
     struct sim_control *control = run->control;
     struct hf_sim_faults faults = run->plan.store.faults;
-    struct hf_span third = {run->plan.calm_at.ns / 3};
+    struct hf_span third = {run->plan.faults_end_at.ns / 3};
 
     control->full = !control->full;
     faults.no_space = control->full;
     hf_sim_world_faults(run->world, &faults);
-    sim_say(run, control->full ? "the store is full" : "the store has room");
+    sim_print(run, control->full ? "the store is full" : "the store has room");
     control->space_at = control->full
                             ? hf_time_add(run->now, sim_random_span(run, third))
                             : HF_TIME_NEVER;
 }
 
 /*
- * The operator of a cluster chooses an epoch after that of the restored copy.
- * If the copy is from before an earlier advance, that epoch may have been used
- * already. Only witnesses outside of the cluster can prevent this, and they do
- * not exist yet.
+ * Can the guarantees survive this restore? After a cluster is restored, the
+ * admin advances to the epoch after that of the snapshot. If the snapshot is
+ * older than an earlier advance, that epoch has been used before. Only
+ * witnesses outside the cluster can prevent this, and this simulator has none,
+ * so it skips such restores.
  */
-static bool is_fair(const struct sim_run *run, const struct restore *restore)
+static bool is_safe_to_restore(const struct sim_run *run,
+                               const struct restore *restore)
 {
     return restore->how != HF_SIM_RESTORE_NEW_LIFE ||
            sim_oracle_copy_epoch(restore->copy) == sim_oracle_epoch_top(run);
@@ -175,16 +180,16 @@ static void turn_restore(struct sim_run *run, struct restore *restore)
         restore->take_at = HF_TIME_NEVER;
         restore->snapshot = hf_sim_snapshot_take(run->world);
         restore->copy = sim_oracle_copy_take(run);
-        sim_say(run, "a copy of the store is taken");
+        sim_print(run, "a copy of the store is taken");
     }
     if (!hf_time_reached(restore->put_at, run->now))
         return;
     restore->put_at = HF_TIME_NEVER;
-    if (!is_fair(run, restore)) {
+    if (!is_safe_to_restore(run, restore)) {
         restore_clear(restore);
         return;
     }
-    sim_say(run, "%s is restored", restore_names[restore->how]);
+    sim_print(run, "%s is restored", restore_names[restore->how]);
     hf_sim_snapshot_restore(run->world, restore->snapshot, restore->how);
     sim_oracle_copy_restore(run, restore->copy);
     sim_audit_restored(run);
@@ -192,17 +197,17 @@ static void turn_restore(struct sim_run *run, struct restore *restore)
     restore_clear(restore);
 }
 
-static void become_calm(struct sim_run *run)
+static void end_faults(struct sim_run *run)
 {
     struct hf_span quick = {run->plan.answer_limit.ns / 4};
     struct hf_sim_faults calm = {.delay_max = run->plan.store.faults.delay_max};
 
     if (calm.delay_max.ns > quick.ns)
-        calm.delay_max =
-            quick; /* otherwise all requests would remain unknown */
+        /* With longer delays, requests could time out forever. */
+        calm.delay_max = quick;
     run->control->calm = true;
     hf_sim_world_faults(run->world, &calm);
-    sim_say(run, "from now on there are no faults");
+    sim_print(run, "from now on there are no faults");
     for (int i = 0; i < run->plan.client_count; i++) {
         if (run->clients[i].paused_until.ns > 0)
             run->clients[i].paused_until = run->now;
@@ -221,6 +226,6 @@ void sim_control_turn(struct sim_run *run)
         pause_somebody(run);
     if (hf_time_reached(control->space_at, run->now))
         turn_space(run);
-    if (sim_is_calm(run))
-        become_calm(run);
+    if (sim_faults_have_ended(run))
+        end_faults(run);
 }

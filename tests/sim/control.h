@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What happens to a simulated world from outside: clients are stopped, the
- * store is full, older states are restored. Also the operator ("admin"), who
- * advances the epoch if that is planned, or if the store of a server is sealed.
+ * External events in a simulated run. The controller (control.c) pauses
+ * clients, fills the store, and restores older states. The admin (admin.c) is
+ * an operator who advances the epoch, either at planned times or because a
+ * server store is sealed, which means that it grants nothing until an advance.
+ *
+ * Both have the same interface: _init creates the actor in the run, _clear
+ * frees it, _wake_at returns the world time at which it next has work, and
+ * _turn does the work that is due.
  */
 #ifndef HF_TESTS_SIM_CONTROL_H
 #define HF_TESTS_SIM_CONTROL_H
@@ -14,16 +19,22 @@ void sim_control_clear(struct sim_run *run);
 struct hf_time sim_control_wake_at(const struct sim_run *run);
 void sim_control_turn(struct sim_run *run);
 
-/* Somebody has just got a key, which is the worst moment for a restore. */
+/*
+ * Tell the controller that a key has just been granted. That is the most
+ * dangerous moment for a restore, so some restores are moved to follow it.
+ */
 void sim_control_granted(struct sim_run *run);
 
 void sim_admin_init(struct sim_run *run);
 void sim_admin_clear(struct sim_run *run);
 struct hf_time sim_admin_wake_at(const struct sim_run *run);
 void sim_admin_turn(struct sim_run *run);
-/* No advance is under way, and none is needed. */
+/* Return whether no advance is in progress, and none is needed. */
 bool sim_admin_is_done(const struct sim_run *run);
-/* An advance that does not wait for deadlines may be under way. */
-bool sim_admin_is_hasty(const struct sim_run *run);
+/*
+ * Return whether an advance with --now, which does not wait for the deadlines
+ * of the holders, may be in progress.
+ */
+bool sim_admin_may_skip_deadlines(const struct sim_run *run);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Simulated jobs, and their writes to fenced registers; see job.h. */
 #include "tests/sim/job.h"
 
 #include <inttypes.h>
@@ -16,8 +17,8 @@ static struct hf_time next_write(struct sim_run *run)
 void sim_job_start(struct sim_run *run, struct sim_process *process)
 {
     process->job_runs = true;
-    sim_say(run, "%s job starts, to end at %.6f", sim_process_name(process),
-            (double)process->job_ends.ns / 1e9);
+    sim_print(run, "%s job starts, to end at %.6f", sim_process_name(process),
+              (double)process->job_ends.ns / 1e9);
     sim_oracle_job_starts(run, process);
     if (process->mode == HF_EXCLUSIVE)
         process->next_write = next_write(run);
@@ -26,7 +27,7 @@ void sim_job_start(struct sim_run *run, struct sim_process *process)
 void sim_job_stop(struct sim_run *run, struct sim_process *process)
 {
     if (process->job_runs)
-        sim_say(run, "%s job ends", sim_process_name(process));
+        sim_print(run, "%s job ends", sim_process_name(process));
     process->job_runs = false;
     process->next_write = HF_TIME_NEVER;
 }
@@ -116,10 +117,10 @@ static void arrive(struct sim_run *run, const struct sim_write *write)
     run->counts.writes++;
     if (!taken)
         run->counts.writes_refused++;
-    sim_say(run, "%s write of %" PRIu32 " under %" PRIu32 ":%" PRIu64 " %s",
-            sim_key_name(write->key), write->serial,
-            hf_token_epoch(write->token), hf_token_revision(write->token),
-            taken ? "taken" : "refused");
+    sim_print(run, "%s write of %" PRIu32 " under %" PRIu32 ":%" PRIu64 " %s",
+              sim_key_name(write->key), write->serial,
+              hf_token_epoch(write->token), hf_token_revision(write->token),
+              taken ? "taken" : "refused");
     sim_oracle_write(run, write->key, before, write->token, taken);
 }
 

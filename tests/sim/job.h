@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The jobs of simulated processes. Now and then they write to a guarded
- * register, with their token; each write takes some time to arrive. The job
- * continues here if only its lockrun has died.
+ * The jobs of simulated processes. From time to time an exclusive holder's job
+ * writes with its token to a register that is protected by a fence. Each write
+ * takes some time to arrive. A job can outlive the process that started it.
  */
 #ifndef HF_TESTS_SIM_JOB_H
 #define HF_TESTS_SIM_JOB_H
 
 #include "tests/sim/client.h"
 
+/* Start the job of a process that holds its key. */
 void sim_job_start(struct sim_run *run, struct sim_process *process);
+/* End the job of the process, if it is running. */
 void sim_job_stop(struct sim_run *run, struct sim_process *process);
-/* Let the jobs of a client do what is due: write, and end orphaned jobs. */
+/*
+ * Let the jobs of a client do what is due: send their writes, and end if their
+ * process has died and their time is up.
+ */
 void sim_jobs_turn(struct sim_run *run, struct sim_client *client);
+/* Return the world time at which sim_jobs_turn next has work, or NEVER. */
 struct hf_time sim_jobs_wake_at(const struct sim_client *client);
 
 #endif

@@ -11,8 +11,6 @@ tests_sim_simulate_SOURCES = \
 	tests/sim/client.h \
 	tests/sim/control.c \
 	tests/sim/control.h \
-	tests/sim/door.c \
-	tests/sim/door.h \
 	tests/sim/fault.def \
 	tests/sim/job.c \
 	tests/sim/job.h \
@@ -26,7 +24,9 @@ tests_sim_simulate_SOURCES = \
 	tests/sim/plan.h \
 	tests/sim/run.c \
 	tests/sim/run.h \
-	tests/sim/simulate.c
+	tests/sim/simulate.c \
+	tests/sim/tap.c \
+	tests/sim/tap.h
 HF_SIMULATE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS)
 tests_sim_simulate_LDADD = $(HF_SIMULATE_LIBS) $(JANSSON_LIBS)

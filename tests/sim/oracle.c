@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Checks each committed revision against the invariants; see oracle.h. */
 #include "tests/sim/oracle.h"
 
 #include <inttypes.h>
@@ -18,7 +19,8 @@ struct sim_oracle *sim_oracle_new(struct sim_run *run)
 
     (void)run;
     hf_assert(oracle);
-    oracle->sealed = true; /* no epoch record yet */
+    /* A store without an epoch record counts as sealed. */
+    oracle->sealed = true;
     return oracle;
 }
 
@@ -44,7 +46,7 @@ struct row *sim_row_find(struct state *state, enum row_kind kind, int key,
     return NULL;
 }
 
-/* The row that is the same as `like`, or that it overwrites. */
+/* Find the existing row that has the same path in the store as `like`. */
 static struct row *find_like(struct state *state, const struct row *like)
 {
     return sim_row_find(state, like->kind, like->key,
@@ -100,7 +102,7 @@ static struct grant *grant_add(struct sim_oracle *oracle, const struct row *row)
 
 /* ---- the seal ---- */
 
-void sim_oracle_seal_look(struct sim_run *run)
+void sim_oracle_update_seal(struct sim_run *run)
 {
     struct sim_oracle *oracle = run->oracle;
     const struct epoch *epoch = &oracle->state.epoch;
@@ -112,7 +114,7 @@ void sim_oracle_seal_look(struct sim_run *run)
     if (sealed && !oracle->sealed)
         oracle->sealed_since = run->now;
     if (sealed != oracle->sealed)
-        sim_say(run, sealed ? "the store is sealed" : "the seal is lifted");
+        sim_print(run, sealed ? "the store is sealed" : "the seal is lifted");
     oracle->sealed = sealed;
 }
 
@@ -144,18 +146,21 @@ static void lease_ended(struct sim_run *run, const struct row *row)
     if (!holds)
         return;
     run->counts.lapses++;
-    if (process->excused || sim_plan_has(&run->plan, SIM_FAULT_EARLY) ||
+    if (process->may_lose_lease || sim_plan_has(&run->plan, SIM_FAULT_EARLY) ||
         (process->crashed && !process->job_runs))
         return;
     if (run->now.ns < process->deadline.ns)
-        sim_broken(run,
-                   "deadline: the lease of %s on %s ends before its local "
-                   "deadline %.6f",
-                   sim_process_name(process), sim_key_name(row->key),
-                   (double)process->deadline.ns / 1e9);
+        sim_violation(run,
+                      "deadline: the lease of %s on %s ends before its local "
+                      "deadline %.6f",
+                      sim_process_name(process), sim_key_name(row->key),
+                      (double)process->deadline.ns / 1e9);
 }
 
-/* A hold was deleted, but not with its lease: did its owner ask for that? */
+/*
+ * A hold was deleted or overwritten, but not by the end of its lease. Check
+ * that its owner had released it, or had stopped waiting for it.
+ */
 static void hold_ended(struct sim_run *run, const struct row *row,
                        bool handed_over)
 {
@@ -172,11 +177,12 @@ static void hold_ended(struct sim_run *run, const struct row *row,
         (process->abandoned || process->rejoined || process->over ||
          process->crashed))
         return;
-    sim_broken(run,
-               "owner only: the %s of %s on %s was %s, but it gave it "
-               "back to nobody",
-               row_names[row->kind], sim_process_name(process),
-               sim_key_name(row->key), handed_over ? "handed on" : "deleted");
+    sim_violation(run,
+                  "owner only: the %s of %s on %s was %s, but it gave it "
+                  "back to nobody",
+                  row_names[row->kind], sim_process_name(process),
+                  sim_key_name(row->key),
+                  handed_over ? "handed on" : "deleted");
 }
 
 static void end_row(struct sim_run *run, const struct change *change,
@@ -194,7 +200,7 @@ static void end_row(struct sim_run *run, const struct change *change,
             hold_ended(run, row, replaced);
         grant = sim_grant_find(oracle, row->grant);
         hf_assert(grant);
-        grant->stands = false;
+        grant->is_in_store = false;
         grant->ended_at = run->now;
     }
     row_remove(&oracle->state, row);
@@ -202,8 +208,8 @@ static void end_row(struct sim_run *run, const struct change *change,
 
 /* ---- grants ---- */
 
-/* Check that the new hold may exist together with the existing ones. */
-static void judge_overlap(struct sim_run *run, const struct row *row)
+/* Check that the new hold conflicts with no existing hold or minimum hold. */
+static void check_overlap(struct sim_run *run, const struct row *row)
 {
     const struct state *state = &run->oracle->state;
 
@@ -213,16 +219,16 @@ static void judge_overlap(struct sim_run *run, const struct row *row)
         if (other->key != row->key || other->kind == ROW_WAIT ||
             (other->kind == ROW_SHARE && row->kind == ROW_SHARE))
             continue;
-        sim_broken(run,
-                   "exclusion: a %s on %s is granted to process %" PRIu32
-                   " while process %" PRIu32 " has a %s there",
-                   row_names[row->kind], sim_key_name(row->key), row->serial,
-                   other->serial, row_names[other->kind]);
+        sim_violation(run,
+                      "exclusion: a %s on %s is granted to process %" PRIu32
+                      " while process %" PRIu32 " has a %s there",
+                      row_names[row->kind], sim_key_name(row->key), row->serial,
+                      other->serial, row_names[other->kind]);
     }
 }
 
-/* Check that nobody is overtaken who has waited longer. */
-static void judge_queue(struct sim_run *run, const struct row *row,
+/* Check that the grant overtakes no waiter that has waited longer. */
+static void check_queue(struct sim_run *run, const struct row *row,
                         uint64_t queued)
 {
     const struct state *state = &run->oracle->state;
@@ -234,14 +240,14 @@ static void judge_queue(struct sim_run *run, const struct row *row,
             other->created >= queued || other->restored ||
             (row->kind == ROW_SHARE && other->mode == HF_SHARED))
             continue;
-        sim_broken(run,
-                   "queue: %s is granted to process %" PRIu32
-                   " though process %" PRIu32 " has waited longer",
-                   sim_key_name(row->key), row->serial, other->serial);
+        sim_violation(run,
+                      "queue: %s is granted to process %" PRIu32
+                      " though process %" PRIu32 " has waited longer",
+                      sim_key_name(row->key), row->serial, other->serial);
     }
 }
 
-static void judge_token(struct sim_run *run, const struct row *row)
+static void check_token(struct sim_run *run, const struct row *row)
 {
     struct sim_oracle *oracle = run->oracle;
     uint64_t *top = &oracle->token_top[row->key];
@@ -249,20 +255,21 @@ static void judge_token(struct sim_run *run, const struct row *row)
     uint64_t token = 0;
 
     if (!hf_token_make(oracle->state.epoch.epoch, row->changed, &token)) {
-        sim_broken(run, "tokens: no token can be made of %" PRIu32 ":%" PRIu64,
-                   oracle->state.epoch.epoch, row->changed);
+        sim_violation(run,
+                      "tokens: no token can be made of %" PRIu32 ":%" PRIu64,
+                      oracle->state.epoch.epoch, row->changed);
         return;
     }
     /* Shared holds that one transaction grants have the same token. */
     if (token < *top ||
         (token == *top && !(row->kind == ROW_SHARE && *share_top == token)))
-        sim_broken(run,
-                   "tokens: %s goes to process %" PRIu32 " under %" PRIu32
-                   ":%" PRIu64 ", but %" PRIu32 ":%" PRIu64
-                   " was granted before",
-                   sim_key_name(row->key), row->serial, hf_token_epoch(token),
-                   hf_token_revision(token), hf_token_epoch(*top),
-                   hf_token_revision(*top));
+        sim_violation(run,
+                      "tokens: %s goes to process %" PRIu32 " under %" PRIu32
+                      ":%" PRIu64 ", but %" PRIu32 ":%" PRIu64
+                      " was granted before",
+                      sim_key_name(row->key), row->serial,
+                      hf_token_epoch(token), hf_token_revision(token),
+                      hf_token_epoch(*top), hf_token_revision(*top));
     *top = token;
     if (row->kind == ROW_SHARE)
         *share_top = token;
@@ -276,35 +283,35 @@ static void note_grant(struct sim_run *run, const struct row *row)
     if (!grant)
         grant = grant_add(oracle, row);
     if (grant->puts++)
-        sim_broken(run,
-                   "once: the grant of process %" PRIu32
-                   " on %s is put a second time",
-                   row->serial, sim_key_name(row->key));
-    grant->stands = true;
+        sim_violation(run,
+                      "once: the grant of process %" PRIu32
+                      " on %s is put a second time",
+                      row->serial, sim_key_name(row->key));
+    grant->is_in_store = true;
     grant->put_at = run->now;
-    grant->life = oracle->life;
+    grant->restores = oracle->restores;
     (void)hf_token_make(oracle->state.epoch.epoch, row->changed, &grant->token);
 }
 
-static void judge_grant(struct sim_run *run, const struct row *row,
+static void check_grant(struct sim_run *run, const struct row *row,
                         uint64_t queued)
 {
     const struct sim_process *process = sim_process_find(run, row->serial);
 
     if (run->oracle->sealed)
-        sim_broken(run,
-                   "seal: %s is granted to process %" PRIu32
-                   " though the store is sealed",
-                   sim_key_name(row->key), row->serial);
+        sim_violation(run,
+                      "seal: %s is granted to process %" PRIu32
+                      " though the store is sealed",
+                      sim_key_name(row->key), row->serial);
     if (!process || !process->acquired || process->key != row->key ||
         (int)process->mode != row->mode)
-        sim_broken(run,
-                   "owner only: %s is granted to process %" PRIu32
-                   ", which did not ask for it so",
-                   sim_key_name(row->key), row->serial);
-    judge_overlap(run, row);
-    judge_queue(run, row, queued);
-    judge_token(run, row);
+        sim_violation(run,
+                      "owner only: %s is granted to process %" PRIu32
+                      ", which did not ask for it so",
+                      sim_key_name(row->key), row->serial);
+    check_overlap(run, row);
+    check_queue(run, row, queued);
+    check_token(run, row);
     note_grant(run, row);
 }
 
@@ -321,7 +328,7 @@ static struct change *find_put(struct sim_oracle *oracle, enum change_kind kind)
     return NULL;
 }
 
-/* Returns whether the same revision also grants the key again. */
+/* Return whether the current revision contains a grant of `key`. */
 static bool is_granted_in_batch(const struct sim_oracle *oracle, int key)
 {
     for (size_t i = 0; i < oracle->batch_count; i++) {
@@ -334,8 +341,10 @@ static bool is_granted_in_batch(const struct sim_oracle *oracle, int key)
     return false;
 }
 
-/* When the waiter took its place in the queue that this grant uses. "Never" if
- * it did not wait; then the queue must be empty. */
+/*
+ * Return the revision at which the owner of this grant joined the queue. If it
+ * did not wait, return UINT64_MAX, so that every waiter counts as earlier.
+ */
 static uint64_t queued_at(struct sim_oracle *oracle, const struct row *row)
 {
     const struct row *wait =
@@ -344,7 +353,7 @@ static uint64_t queued_at(struct sim_oracle *oracle, const struct row *row)
     return wait ? wait->created : UINT64_MAX;
 }
 
-static void say_change(struct sim_run *run, const struct change *change)
+static void print_change(struct sim_run *run, const struct change *change)
 {
     const struct row *row = &change->row;
     const char *how = "put";
@@ -356,31 +365,31 @@ static void say_change(struct sim_run *run, const struct change *change)
     switch (change->kind) {
     case CHANGE_ROW:
         if (change->is_delete)
-            sim_say(run, "@%" PRIu64 " %s %s %s", run->oracle->revision,
-                    row_names[row->kind], sim_key_name(row->key), how);
+            sim_print(run, "@%" PRIu64 " %s %s %s", run->oracle->revision,
+                      row_names[row->kind], sim_key_name(row->key), how);
         else
-            sim_say(run, "@%" PRIu64 " %s %s put for process %" PRIu32,
-                    run->oracle->revision, row_names[row->kind],
-                    sim_key_name(row->key), row->serial);
+            sim_print(run, "@%" PRIu64 " %s %s put for process %" PRIu32,
+                      run->oracle->revision, row_names[row->kind],
+                      sim_key_name(row->key), row->serial);
         break;
     case CHANGE_SESSION:
-        sim_say(run, "@%" PRIu64 " session %s %s", run->oracle->revision,
-                change->session.id, how);
+        sim_print(run, "@%" PRIu64 " session %s %s", run->oracle->revision,
+                  change->session.id, how);
         break;
     case CHANGE_EPOCH:
-        sim_say(run, "@%" PRIu64 " epoch %" PRIu32 "%s %s",
-                run->oracle->revision, change->epoch.epoch,
-                change->epoch.sealed ? " sealed" : "", how);
+        sim_print(run, "@%" PRIu64 " epoch %" PRIu32 "%s %s",
+                  run->oracle->revision, change->epoch.epoch,
+                  change->epoch.sealed ? " sealed" : "", how);
         break;
     case CHANGE_OTHER:
-        sim_say(run, "@%" PRIu64 " something else %s", run->oracle->revision,
-                how);
+        sim_print(run, "@%" PRIu64 " something else %s", run->oracle->revision,
+                  how);
         break;
     }
 }
 
 /* Check the rows that this revision deletes or overwrites. */
-static void judge_ends(struct sim_run *run, bool advanced)
+static void check_ends(struct sim_run *run, bool advanced)
 {
     struct sim_oracle *oracle = run->oracle;
 
@@ -407,18 +416,21 @@ static void judge_ends(struct sim_run *run, bool advanced)
     }
 }
 
-/* A floor is put together with its hold, which is judged first. */
-static void judge_floor(struct sim_run *run, const struct row *row)
+/*
+ * Check that a minimum hold belongs to an existing hold of the same key. If
+ * both are written in one revision, the hold has already been processed.
+ */
+static void check_floor(struct sim_run *run, const struct row *row)
 {
     const struct grant *grant = sim_grant_find(run->oracle, row->grant);
 
-    if (!grant || !grant->stands || grant->key != row->key)
-        sim_broken(
+    if (!grant || !grant->is_in_store || grant->key != row->key)
+        sim_violation(
             run, "floor: process %" PRIu32 " keeps %s, which it does not hold",
             row->serial, sim_key_name(row->key));
 }
 
-static void judge_puts(struct sim_run *run, const uint64_t *queued)
+static void check_puts(struct sim_run *run, const uint64_t *queued)
 {
     struct sim_oracle *oracle = run->oracle;
 
@@ -438,7 +450,7 @@ static void judge_puts(struct sim_run *run, const uint64_t *queued)
         if (change->kind != CHANGE_ROW || change->is_delete)
             continue;
         if (sim_row_is_grant(&change->row))
-            judge_grant(run, &change->row, queued[i]);
+            check_grant(run, &change->row, queued[i]);
         if (change->row.kind != ROW_FLOOR)
             row_add(&oracle->state, &change->row);
     }
@@ -448,7 +460,7 @@ static void judge_puts(struct sim_run *run, const uint64_t *queued)
         if (change->kind != CHANGE_ROW || change->is_delete ||
             change->row.kind != ROW_FLOOR)
             continue;
-        judge_floor(run, &change->row);
+        check_floor(run, &change->row);
         row_add(&oracle->state, &change->row);
     }
 }
@@ -476,9 +488,11 @@ static void note_sessions(struct sim_oracle *oracle)
     }
 }
 
-/* Each hold must be on the lease of its session, and an advance of the epoch
- * must be able to find that lease. */
-static void judge_attachment(struct sim_run *run)
+/*
+ * Check that each hold is attached to the lease of its session, and that an
+ * advance of the epoch could find that lease.
+ */
+static void check_attachment(struct sim_run *run)
 {
     struct state *state = &run->oracle->state;
 
@@ -494,15 +508,15 @@ static void judge_attachment(struct sim_run *run)
             !lease ||
             (session ? session->lease != lease
                      : !run->core.traits.shows_all_leases))
-            sim_broken(run,
-                       "attachment: the %s on %s of process %" PRIu32
-                       " stands without its session",
-                       row_names[row->kind], sim_key_name(row->key),
-                       row->serial);
+            sim_violation(run,
+                          "attachment: the %s on %s of process %" PRIu32
+                          " stands without its session",
+                          row_names[row->kind], sim_key_name(row->key),
+                          row->serial);
     }
 }
 
-static void judge_batch(struct sim_run *run)
+static void check_batch(struct sim_run *run)
 {
     struct sim_oracle *oracle = run->oracle;
     const struct change *put = find_put(oracle, CHANGE_EPOCH);
@@ -513,26 +527,26 @@ static void judge_batch(struct sim_run *run)
     for (size_t i = 0; i < oracle->batch_count; i++) {
         const struct change *change = &oracle->batch[i];
 
-        say_change(run, change);
+        print_change(run, change);
         queued[i] = change->kind == CHANGE_ROW && !change->is_delete
                         ? queued_at(oracle, &change->row)
                         : 0;
     }
     if (put && before.exists && put->epoch.epoch < before.epoch)
-        sim_broken(run, "epoch: it falls from %" PRIu32 " to %" PRIu32,
-                   before.epoch, put->epoch.epoch);
+        sim_violation(run, "epoch: it falls from %" PRIu32 " to %" PRIu32,
+                      before.epoch, put->epoch.epoch);
     sim_oracle_causes(run);
-    judge_ends(run, advanced);
-    judge_puts(run, queued);
+    check_ends(run, advanced);
+    check_puts(run, queued);
     note_sessions(oracle);
-    judge_attachment(run);
+    check_attachment(run);
     if (put)
         oracle->state.epoch = put->epoch;
     if (oracle->state.epoch.epoch > oracle->epoch_top)
         oracle->epoch_top = oracle->state.epoch.epoch;
-    if (advanced && sim_admin_is_hasty(run))
-        sim_oracle_excuse(run);
-    sim_oracle_seal_look(run);
+    if (advanced && sim_admin_may_skip_deadlines(run))
+        sim_oracle_allow_lost_leases(run);
+    sim_oracle_update_seal(run);
     oracle->batch_count = 0;
 }
 
@@ -543,11 +557,11 @@ void sim_oracle_drain(struct sim_run *run)
 
     while (!run->broken && (change = hf_sim_world_committed(run->world))) {
         if (oracle->batch_count && change->revision != oracle->revision)
-            judge_batch(run);
+            check_batch(run);
         oracle->revision = change->revision;
         hf_assert(oracle->batch_count < BATCH_MAX);
         sim_change_read(change, &oracle->batch[oracle->batch_count++]);
     }
     if (oracle->batch_count && !run->broken)
-        judge_batch(run);
+        check_batch(run);
 }

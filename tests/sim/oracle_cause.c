@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The part of the oracle that derives, from the changes of one revision, the
+ * events that WATCH must report to the auditor (audit.h).
+ */
 #include <string.h>
 
 #include "tests/sim/audit.h"
 #include "tests/sim/oracle_state.h"
 
-/* Describes a change to look for among those of this revision. */
+/* A pattern to search for among the changes of the current revision. */
 struct wanted {
     bool is_delete;
-    bool of_grants; /* a hold or share, not a place in the queue */
+    /* Match holds and shares if true, and places in the queue if false. */
+    bool of_grants;
     const struct row *like;
-    bool same_grant; /* with the same grant, not just the same key */
+    /* The grant id must match that of `like`, not only the key. */
+    bool same_grant;
 };
 
 static bool is_grant_of(const struct state *state, const struct change *change,
@@ -18,7 +24,10 @@ static bool is_grant_of(const struct state *state, const struct change *change,
     uint8_t id[HF_GRANT_ID_SIZE];
 
     memcpy(id, change->row.grant, sizeof(id));
-    /* For a deleted hold, the stream has only the key. */
+    /*
+     * The deletion of an exclusive hold names only the key, so take the grant
+     * id from the row that is being deleted.
+     */
     if (change->is_delete && sim_row_is_single(&change->row)) {
         for (size_t i = 0; i < state->row_count; i++) {
             const struct row *row = &state->rows[i];
@@ -74,7 +83,8 @@ static void row_ends(struct sim_run *run, const struct change *change,
     if (row->kind == ROW_FLOOR)
         expect(run, HF_EVENT_FREED, row);
     else if (waits && has(oracle, &granted))
-        return; /* it got the key */
+        /* The waiter got the key, which is reported as a grant instead. */
+        return;
     else if (change->by_lease)
         expect(run, waits ? HF_EVENT_WAIT_ENDED : HF_EVENT_ENDED, row);
     else if (has_epoch(oracle))

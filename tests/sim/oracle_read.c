@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The part of the oracle that parses the store's records into its own rows. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,7 +36,9 @@ static bool read_grant(const char *text, uint8_t grant[HF_GRANT_ID_SIZE])
     return text[2 * HF_GRANT_ID_SIZE] == '\0';
 }
 
-/* Returns the number of the key at the start of `rest`; *end is what follows.
+/*
+ * Return the number of the key whose name begins `rest`, and set *end to the
+ * text after the name.
  */
 static int read_key(const char *rest, const char **end)
 {
@@ -119,7 +122,8 @@ void sim_change_read(const struct hf_change *from, struct change *to)
         {"wait/", ROW_WAIT},
         {"floor/", ROW_FLOOR},
     };
-    const char *path = from->record.key.data; /* the store adds a NUL */
+    /* The simulated store terminates each key with a NUL. */
+    const char *path = from->record.key.data;
     const char *rest;
 
     *to = (struct change){.kind = CHANGE_OTHER,

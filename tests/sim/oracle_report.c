@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The part of the oracle that follows restores, and that checks what clients
+ * were told against what was committed.
+ */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +35,10 @@ uint32_t sim_oracle_copy_epoch(const struct sim_oracle_copy *copy)
     return copy->state.epoch.epoch;
 }
 
-/* A put that the restore has undone may happen again. */
+/*
+ * Update the grants after a restore. If the restore has removed a hold, that
+ * grant may legitimately be written again.
+ */
 static void recount_grants(struct sim_oracle *oracle, struct hf_time now)
 {
     for (size_t i = 0; i < oracle->grant_count; i++) {
@@ -40,20 +47,20 @@ static void recount_grants(struct sim_oracle *oracle, struct hf_time now)
             &oracle->state, grant->mode == HF_SHARED ? ROW_SHARE : ROW_HOLD,
             grant->key, grant->id);
 
-        if (grant->stands && !row)
+        if (grant->is_in_store && !row)
             grant->ended_at = now;
-        grant->stands = row != NULL;
+        grant->is_in_store = row != NULL;
         if (!row)
             grant->puts = 0;
     }
 }
 
-void sim_oracle_excuse(struct sim_run *run)
+void sim_oracle_allow_lost_leases(struct sim_run *run)
 {
     for (int i = 0; i < run->plan.client_count; i++) {
         for (struct sim_process *process = run->clients[i].first; process;
              process = process->older)
-            process->excused = true;
+            process->may_lose_lease = true;
     }
 }
 
@@ -64,12 +71,12 @@ void sim_oracle_copy_restore(struct sim_run *run,
 
     hf_assert(oracle->batch_count == 0);
     oracle->state = copy->state;
-    oracle->life++;
+    oracle->restores++;
     for (size_t i = 0; i < oracle->state.row_count; i++)
         oracle->state.rows[i].restored = true;
     recount_grants(oracle, run->now);
-    sim_oracle_excuse(run);
-    sim_oracle_seal_look(run);
+    sim_oracle_allow_lost_leases(run);
+    sim_oracle_update_seal(run);
 }
 
 /* ---- what clients were told ---- */
@@ -79,32 +86,36 @@ void sim_oracle_granted(struct sim_run *run, struct sim_process *process)
     struct grant *grant = sim_grant_find(run->oracle, process->grant);
 
     if (!grant) {
-        sim_broken(run,
-                   "truth: %s was told that it holds %s, but no such "
-                   "grant was put",
-                   sim_process_name(process), sim_key_name(process->key));
+        sim_violation(run,
+                      "truth: %s was told that it holds %s, but no such "
+                      "grant was put",
+                      sim_process_name(process), sim_key_name(process->key));
         return;
     }
     if (grant->acknowledged)
-        sim_broken(run, "once: the grant of %s was reported twice",
-                   sim_process_name(process));
+        sim_violation(run, "once: the grant of %s was reported twice",
+                      sim_process_name(process));
     grant->acknowledged = true;
     if (!run->plan.faults &&
         hf_time_since(run->now, grant->put_at).ns > hf_span_ms(2000).ns)
-        sim_broken(run,
-                   "liveness: %s learns of its grant late, without any fault",
-                   sim_process_name(process));
-    if (grant->life != run->oracle->life)
-        return; /* restored meanwhile: its next renewal reports it */
+        sim_violation(
+            run, "liveness: %s learns of its grant late, without any fault",
+            sim_process_name(process));
+    if (grant->restores != run->oracle->restores)
+        /*
+         * There was a restore since the grant. The next renewal is checked
+         * instead.
+         */
+        return;
     if (grant->token != process->token || grant->key != process->key ||
         grant->mode != (int)process->mode)
-        sim_broken(run,
-                   "truth: %s was told token %" PRIu32 ":%" PRIu64
-                   ", but its grant stands under %" PRIu32 ":%" PRIu64,
-                   sim_process_name(process), hf_token_epoch(process->token),
-                   hf_token_revision(process->token),
-                   hf_token_epoch(grant->token),
-                   hf_token_revision(grant->token));
+        sim_violation(run,
+                      "truth: %s was told token %" PRIu32 ":%" PRIu64
+                      ", but its grant stands under %" PRIu32 ":%" PRIu64,
+                      sim_process_name(process), hf_token_epoch(process->token),
+                      hf_token_revision(process->token),
+                      hf_token_epoch(grant->token),
+                      hf_token_revision(grant->token));
 }
 
 void sim_oracle_renewed(struct sim_run *run, struct sim_process *process)
@@ -116,46 +127,50 @@ void sim_oracle_renewed(struct sim_run *run, struct sim_process *process)
 
     /* Converting between two clocks may lose a nanosecond to rounding. */
     if (oracle->sealed && oracle->sealed_since.ns + 1 < sent.ns)
-        sim_broken(run,
-                   "seal: %s was renewed though the store has been sealed "
-                   "since %.6f",
-                   sim_process_name(process),
-                   (double)oracle->sealed_since.ns / 1e9);
+        sim_violation(run,
+                      "seal: %s was renewed though the store has been sealed "
+                      "since %.6f",
+                      sim_process_name(process),
+                      (double)oracle->sealed_since.ns / 1e9);
     hf_assert(grant);
-    if (!grant->stands && grant->ended_at.ns + 1 < sent.ns)
-        sim_broken(run,
-                   "truth: %s was renewed on %s, but its hold had ended at "
-                   "%.6f",
-                   sim_process_name(process), sim_key_name(process->key),
-                   (double)grant->ended_at.ns / 1e9);
+    if (!grant->is_in_store && grant->ended_at.ns + 1 < sent.ns)
+        sim_violation(run,
+                      "truth: %s was renewed on %s, but its hold had ended at "
+                      "%.6f",
+                      sim_process_name(process), sim_key_name(process->key),
+                      (double)grant->ended_at.ns / 1e9);
 }
 
 void sim_oracle_released(struct sim_run *run, struct sim_process *process)
 {
     const struct grant *grant = sim_grant_find(run->oracle, process->grant);
 
-    if (!grant || (grant->stands && !process->excused))
-        sim_broken(run,
-                   "truth: %s was told that %s is released, but its hold "
-                   "stands",
-                   sim_process_name(process), sim_key_name(process->key));
+    if (!grant || (grant->is_in_store && !process->may_lose_lease))
+        sim_violation(run,
+                      "truth: %s was told that %s is released, but its hold "
+                      "stands",
+                      sim_process_name(process), sim_key_name(process->key));
 }
 
-/* Returns whether `other` must have stopped before a job for the same key
- * starts. */
+/*
+ * Return whether it is a violation if the job of `other` is still running when
+ * a conflicting job starts.
+ */
 static bool must_have_stopped(const struct sim_run *run,
                               const struct sim_process *other)
 {
     const struct sim_client *client = &run->clients[other->client];
 
-    if (!other->job_runs || other->excused ||
+    if (!other->job_runs || other->may_lose_lease ||
         sim_plan_has(&run->plan, SIM_FAULT_EARLY))
         return false;
     if (run->now.ns <= other->deadline.ns)
         return true;
-    /* Its deadline has passed. There are two excuses: it is paused, or its
-     * lockrun is dead. (A paused job does nothing; when it continues, its
-     * writes are checked.) */
+    /*
+     * The job is past its deadline. That is excused only if nothing could kill
+     * it, because its process has died or is paused. The fence still checks the
+     * writes of such a job.
+     */
     return !other->crashed &&
            !(client->process == other && client->paused_until.ns > 0);
 }
@@ -169,11 +184,12 @@ void sim_oracle_job_starts(struct sim_run *run, struct sim_process *process)
                 (other->mode == HF_SHARED && process->mode == HF_SHARED))
                 continue;
             if (must_have_stopped(run, other))
-                sim_broken(run,
-                           "overlap: the job of %s starts on %s while that of "
-                           "%s works",
-                           sim_process_name(process),
-                           sim_key_name(process->key), sim_process_name(other));
+                sim_violation(
+                    run,
+                    "overlap: the job of %s starts on %s while that of "
+                    "%s works",
+                    sim_process_name(process), sim_key_name(process->key),
+                    sim_process_name(other));
         }
     }
 }
@@ -182,13 +198,13 @@ void sim_oracle_write(struct sim_run *run, int key, uint64_t high_before,
                       uint64_t token, bool taken)
 {
     if (taken && token < high_before)
-        sim_broken(run,
-                   "fence: %s took a write under %" PRIu32 ":%" PRIu64
-                   " after one under %" PRIu32 ":%" PRIu64,
-                   sim_key_name(key), hf_token_epoch(token),
-                   hf_token_revision(token), hf_token_epoch(high_before),
-                   hf_token_revision(high_before));
+        sim_violation(run,
+                      "fence: %s took a write under %" PRIu32 ":%" PRIu64
+                      " after one under %" PRIu32 ":%" PRIu64,
+                      sim_key_name(key), hf_token_epoch(token),
+                      hf_token_revision(token), hf_token_epoch(high_before),
+                      hf_token_revision(high_before));
     if (!taken && token >= high_before)
-        sim_broken(run, "fence: %s refused a write under its newest token",
-                   sim_key_name(key));
+        sim_violation(run, "fence: %s refused a write under its newest token",
+                      sim_key_name(key));
 }

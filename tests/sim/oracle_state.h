@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the oracle knows: the rows in the store according to the stream, and all
- * grants so far. Private to tests/sim/oracle*.c.
+ * The state of the oracle: its own copy of the store's records, built from the
+ * stream of commits, and all grants so far. Private to tests/sim/oracle*.c.
  */
 #ifndef HF_TESTS_SIM_ORACLE_STATE_H
 #define HF_TESTS_SIM_ORACLE_STATE_H
@@ -11,29 +11,33 @@
 
 enum { ROWS_MAX = 256, SESSIONS_MAX = 256, BATCH_MAX = 512 };
 
-/* hold/KEY, share/KEY//GRANT, wait/KEY//GRANT, floor/KEY. */
+/*
+ * The kinds of record that belong to a key: an exclusive hold (hold/KEY), a
+ * shared hold (share/KEY//GRANT), a place in the queue (wait/KEY//GRANT), and a
+ * minimum hold (floor/KEY).
+ */
 enum row_kind { ROW_HOLD, ROW_SHARE, ROW_WAIT, ROW_FLOOR };
 
 struct row {
     enum row_kind kind;
     int key;
     uint8_t grant[HF_GRANT_ID_SIZE];
-    uint32_t serial; /* of the process that it belongs to */
+    uint32_t serial; /* The serial number of the process that owns the row. */
     int mode;
     char session[HF_SESSION_ID_SIZE];
     hf_lease_id lease;
     uint64_t created;
     uint64_t changed;
-    bool restored; /* restored from an older copy */
+    bool restored; /* The row was brought back by a restore. */
 };
 
-/* A hold or share, not a place in the queue or a floor. */
+/* Is the row an exclusive or a shared hold? */
 static inline bool sim_row_is_grant(const struct row *row)
 {
     return row->kind == ROW_HOLD || row->kind == ROW_SHARE;
 }
 
-/* There is only one such row per key, whatever the grant. */
+/* Can a key have only one row of this kind? Its path then has no grant id. */
 static inline bool sim_row_is_single(const struct row *row)
 {
     return row->kind == ROW_HOLD || row->kind == ROW_FLOOR;
@@ -52,7 +56,7 @@ struct epoch {
     uint64_t revision;
 };
 
-/* The state after one revision; a restore brings an older one back. */
+/* The content of the store after one revision. */
 struct state {
     struct row rows[ROWS_MAX];
     size_t row_count;
@@ -61,24 +65,28 @@ struct state {
     struct epoch epoch;
 };
 
-/* A grant and what happened to it, across all restores. */
+/* The history of one grant id. Unlike the rows, it survives restores. */
 struct grant {
     uint8_t id[HF_GRANT_ID_SIZE];
     uint32_t serial;
     int key;
     int mode;
-    uint64_t token; /* as last written */
-    unsigned puts;  /* without those that a restore has undone */
-    unsigned life;  /* when it was last written */
-    bool stands;
+    uint64_t token; /* The token of the latest write of the hold. */
+    /*
+     * How often the hold was written, not counting writes undone by a restore.
+     */
+    unsigned puts;
+    /* The oracle's `restores` at the latest write of the hold. */
+    unsigned restores;
+    bool is_in_store;
     struct hf_time put_at;
     struct hf_time ended_at;
-    bool acknowledged; /* its process was told */
+    bool acknowledged; /* The process was told of the grant. */
 };
 
 enum change_kind { CHANGE_ROW, CHANGE_SESSION, CHANGE_EPOCH, CHANGE_OTHER };
 
-/* A parsed change. */
+/* One change from the stream of commits, in parsed form. */
 struct change {
     enum change_kind kind;
     bool is_delete;
@@ -93,31 +101,39 @@ struct sim_oracle {
     struct grant *grants;
     size_t grant_count;
     size_t grant_room;
-    unsigned life; /* restores so far */
+    unsigned restores; /* The number of restores so far. */
     uint64_t token_top[SIM_KEYS_MAX];
     uint64_t share_top[SIM_KEYS_MAX];
     uint32_t epoch_top;
     bool sealed;
     struct hf_time sealed_since;
-    /* The changes of the revision that is currently read. */
+    /* The revision that is being read, and its changes. */
     uint64_t revision;
     struct change batch[BATCH_MAX];
     size_t batch_count;
 };
 
+/*
+ * Return the row of this kind, key and grant id, or NULL. If `grant` is NULL,
+ * any grant id matches.
+ */
 struct row *sim_row_find(struct state *state, enum row_kind kind, int key,
                          const uint8_t grant[HF_GRANT_ID_SIZE]);
+/* Return the grant with this id, or NULL. */
 struct grant *sim_grant_find(struct sim_oracle *oracle,
                              const uint8_t id[HF_GRANT_ID_SIZE]);
 /* Update whether the store is sealed, and since when. */
-void sim_oracle_seal_look(struct sim_run *run);
+void sim_oracle_update_seal(struct sim_run *run);
 
 /* Tell the auditor what this revision did (oracle_cause.c). Call this before
  * its changes are applied to the state. */
 void sim_oracle_causes(struct sim_run *run);
 
-/* The state was replaced, so the leases of all processes may end early. */
-void sim_oracle_excuse(struct sim_run *run);
+/*
+ * Accept that the lease of every existing process may end before its deadline.
+ * This follows a restore, or an advance with --now.
+ */
+void sim_oracle_allow_lost_leases(struct sim_run *run);
 
 /* Parse a change of the stream (oracle_read.c). */
 void sim_change_read(const struct hf_change *from, struct change *to);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Generates the plan of a run from its seed; see plan.h. */
 #include "tests/sim/plan.h"
 
 #include <string.h>
@@ -15,9 +16,11 @@ static const char *const fault_words[] = {
 
 #define BIT(name) (UINT32_C(1) << SIM_FAULT_##name)
 
-/* The faults that each kind of store can have. A local store either executes a
- * request immediately or not at all, and all its clients have the same clock.
- * Only there are older copies restored while jobs are running. */
+/*
+ * The faults that each kind of store can have. The embedded store executes a
+ * request either immediately or not at all. In both local kinds all clients
+ * read the same clock, and leases neither end early nor are removed late.
+ */
 static const uint32_t kind_faults[SIM_KIND_COUNT] = {
     [SIM_EMBEDDED] = BIT(UNKNOWN) | BIT(FAILED) | BIT(WATCH) | BIT(SPACE) |
                      BIT(PAUSE) | BIT(CRASH) | BIT(CANCEL) | BIT(RESTORE) |
@@ -50,8 +53,11 @@ static uint32_t chance(struct hf_sim_random *random, uint32_t most)
     return (uint32_t)hf_sim_random_below(random, most) + 1;
 }
 
-/* Half of the seeds leave out each fault, so that each also occurs alone. A
- * tenth of the seeds has no faults. */
+/*
+ * Choose the faults of a run. Each fault is left out with a probability of one
+ * half, so that faults also occur in small combinations. One run in ten has
+ * nothing but delays and shared holds.
+ */
 static uint32_t draw_faults(struct hf_sim_random *random,
                             const struct sim_plan *plan, uint32_t allowed)
 {
@@ -67,7 +73,10 @@ static uint32_t draw_faults(struct hf_sim_random *random,
 static uint64_t guess(const void *context, struct hf_bytes key)
 {
     (void)context;
-    /* Of waiters or shares: by the last letter of the key, 0, 1 or a crowd. */
+    /*
+     * The key is the prefix of a lock's waiters or shares. Guess 0, 1 or 2000
+     * of them, depending on the last character of the lock's name.
+     */
     if (key.size > 2 && key.data[key.size - 2] == '/')
         return (const uint64_t[]){0, 1, 2000}[key.data[key.size - 3] % 3];
     return key.data[key.size - 1] % 4 == 0;
@@ -82,14 +91,19 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->seed = hf_sim_random_next(random);
     store->traits = (struct hf_store_traits){
         .cheap_conflict = !server, .local = !server, .keeps_epoch = !server};
-    /* As etcd, but with guesses that are often wrong. */
+    /*
+     * Give the store the traits of the etcd store, but with guesses of the
+     * number of records that are often wrong.
+     */
     if (server && store->seed % 4) {
         store->traits.shows_all_leases = true;
         store->traits.count_seen = store->seed % 4 == 1 ? NULL : guess;
     }
     store->expires_by_itself = server;
     store->first_revision = 1 + hf_sim_random_below(random, 1 << 20);
-    /* Usually by one, so that revisions are likely to repeat after a restore.
+    /*
+     * Revisions usually rise in steps of one, so that they are likely to repeat
+     * after a restore. Some local stores take larger steps.
      */
     if (!server && hf_sim_random_below(random, 3) == 0)
         store->revision_step_max = 1 + hf_sim_random_below(random, 9);
@@ -132,8 +146,10 @@ static void draw_clocks(struct hf_sim_random *random, struct sim_plan *plan)
         plan->clocks[i] = same;
         if (plan->kind == SIM_SERVER)
             plan->clocks[i].ahead = seconds(random, 1, 100000);
-        /* Two clocks differ by less than the 7,812 ppm that the deadline
-         * allows for. */
+        /*
+         * The rates of any two clocks differ by less than 7,812 ppm, which is
+         * the drift that the client's deadline allows for.
+         */
         if (sim_plan_has(plan, SIM_FAULT_DRIFT))
             plan->clocks[i].rate_ppm = number(random, -3900, 3900);
     }
@@ -161,7 +177,7 @@ static void draw_clients(struct hf_sim_random *random, struct sim_plan *plan)
     if (sim_plan_has(plan, SIM_FAULT_CRASH))
         plan->crash_chance = chance(random, 30000);
     if (sim_plan_has(plan, SIM_FAULT_CRASH))
-        plan->door_chance = chance(random, 20000);
+        plan->cut_off_chance = chance(random, 20000);
     if (sim_plan_has(plan, SIM_FAULT_KEEP)) {
         plan->keep_chance = chance(random, 65536);
         plan->keep_max = seconds(random, 1, 2 * ttl_s);
@@ -172,17 +188,17 @@ static void draw_clients(struct hf_sim_random *random, struct sim_plan *plan)
         plan->pause_chance =
             chance(random, hf_sim_random_below(random, 3) ? 1000 : 12000);
     }
-    plan->calm_at.ns = seconds(random, ttl_s, 30 * ttl_s).ns;
+    plan->faults_end_at.ns = seconds(random, ttl_s, 30 * ttl_s).ns;
 }
 
-void sim_plan_draw(struct sim_plan *plan, const struct sim_wish *wish)
+void sim_plan_draw(struct sim_plan *plan, const struct sim_choices *choices)
 {
-    struct hf_sim_random random = {wish->seed};
+    struct hf_sim_random random = {choices->seed};
     int kind = number(&random, 0, SIM_KIND_COUNT - 1);
 
-    *plan = (struct sim_plan){.seed = wish->seed};
-    plan->kind = (enum sim_kind)(wish->kind < 0 ? kind : wish->kind);
-    plan->faults = draw_faults(&random, plan, wish->faults);
+    *plan = (struct sim_plan){.seed = choices->seed};
+    plan->kind = (enum sim_kind)(choices->kind < 0 ? kind : choices->kind);
+    plan->faults = draw_faults(&random, plan, choices->faults);
     draw_clients(&random, plan);
     draw_clocks(&random, plan);
     draw_store(&random, plan);

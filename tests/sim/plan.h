@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a seed stands for: how many clients there are and what they do, the kind
- * of store, and how often which faults occur. All of it follows from the seed.
+ * The plan of a run in the simulator of one store: the number of clients and
+ * what they do, the kind of store, and the probability of each fault. The whole
+ * plan is derived from the seed.
  */
 #ifndef HF_TESTS_SIM_PLAN_H
 #define HF_TESTS_SIM_PLAN_H
@@ -20,18 +21,22 @@ enum sim_fault {
 };
 
 enum sim_kind {
-    SIM_EMBEDDED, /* like the embedded store: local, answers immediately */
-    SIM_SHARED,   /* local, but requests take time and may be late */
-    SIM_SERVER,   /* a cluster: clocks differ, and the server removes leases */
+    /* A local store that answers immediately, like the SQLite store. */
+    SIM_EMBEDDED,
+    /* A local store whose requests take time, and may be executed late. */
+    SIM_SHARED,
+    /* A cluster: the clocks differ, and the server removes expired leases. */
+    SIM_SERVER,
     SIM_KIND_COUNT
 };
-extern const char *const sim_kind_names[]; /* ends with NULL */
+/* The names for --kind, followed by NULL. */
+extern const char *const sim_kind_names[];
 
-/* The options of the command line; everything else is random. */
-struct sim_wish {
+/* What the command line has fixed. The rest of the plan is random. */
+struct sim_choices {
     uint64_t seed;
-    int kind;        /* enum sim_kind; below 0: random */
-    uint32_t faults; /* bit per enum sim_fault: allowed */
+    int kind;        /* An enum sim_kind, or negative to choose at random. */
+    uint32_t faults; /* The allowed faults, one bit for each enum sim_fault. */
 };
 
 #define SIM_FAULTS_ALL ((UINT32_C(1) << SIM_FAULT_COUNT) - 1)
@@ -41,40 +46,55 @@ enum { SIM_CLIENTS_MAX = 6, SIM_KEYS_MAX = 2 };
 struct sim_plan {
     uint64_t seed;
     enum sim_kind kind;
-    uint32_t faults; /* those that this seed uses */
+    uint32_t faults; /* The faults that this run uses, one bit for each. */
     int client_count;
     int key_count;
-    int rounds; /* how often each client wants a key, at most */
+    int rounds; /* The maximum number of processes that each client starts. */
     int64_t ttl_ms;
     struct hf_span answer_limit;
-    struct hf_span hold_max;  /* longest job */
-    struct hf_span idle_max;  /* longest pause between two rounds of a client */
-    struct hf_span wait_max;  /* longest wait of a client */
-    struct hf_span write_max; /* longest time that a write takes */
-    uint32_t shared_chance;   /* in 65536, per round */
+    struct hf_span hold_max; /* The longest duration of a job. */
+    /* The longest pause between two processes of a client. */
+    struct hf_span idle_max;
+    /* The longest time that a client waits for its key. */
+    struct hf_span wait_max;
+    /* The longest time that a job's write takes to arrive. */
+    struct hf_span write_max;
+    /*
+     * This and the next four are probabilities per process, in units of
+     * 1/65536.
+     */
+    uint32_t shared_chance;
     uint32_t cancel_chance;
     uint32_t crash_chance;
-    uint32_t door_chance; /* to die between a store request and its answer */
+    /* The process dies between a store request and its answer. */
+    uint32_t cut_off_chance;
     uint32_t keep_chance;
     struct hf_span keep_max;
-    struct hf_span pause_every; /* mean, over all clients; 0: never */
-    uint32_t pause_chance;      /* to be stopped after a turn */
+    /* The mean interval at which some client is paused, or 0 for never. */
+    struct hf_span pause_every;
+    /* The probability that a client is paused right after one of its turns. */
+    uint32_t pause_chance;
     struct hf_span pause_max;
     int restores;
     int advances;
-    struct hf_time calm_at; /* no faults and no new rounds after this */
-    struct hf_sim_clock
-        clocks[SIM_CLIENTS_MAX + 1]; /* the last one is for the admin */
+    /* After this time there are no faults, and clients begin no new rounds. */
+    struct hf_time faults_end_at;
+    /* One clock per client. The last one is for the admin and the auditor. */
+    struct hf_sim_clock clocks[SIM_CLIENTS_MAX + 1];
     struct hf_sim_options store;
 };
 
-void sim_plan_draw(struct sim_plan *plan, const struct sim_wish *wish);
+/* Generate the plan for choices->seed. */
+void sim_plan_draw(struct sim_plan *plan, const struct sim_choices *choices);
 static inline bool sim_plan_has(const struct sim_plan *plan,
                                 enum sim_fault fault)
 {
     return plan->faults >> fault & 1;
 }
-/* Parse "a,b", "all" or "none". Returns false if a word is unknown. */
+/*
+ * Parse the value of --faults into a bit set: "all", "none", or words of
+ * fault.def separated by commas. Returns false if a word is unknown.
+ */
 bool sim_faults_parse(const char *text, uint32_t *faults);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The main loop of one simulated run; see run.h. */
 #include "tests/sim/run.h"
 
 #include <stdarg.h>
@@ -11,12 +12,12 @@
 #include "tests/sim/client.h"
 #include "tests/sim/control.h"
 
-/* Far more steps than any run needs. */
+/* A run that takes more steps than this is considered endless. */
 enum { STEPS_MAX = 200000 };
-/* The first epoch of a cluster. */
+/* The epoch with which a server store is initialized. */
 enum { FIRST_EPOCH = 1000 };
 
-void sim_say(struct sim_run *run, const char *format, ...)
+void sim_print(struct sim_run *run, const char *format, ...)
 {
     va_list args;
 
@@ -29,19 +30,19 @@ void sim_say(struct sim_run *run, const char *format, ...)
     fputc('\n', run->history);
 }
 
-void sim_say_trace(struct sim_run *run, struct hf_service *service)
+void sim_print_trace(struct sim_run *run, struct hf_service *service)
 {
     const char *line = run->verbose ? hf_service_trace(service) : NULL;
 
     while (line && *line) {
         int size = (int)strcspn(line, "\n");
 
-        sim_say(run, "  %.*s", size, line);
+        sim_print(run, "  %.*s", size, line);
         line += size + 1;
     }
 }
 
-void sim_broken(struct sim_run *run, const char *format, ...)
+void sim_violation(struct sim_run *run, const char *format, ...)
 {
     char text[SIM_BROKEN_SIZE];
     va_list args;
@@ -49,7 +50,7 @@ void sim_broken(struct sim_run *run, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    sim_say(run, "BROKEN %s", text);
+    sim_print(run, "BROKEN %s", text);
     if (run->broken)
         return;
     run->broken = true;
@@ -80,9 +81,9 @@ struct hf_wall sim_wall(const struct sim_run *run)
     return (struct hf_wall){INT64_C(1780000000000000000) + run->now.ns};
 }
 
-/* ---- the beginning ---- */
+/* ---- setting up ---- */
 
-/* In a cluster, an admin creates the epoch record before anything else. */
+/* Create the epoch record, as the operator of a new cluster does first. */
 static void write_first_epoch(struct sim_run *run)
 {
     struct hf_store *store = hf_sim_open(run->world);
@@ -148,7 +149,7 @@ static void begin(struct sim_run *run)
     sim_audit_init(run);
 }
 
-/* ---- the middle ---- */
+/* ---- the main loop ---- */
 
 static struct hf_time next_moment(const struct sim_run *run)
 {
@@ -194,8 +195,11 @@ static void step(struct sim_run *run, struct hf_time at)
     run->counts.steps++;
 }
 
-/* If there are no more faults, all clients must have got their keys by then. */
-static struct hf_time patience_ends(const struct sim_run *run)
+/*
+ * Return the time by which all clients must have finished, given that the
+ * faults end at plan.faults_end_at.
+ */
+static struct hf_time liveness_deadline(const struct sim_run *run)
 {
     const struct sim_plan *plan = &run->plan;
     struct hf_span needed = {
@@ -204,55 +208,55 @@ static struct hf_time patience_ends(const struct sim_run *run)
              12 * hf_span_ms(plan->ttl_ms).ns + plan->store.faults.late_max.ns +
              plan->store.faults.expiry_max.ns + 40 * plan->answer_limit.ns)};
 
-    return hf_time_add(plan->calm_at, needed);
+    return hf_time_add(plan->faults_end_at, needed);
 }
 
 static void drive(struct sim_run *run)
 {
-    struct hf_time end = patience_ends(run);
+    struct hf_time end = liveness_deadline(run);
     struct hf_time at = next_moment(run);
 
-    while (!run->broken && !(sim_is_calm(run) && is_done(run))) {
+    while (!run->broken && !(sim_faults_have_ended(run) && is_done(run))) {
         if (at.ns > end.ns) {
-            sim_broken(run, "liveness: somebody still waits, long after "
-                            "the last fault");
+            sim_violation(run, "liveness: somebody still waits, long after "
+                               "the last fault");
             break;
         }
         step(run, at);
         if (run->counts.steps > STEPS_MAX)
-            sim_broken(run, "liveness: no end after %d steps", STEPS_MAX);
+            sim_violation(run, "liveness: no end after %d steps", STEPS_MAX);
         at = next_moment(run);
     }
 }
 
-/* ---- the end ---- */
+/* ---- final checks and cleanup ---- */
 
-/* Whatever was left behind, a new client must be able to get every key. */
+/* Check that a new client can get every key, whatever the run left behind. */
 static void probe(struct sim_run *run)
 {
     struct hf_time end;
     struct sim_client *client = &run->clients[0];
 
     for (int key = 0; key < run->plan.key_count && !run->broken; key++) {
-        end = hf_time_add(run->now,
-                          hf_time_since(patience_ends(run), run->plan.calm_at));
+        end = hf_time_add(run->now, hf_time_since(liveness_deadline(run),
+                                                  run->plan.faults_end_at));
         sim_client_probe(run, client, key);
         while (!run->broken && !sim_client_is_done(client)) {
             struct hf_time at = next_moment(run);
 
             if (at.ns > end.ns)
-                sim_broken(run,
-                           "liveness: nobody wants %s, yet it cannot be "
-                           "had",
-                           sim_key_name(key));
+                sim_violation(run,
+                              "liveness: nobody wants %s, yet it cannot be "
+                              "had",
+                              sim_key_name(key));
             else
                 step(run, at);
         }
         if (!run->broken && !client->first->granted)
-            sim_broken(run,
-                       "liveness: nobody wants %s, yet it was not "
-                       "granted",
-                       sim_key_name(key));
+            sim_violation(run,
+                          "liveness: nobody wants %s, yet it was not "
+                          "granted",
+                          sim_key_name(key));
     }
 }
 
@@ -271,10 +275,10 @@ static void finish(struct sim_run *run)
     run->oracle = NULL;
 }
 
-bool sim_run_plan(const struct sim_wish *wish, struct sim_run *run)
+bool sim_run_plan(const struct sim_choices *choices, struct sim_run *run)
 {
     *run = (struct sim_run){.history = run->history, .verbose = run->verbose};
-    sim_plan_draw(&run->plan, wish);
+    sim_plan_draw(&run->plan, choices);
     begin(run);
     drive(run);
     if (!run->broken)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One simulated run, which follows from a seed: a world with its store,
- * clients, admin, guarded registers and oracle. This header has what they
- * share.
+ * One run of the simulator of one store (docs/internals/core-simulator.md).
+ * This header defines the state that the parts of the run share: the store, the
+ * clients, the admin, the fenced registers and the oracle. "World time" is the
+ * true simulated time, from which the clocks of the clients may deviate.
  */
 #ifndef HF_TESTS_SIM_RUN_H
 #define HF_TESTS_SIM_RUN_H
@@ -24,8 +25,10 @@ struct sim_admin;
 struct sim_control;
 struct sim_audit;
 
-/* How often things happened, because a run in which nothing happens proves
- * nothing. */
+/*
+ * How often each kind of event has occurred. --counts prints these numbers, to
+ * show that the runs really exercise the code.
+ */
 struct sim_counts {
     uint64_t steps;
     uint64_t commits;
@@ -45,7 +48,7 @@ struct sim_counts {
     uint64_t cancels;
     uint64_t restores;
     uint64_t advances;
-    uint64_t audits; /* changes that the auditor has seen */
+    uint64_t audits; /* The number of events that the auditor has received. */
     uint64_t audits_missed;
     uint64_t writes;
     uint64_t writes_refused;
@@ -53,7 +56,7 @@ struct sim_counts {
 
 enum { SIM_BROKEN_SIZE = 512, SIM_WRITES_MAX = 64 };
 
-/* A job's write on its way to a guarded register. */
+/* A job's write that is on its way to a fenced register. */
 struct sim_write {
     struct hf_time arrives;
     uint32_t serial;
@@ -70,26 +73,29 @@ struct sim_writes {
 struct sim_run {
     struct sim_plan plan;
     struct hf_sim_random random;
-    FILE *history; /* NULL: do not write one */
-    bool verbose;  /* also write store requests */
+    /* Where the events of the run are printed, or NULL to print nothing. */
+    FILE *history;
+    bool verbose; /* Print the store requests too. */
     bool broken;
     bool is_probing;
-    char what[SIM_BROKEN_SIZE]; /* the first violated invariant */
+    /* Describes the first violation of an invariant. */
+    char what[SIM_BROKEN_SIZE];
 
-    struct hf_time now; /* world time */
+    struct hf_time now; /* The current world time. */
     struct hf_sim_world *world;
     struct hf_class class;
     const struct hf_class *class_list[1];
     struct hf_core_classes classes;
     struct hf_core_options core;
 
-    struct sim_client *clients; /* plan.client_count */
-    uint32_t processes;         /* number started so far */
+    struct sim_client *clients; /* An array of plan.client_count clients. */
+    /* The number of processes that have been started so far. */
+    uint32_t processes;
     struct sim_admin *admin;
     struct sim_control *control;
     struct sim_audit *audit;
-    struct hf_fence_mark
-        marks[SIM_KEYS_MAX]; /* marks of the guarded registers */
+    /* For each key, the highest token that its fenced register has accepted. */
+    struct hf_fence_mark marks[SIM_KEYS_MAX];
     struct sim_writes writes;
     struct sim_oracle *oracle;
     struct sim_counts counts;
@@ -97,26 +103,29 @@ struct sim_run {
 
 /* Run the plan. Returns true if no invariant was violated. The caller sets
  * `history` and `verbose` in `run`; this function fills in the rest. */
-bool sim_run_plan(const struct sim_wish *wish, struct sim_run *run);
+bool sim_run_plan(const struct sim_choices *choices, struct sim_run *run);
 
-/* Write a line to the history, with the time in front. */
-void sim_say(struct sim_run *run, const char *format, ...)
+/* Print a line to run->history, preceded by the current time. */
+void sim_print(struct sim_run *run, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* The same with what a service has decided, if `verbose` is set. */
-void sim_say_trace(struct sim_run *run, struct hf_service *service);
-/* Report a violated invariant and end the run. Only the first one counts. */
-void sim_broken(struct sim_run *run, const char *format, ...)
+/* If run->verbose is set, print the decisions that `service` has traced. */
+void sim_print_trace(struct sim_run *run, struct hf_service *service);
+/*
+ * Report the violation of an invariant, which ends the run after the current
+ * step. Only the first violation is recorded in run->what.
+ */
+void sim_violation(struct sim_run *run, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Returns a random span from 0 to `most`. */
 struct hf_span sim_random_span(struct sim_run *run, struct hf_span most);
 bool sim_random_chance(struct sim_run *run, uint32_t in_65536);
-/* Returns the name of a key, such as "k1". */
+/* Return the name of key number `key`, such as "sim/n/k1". */
 const char *sim_key_name(int key);
-/* Returns whether the time of faults and new rounds is over. */
-static inline bool sim_is_calm(const struct sim_run *run)
+/* Return whether the period of faults and of new rounds is over. */
+static inline bool sim_faults_have_ended(const struct sim_run *run)
 {
-    return hf_time_reached(run->plan.calm_at, run->now);
+    return hf_time_reached(run->plan.faults_end_at, run->now);
 }
 struct hf_wall sim_wall(const struct sim_run *run);
 

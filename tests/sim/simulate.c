@@ -25,11 +25,13 @@
 
 #include "tests/sim/run.h"
 
-/* A run takes milliseconds. If it takes HANG_S seconds, it never ends. */
-enum { JOBS_MAX = 64, TOLD_MAX = 5, HANG_S = 60 };
+/*
+ * A run takes milliseconds, so one that takes HANG_S seconds is taken to hang.
+ */
+enum { JOBS_MAX = 64, PRINTED_MAX = 5, HANG_S = 60 };
 
-struct wishes {
-    struct sim_wish wish;
+struct arguments {
+    struct sim_choices choices;
     uint64_t first;
     uint64_t last;
     int jobs;
@@ -67,17 +69,17 @@ static bool parse_number(const char *text, uint64_t *number, const char **end)
     return errno == 0;
 }
 
-static bool parse_seeds(const char *text, struct wishes *wishes)
+static bool parse_seeds(const char *text, struct arguments *arguments)
 {
     const char *end;
 
-    if (!parse_number(text, &wishes->first, &end))
+    if (!parse_number(text, &arguments->first, &end))
         return false;
-    wishes->last = wishes->first;
+    arguments->last = arguments->first;
     if (*end == '\0')
         return true;
-    return *end == '-' && parse_number(end + 1, &wishes->last, &end) &&
-           *end == '\0' && wishes->first <= wishes->last;
+    return *end == '-' && parse_number(end + 1, &arguments->last, &end) &&
+           *end == '\0' && arguments->first <= arguments->last;
 }
 
 static bool parse_kind(const char *text, int *kind)
@@ -89,8 +91,10 @@ static bool parse_kind(const char *text, int *kind)
     return false;
 }
 
-/* Returns NULL, or the error. */
-static const char *parse(int argc, char **argv, struct wishes *wishes)
+/*
+ * Parse the command line. Returns NULL, or a message that says what is wrong.
+ */
+static const char *parse(int argc, char **argv, struct arguments *arguments)
 {
     for (int i = 1; i < argc; i++) {
         const char *value = i + 1 < argc ? argv[i + 1] : "";
@@ -98,38 +102,38 @@ static const char *parse(int argc, char **argv, struct wishes *wishes)
         uint64_t number;
 
         if (strcmp(argv[i], "--first") == 0) {
-            wishes->stop_at_first = true;
+            arguments->stop_at_first = true;
             continue;
         }
         if (strcmp(argv[i], "--verbose") == 0) {
-            wishes->verbose = true;
+            arguments->verbose = true;
             continue;
         }
         if (strcmp(argv[i], "--counts") == 0) {
-            wishes->counts = true;
+            arguments->counts = true;
             continue;
         }
         i++;
         if (strcmp(argv[i - 1], "--seed") == 0 ||
             strcmp(argv[i - 1], "--seeds") == 0) {
-            if (!parse_seeds(value, wishes))
+            if (!parse_seeds(value, arguments))
                 return "seeds must be N or A-B";
         } else if (strcmp(argv[i - 1], "--jobs") == 0) {
             if (!parse_number(value, &number, &end) || *end || number < 1 ||
                 number > JOBS_MAX)
                 return "jobs must be 1 to 64";
-            wishes->jobs = (int)number;
+            arguments->jobs = (int)number;
         } else if (strcmp(argv[i - 1], "--faults") == 0) {
-            if (!sim_faults_parse(value, &wishes->wish.faults))
+            if (!sim_faults_parse(value, &arguments->choices.faults))
                 return "unknown fault; see fault.def";
         } else if (strcmp(argv[i - 1], "--kind") == 0) {
-            if (!parse_kind(value, &wishes->wish.kind))
+            if (!parse_kind(value, &arguments->choices.kind))
                 return "kind must be embedded, shared or server";
         } else {
             return "unknown option";
         }
     }
-    return wishes->last ? NULL : "give --seed or --seeds";
+    return arguments->last ? NULL : "give --seed or --seeds";
 }
 
 static void add_counts(struct sim_counts *to, const struct sim_counts *from)
@@ -175,28 +179,31 @@ static void print_counts(const struct sim_counts *counts)
         printf("%-20s %12" PRIu64 "\n", rows[i].name, rows[i].count);
 }
 
-static int run_one(const struct wishes *wishes)
+static int run_one(const struct arguments *arguments)
 {
-    struct sim_wish wish = wishes->wish;
+    struct sim_choices choices = arguments->choices;
     static struct sim_run run;
 
-    wish.seed = wishes->first;
+    choices.seed = arguments->first;
     run.history = stdout;
-    run.verbose = wishes->verbose;
-    sim_run_plan(&wish, &run);
-    printf("seed %" PRIu64 " (%s): %s\n", wish.seed,
+    run.verbose = arguments->verbose;
+    sim_run_plan(&choices, &run);
+    printf("seed %" PRIu64 " (%s): %s\n", choices.seed,
            sim_kind_names[run.plan.kind],
            run.broken ? run.what : "no invariant was violated");
-    if (wishes->counts)
+    if (arguments->counts)
         print_counts(&run.counts);
     return run.broken ? 1 : 0;
 }
 
-/* Print the seed if an assertion of the core fails, or worse. */
+/* For the signal handler that prints the seed when a run crashes or hangs. */
 static volatile sig_atomic_t has_died;
 static uint64_t present_seed;
 
-/* Not the wall clock: this suite gets only the processor time that is left. */
+/*
+ * Limit processor time rather than real time, because this suite runs with low
+ * priority and may have to wait long for a processor.
+ */
 static void limit_cpu_time(time_t seconds)
 {
     const struct itimerval limit = {.it_value.tv_sec = seconds};
@@ -204,7 +211,7 @@ static void limit_cpu_time(time_t seconds)
     (void)setitimer(ITIMER_PROF, &limit, NULL);
 }
 
-static void tell_seed(int number)
+static void print_seed(int number)
 {
     char text[64];
     int size = snprintf(text, sizeof(text), "seed %" PRIu64 " %s\n",
@@ -217,36 +224,36 @@ static void tell_seed(int number)
 }
 
 /* Run every `stride`th seed, starting with `first`. */
-static void run_share(const struct wishes *wishes, uint64_t first,
+static void run_share(const struct arguments *arguments, uint64_t first,
                       uint64_t stride, struct result *result)
 {
     static struct sim_run run;
 
-    for (uint64_t seed = first; seed <= wishes->last; seed += stride) {
-        struct sim_wish wish = wishes->wish;
+    for (uint64_t seed = first; seed <= arguments->last; seed += stride) {
+        struct sim_choices choices = arguments->choices;
 
-        wish.seed = seed;
+        choices.seed = seed;
         present_seed = seed;
         limit_cpu_time(HANG_S);
         result->runs++;
-        if (!sim_run_plan(&wish, &run)) {
+        if (!sim_run_plan(&choices, &run)) {
             if (!result->broken++)
                 result->first_broken = seed;
-            if (result->broken <= TOLD_MAX) {
+            if (result->broken <= PRINTED_MAX) {
                 printf("seed %" PRIu64 " (%s): %s\n", seed,
                        sim_kind_names[run.plan.kind], run.what);
                 fflush(stdout);
             }
         }
         add_counts(&result->counts, &run.counts);
-        if (result->broken && wishes->stop_at_first)
+        if (result->broken && arguments->stop_at_first)
             break;
         if (seed > UINT64_MAX - stride)
             break;
     }
 }
 
-static void start_share(const struct wishes *wishes, int job, int *from,
+static void start_share(const struct arguments *arguments, int job, int *from,
                         pid_t *pid)
 {
     int ends[2];
@@ -267,15 +274,15 @@ static void start_share(const struct wishes *wishes, int job, int *from,
         return;
     }
     close(ends[0]);
-    signal(SIGABRT, tell_seed);
-    signal(SIGSEGV, tell_seed);
-    signal(SIGPROF, tell_seed);
-    run_share(wishes, wishes->first + (uint64_t)job, (uint64_t)wishes->jobs,
-              &result);
+    signal(SIGABRT, print_seed);
+    signal(SIGSEGV, print_seed);
+    signal(SIGPROF, print_seed);
+    run_share(arguments, arguments->first + (uint64_t)job,
+              (uint64_t)arguments->jobs, &result);
     _exit(write(ends[1], &result, sizeof(result)) == sizeof(result) ? 0 : 1);
 }
 
-static int run_many(const struct wishes *wishes)
+static int run_many(const struct arguments *arguments)
 {
     struct result sum = {0};
     int from[JOBS_MAX];
@@ -283,9 +290,9 @@ static int run_many(const struct wishes *wishes)
     bool whole = true;
 
     fflush(stdout);
-    for (int i = 0; i < wishes->jobs; i++)
-        start_share(wishes, i, &from[i], &pids[i]);
-    for (int i = 0; i < wishes->jobs; i++) {
+    for (int i = 0; i < arguments->jobs; i++)
+        start_share(arguments, i, &from[i], &pids[i]);
+    for (int i = 0; i < arguments->jobs; i++) {
         struct result part;
         int status;
 
@@ -302,7 +309,7 @@ static int run_many(const struct wishes *wishes)
         close(from[i]);
         whole &= waitpid(pids[i], &status, 0) == pids[i] && status == 0;
     }
-    if (wishes->counts)
+    if (arguments->counts)
         print_counts(&sum.counts);
     printf("%" PRIu64 " runs, %" PRIu64 " broken", sum.runs, sum.broken);
     if (sum.broken)
@@ -315,15 +322,16 @@ static int run_many(const struct wishes *wishes)
 
 int main(int argc, char **argv)
 {
-    struct wishes wishes = {.wish = {.kind = -1, .faults = SIM_FAULTS_ALL},
-                            .jobs = (int)sysconf(_SC_NPROCESSORS_ONLN)};
-    const char *wrong = parse(argc, argv, &wishes);
+    struct arguments arguments = {
+        .choices = {.kind = -1, .faults = SIM_FAULTS_ALL},
+        .jobs = (int)sysconf(_SC_NPROCESSORS_ONLN)};
+    const char *wrong = parse(argc, argv, &arguments);
 
     if (wrong)
         return usage(wrong);
-    if (wishes.jobs < 1 || wishes.jobs > JOBS_MAX)
-        wishes.jobs = 1;
-    if (wishes.first == wishes.last)
-        return run_one(&wishes);
-    return run_many(&wishes);
+    if (arguments.jobs < 1 || arguments.jobs > JOBS_MAX)
+        arguments.jobs = 1;
+    if (arguments.first == arguments.last)
+        return run_one(&arguments);
+    return run_many(&arguments);
 }

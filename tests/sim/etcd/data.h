@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A model of what one etcd cluster stores, and of how it answers: keys with
- * their history, transactions, leases, compaction and watches. It speaks the
- * messages of src/store/etcd/etcd.proto. It has no members and no clock; those
- * are in tests/sim/fleet/cluster.c. Leases never expire, because Holdfast's
- * last for an hour or more.
+ * A model of the data of one etcd cluster, and of its answers: keys with their
+ * versions, transactions, leases, compaction and watches. Requests and answers
+ * are the messages of src/store/etcd/etcd.proto. Members and the passing of
+ * time are simulated in tests/sim/fleet/cluster.c. Leases never expire in the
+ * model, because the etcd leases that Holdfast uses last for an hour or more.
  */
 #ifndef TESTS_SIM_ETCD_DATA_H
 #define TESTS_SIM_ETCD_DATA_H
@@ -32,43 +32,54 @@ enum etcd_method {
 
 /* What a member has to do before it can answer a request. */
 enum etcd_access {
-    ETCD_LOCAL, /* nothing: it answers from its own copy, which may lag */
-    ETCD_READ,  /* ask the leader how far it has to catch up */
-    ETCD_WRITE  /* have the request committed */
+    /* Nothing: it answers from its own copy of the data, which may lag. */
+    ETCD_LOCAL,
+    ETCD_READ, /* It must contact the leader, and catch up with it. */
+    ETCD_WRITE /* It must get the request committed by a majority. */
 };
 
 struct etcd_request {
     enum etcd_method method;
-    ProtobufCMessage *message; /* free it with etcd_request_clear */
+    ProtobufCMessage *message; /* Freed by etcd_request_clear. */
 };
 
-/* How a call ends. `message` is static. */
+/* The gRPC status of a call. `message` is a static string. */
 struct etcd_status {
-    int code; /* of gRPC; 0: OK */
+    int code; /* The gRPC status code; 0 means success. */
     const char *message;
 };
 
-/* The method with this gRPC path, or ETCD_METHODS. */
+/* Return the method that has this gRPC path, or ETCD_METHODS if none has. */
 enum etcd_method etcd_method_of(const char *path);
 const char *etcd_path_of(enum etcd_method method);
-/* Decode one message of a call, without the five bytes before it. */
+/*
+ * Decode one request message. `bytes` must not include the five bytes of gRPC's
+ * framing. Aborts if the message is malformed.
+ */
 struct etcd_request etcd_request_decode(enum etcd_method method,
                                         const void *bytes, size_t size);
 void etcd_request_clear(struct etcd_request *request);
+/* Return what a member has to do before it can answer this request. */
 enum etcd_access etcd_access_of(const struct etcd_request *request);
-/* Append a message as gRPC frames it. */
+/*
+ * Append `message` to the buffer, preceded by the five bytes of gRPC's framing.
+ */
 void etcd_frame(const ProtobufCMessage *message, struct hf_buf *to);
 
-/* An empty cluster, at revision 1. */
+/* Create the data of an empty cluster, at revision 1. */
 struct etcd_data *etcd_data_new(void);
 void etcd_data_free(struct etcd_data *data);
-/* What a snapshot has. With a `bump` above 0, what etcdutl makes of it with
- * --bump-revision and --mark-compacted. */
+/*
+ * Copy the data, as a snapshot does. If `bump` is above 0, also change the copy
+ * as etcdutl's options --bump-revision and --mark-compacted do.
+ */
 struct etcd_data *etcd_data_copy(const struct etcd_data *data, int64_t bump);
 int64_t etcd_data_revision(const struct etcd_data *data);
 /* Set the time of the requests that follow, in milliseconds from any origin. */
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
-/* A new leader lets the time of each lease begin again, at `from_ms`. */
+/*
+ * Restart the TTL of every lease at the time `from_ms`, as a new leader does.
+ */
 void etcd_data_restart_leases(struct etcd_data *data, int64_t from_ms);
 /* Raise or disarm the alarm NOSPACE. */
 void etcd_data_set_alarm(struct etcd_data *data, bool is_raised);
@@ -85,13 +96,16 @@ struct etcd_status etcd_data_execute(struct etcd_data *data,
                                      const struct etcd_request *request,
                                      struct hf_buf *answer);
 
-/* The state of one Watch stream. */
+/* The state of one Watch stream, which can carry several watches. */
 struct etcd_watch_stream;
 
 struct etcd_watch_stream *etcd_watch_stream_new(void);
 void etcd_watch_stream_free(struct etcd_watch_stream *stream);
-/* Take a message of the client, and append the framed answers. `member` is the
- * header of the member that serves the stream, which has member->revision. */
+/*
+ * Process a message that the client has sent on the stream, and append the
+ * framed answers. `member` is the response header of the member that serves the
+ * stream; that member has seen the data up to member->revision.
+ */
 void etcd_watch_stream_take(struct etcd_watch_stream *stream,
                             const struct etcd_data *data,
                             const Hf__Header *member,

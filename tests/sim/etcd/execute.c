@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads, transactions, leases and compaction. A transaction is executed as etcd
- * does it: first all comparisons, also those of nested transactions, on the
- * state before it; then the checks of the chosen operations; then the
- * operations in order, where a read sees the writes before it.
+ * Reads, transactions, leases and compaction in the model of etcd.
+ *
+ * A transaction is executed in the same three steps as in etcd. First all
+ * comparisons, including those of nested transactions, are evaluated on the
+ * state before the transaction. Then the chosen operations are validated.
+ * Finally they are executed in order, and a read sees the writes before it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +15,7 @@
 #include "store/etcd/grpc/rpc.h"
 #include "tests/sim/etcd/history.h"
 
-enum { OPS_MAX = 128 /* --max-txn-ops */ };
+enum { OPS_MAX = 128 /* The default of etcd's --max-txn-ops. */ };
 
 static const struct etcd_status ok = {HF_RPC_OK, ""};
 static const struct etcd_status compacted = {
@@ -38,9 +40,11 @@ static const struct etcd_status no_space = {
 /* One request that is being executed. */
 struct execution {
     struct etcd_data *data;
-    int64_t before;   /* the revision that the request sees */
-    bool has_written; /* at `before` + 1 */
-    void **blocks;    /* the memory of the answer */
+    int64_t before; /* The revision of the data before the request. */
+    /* The request has written something, at the revision `before` + 1. */
+    bool has_written;
+    /* The allocations for the answer, which are freed together at the end. */
+    void **blocks;
     size_t block_count;
     size_t block_room;
 };
@@ -57,8 +61,10 @@ static int64_t current(const struct execution *run)
     return run->before + run->has_written;
 }
 
-/* The next key of a range that exists at `revision`, from index *at on; or
- * NULL. */
+/*
+ * Return the next key of the range that exists at `revision`, or NULL. The
+ * search begins at the index *at, which is advanced past the key.
+ */
 static Hf__KeyValue *next_in_range(const struct etcd_data *data, size_t *at,
                                    ProtobufCBinaryData from,
                                    ProtobufCBinaryData end, int64_t revision)
@@ -103,7 +109,10 @@ static struct etcd_status check_range(const struct execution *run,
     return ok;
 }
 
-/* An insertion sort, which keeps the order of keys within one revision. */
+/*
+ * An insertion sort is used because it is stable: keys that were created in the
+ * same revision stay in the order of their names.
+ */
 static void sort_by_creation(Hf__KeyValue **kvs, size_t count)
 {
     for (size_t i = 1; i < count; i++) {
@@ -192,7 +201,7 @@ static Hf__DeleteResponse *do_delete(struct execution *run,
     return answer;
 }
 
-/* ---- what makes a transaction invalid, whatever the data is -------------- */
+/* ---- checks of a transaction that do not depend on the data -------------- */
 
 static bool has_too_many(const Hf__TxnRequest *txn, size_t allowed)
 {
@@ -224,7 +233,7 @@ static bool any_writes_key(Hf__Op *const *ops, size_t count,
     return false;
 }
 
-/* On either side, if it is a transaction. */
+/* Can `op` put or delete `key`? Both branches of a nested transaction count. */
 static bool writes_key(const Hf__Op *op, ProtobufCBinaryData key)
 {
     switch (op->is_case) {
@@ -241,7 +250,9 @@ static bool writes_key(const Hf__Op *op, ProtobufCBinaryData key)
     }
 }
 
-/* Does `op` put a key that `other` writes? With `other` NULL: any key at all?
+/*
+ * Can `op` put a key that `other` puts or deletes? If `other` is NULL: can `op`
+ * put any key?
  */
 static bool puts_key_of(const Hf__Op *op, const Hf__Op *other)
 {
@@ -275,7 +286,10 @@ static bool side_has_duplicate(Hf__Op *const *ops, size_t count)
     return false;
 }
 
-/* The two sides of one transaction may write the same key. */
+/*
+ * Can the transaction write a key twice? The success branch and the failure
+ * branch may write the same key, since only one of them is executed.
+ */
 static bool has_duplicate(const Hf__TxnRequest *txn)
 {
     return side_has_duplicate(txn->success, txn->n_success) ||
@@ -303,7 +317,10 @@ static bool holds_for(const Hf__Compare *compare, const Hf__KeyValue *kv)
     return found == wanted;
 }
 
-/* For all keys of its range. If there is none, for a key with zeros. */
+/*
+ * Does the comparison hold for all keys in its range? An empty range is
+ * compared like one key whose version and revisions are 0.
+ */
 static bool holds(const struct execution *run, const Hf__Compare *compare)
 {
     static const Hf__KeyValue absent = HF__KEY_VALUE__INIT;
@@ -320,7 +337,10 @@ static bool holds(const struct execution *run, const Hf__Compare *compare)
     return !is_empty || holds_for(compare, &absent);
 }
 
-/* Choose the side. Since it looks at `before`, it can be called at any time. */
+/*
+ * Evaluate the comparisons, and select the success or the failure branch. They
+ * use the state before the request, so the result is the same after writes.
+ */
 static bool choose(const struct execution *run, const Hf__TxnRequest *txn,
                    Hf__Op *const **ops, size_t *count)
 {
@@ -423,7 +443,10 @@ static struct etcd_status serve_txn(struct execution *run, Hf__Header *header,
     return ok;
 }
 
-/* For the methods of whose answer Holdfast reads only the header. */
+/*
+ * Send an answer that has only a header. This serves all methods whose other
+ * fields Holdfast does not read.
+ */
 static struct etcd_status answer_header(Hf__Header *header, struct hf_buf *to)
 {
     Hf__LeaseRevokeResponse answer = HF__LEASE_REVOKE_RESPONSE__INIT;
@@ -499,7 +522,10 @@ static struct etcd_status serve_keep_alive(struct etcd_data *data,
     return ok;
 }
 
-/* Some time has always passed since the renewal, and etcd rounds down. */
+/*
+ * The remaining time is rounded down, as in etcd. One millisecond is subtracted
+ * first, because in reality some time has always passed since the renewal.
+ */
 static struct etcd_status
 serve_time_to_live(const struct etcd_data *data, Hf__Header *header,
                    const Hf__LeaseTimeToLiveRequest *request, struct hf_buf *to)

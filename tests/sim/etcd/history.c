@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The versioned keys of the model of etcd; see history.h and data.h. */
 #include "tests/sim/etcd/history.h"
 
 #include <stdlib.h>

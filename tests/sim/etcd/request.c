@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The gRPC methods of the model, and their messages as bytes. */
+/* The gRPC methods of the model of etcd, and the encoding of their messages. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -60,8 +60,10 @@ void etcd_request_clear(struct etcd_request *request)
     request->message = NULL;
 }
 
-/* The strongest access that one of these operations needs. etcd counts every
- * nested transaction as a write. */
+/*
+ * Return the strongest access that any of these operations needs. etcd treats
+ * every nested transaction as a write.
+ */
 static enum etcd_access access_of_ops(Hf__Op *const *ops, size_t count)
 {
     enum etcd_access access = ETCD_LOCAL;
@@ -94,7 +96,8 @@ enum etcd_access etcd_access_of(const struct etcd_request *request)
         return ETCD_WRITE;
     case ETCD_LEASE_KEEP_ALIVE:
     case ETCD_LEASE_TIME_TO_LIVE:
-        return ETCD_READ; /* the leader answers them */
+        /* Only the leader knows the remaining time of a lease. */
+        return ETCD_READ;
     default:
         return ETCD_LOCAL;
     }

@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The Watch stream of the model. */
+/* The Watch stream of the model of etcd; see data.h. */
 #include <stdlib.h>
 
 #include "tests/sim/etcd/history.h"
 
 struct watcher {
     struct watcher *next;
-    Hf__WatchRequest *request; /* a copy of the one that created it */
-    int64_t next_revision;     /* the first that has not been sent */
-    bool is_catching_up;       /* it began in the past */
-    /* It has ended, but stays in its stream until the client cancels it. */
+    /* A copy of the request that created the watcher. */
+    Hf__WatchRequest *request;
+    /* The first revision whose events have not been sent. */
+    int64_t next_revision;
+    /* The watch starts at a past revision, and has not sent its events yet. */
+    bool is_catching_up;
+    /*
+     * A compaction has ended the watch. The watcher stays in its stream until
+     * the client cancels it.
+     */
     bool is_compacted;
 };
 
@@ -49,7 +55,7 @@ static void send_answer(Hf__WatchResponse *answer, const Hf__Header *member,
     answer->header = NULL;
 }
 
-/* The index of the first change in the log that is not before `revision`. */
+/* Return the index of the first change in the log at or after `revision`. */
 static size_t find_in_log(const struct etcd_data *data, int64_t revision)
 {
     size_t at = data->log_count;
@@ -87,7 +93,10 @@ static void send_events(struct watcher *watcher, const struct etcd_data *data,
     watcher->next_revision = member->revision + 1;
 }
 
-/* The header of this answer has no revision. */
+/*
+ * Cancel the watch because of a compaction. As in etcd, the revision in the
+ * header of this answer is 0.
+ */
 static void report_compaction(struct watcher *watcher,
                               const struct etcd_data *data, Hf__Header member,
                               struct hf_buf *to)
@@ -150,8 +159,10 @@ static void cancel_watcher(struct etcd_watch_stream *stream,
     send_answer(&answer, member, id, to);
 }
 
-/* etcd reports no progress while a watch of the stream begins in the future, or
- * has been ended by a compaction. */
+/*
+ * Answer a progress request. etcd does not answer while any watch of the stream
+ * starts at a future revision, or has been ended by a compaction.
+ */
 static void report_progress(const struct etcd_watch_stream *stream,
                             const Hf__Header *member, struct hf_buf *to)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Compares the answers of the history tools with the truth; see auditor.h. */
 #include "tests/sim/fleet/auditor.h"
 
 #include <inttypes.h>
@@ -11,13 +12,16 @@
 #include "tests/sim/fleet/tools.h"
 #include "tests/sim/fleet/verdict.h"
 
-/* An arbiter does not notice a clock that is off by up to a second. That may be
- * so for its own, and for that of the arbiter which has granted the key. */
+/*
+ * How far the times in an answer may be off. An arbiter does not notice a clock
+ * error of up to a second. Two clocks may have such an error: that of the
+ * arbiter that answers, and that of the arbiter that granted the key.
+ */
 #define TOLERANCE (2 * HF_AUDIT_SKEW_MS * MS + 200 * MS)
 #define PAUSE_MAX (10 * SECOND)
 
-/* What a job has really done. Times are NEVER while they are not known. */
-struct deed {
+/* What one job really did. A time is NEVER while it is not known. */
+struct job_record {
     const struct line *line;
     char key[HF_KEY_SIZE];
     uint64_t token;
@@ -25,66 +29,74 @@ struct deed {
     int64_t asked_at;
     int64_t started_at;
     int64_t ended_at;
-    int64_t held_until;  /* it surely had the key until then */
-    int64_t released_at; /* and surely not after this */
+    int64_t held_until; /* The job certainly held the key until this time. */
+    /* The job certainly did not hold the key after this time. */
+    int64_t released_at;
     struct hf_result result;
-    bool has_failed; /* or was killed, or has lost its lease */
+    bool has_failed; /* Also true if the job was killed or lost its lease. */
 };
 
 static struct {
     struct host host;
     struct hf_sim_random random;
-    struct deed *deeds;
+    struct job_record *job_records;
     size_t count;
     size_t room;
-    size_t lost; /* so many deeds at the start have left no trace */
+    /* This many of the oldest jobs left no trace; see auditor_all_is_lost. */
+    size_t lost;
 } auditor;
 
-/* ---- what the jobs do ---------------------------------------------------- */
+/* ---- recording what the jobs do ---- */
 
 void auditor_job_starts(struct run *run)
 {
-    struct deed *deed;
+    struct job_record *job_record;
 
-    if (run->deed || !run->token)
+    if (run->job_record || !run->token)
         return;
-    hf_assert(HF_ARRAY_RESERVE(auditor.deeds, auditor.count, auditor.room));
-    deed = &auditor.deeds[auditor.count];
-    run->deed = ++auditor.count;
-    *deed = (struct deed){.line = run->line,
-                          .token = run->token,
-                          .is_shared = run->is_shared,
-                          .asked_at = run->asked_at,
-                          .started_at = world.now,
-                          .ended_at = NEVER,
-                          .held_until = world.now,
-                          .released_at = NEVER};
-    memcpy(deed->key, run->key, sizeof(deed->key));
+    hf_assert(
+        HF_ARRAY_RESERVE(auditor.job_records, auditor.count, auditor.room));
+    job_record = &auditor.job_records[auditor.count];
+    run->job_record = ++auditor.count;
+    *job_record = (struct job_record){.line = run->line,
+                                      .token = run->token,
+                                      .is_shared = run->is_shared,
+                                      .asked_at = run->asked_at,
+                                      .started_at = world.now,
+                                      .ended_at = NEVER,
+                                      .held_until = world.now,
+                                      .released_at = NEVER};
+    memcpy(job_record->key, run->key, sizeof(job_record->key));
 }
 
 void auditor_job_ends(const struct run *run)
 {
-    struct deed *deed = run->deed ? &auditor.deeds[run->deed - 1] : NULL;
+    struct job_record *job_record =
+        run->job_record ? &auditor.job_records[run->job_record - 1] : NULL;
 
-    if (!deed || deed->ended_at != NEVER)
+    if (!job_record || job_record->ended_at != NEVER)
         return;
-    deed->ended_at = world.now;
-    deed->result = run->result;
-    deed->has_failed = task_is_killed() || hf_result_has_failed(&run->result);
-    /* An operator may have ended the hold behind its back. */
+    job_record->ended_at = world.now;
+    job_record->result = run->result;
+    job_record->has_failed =
+        task_is_killed() || hf_result_has_failed(&run->result);
+    /*
+     * The job held the key until now or until its deadline, unless an operator
+     * may have ended the hold without the client noticing.
+     */
     if (!run->is_unlocked && run->asked_at > run->line->may_stop_until &&
         run->asked_at > run->line->may_overlap_until)
-        deed->held_until = MIN(world.now, run->deadline);
+        job_record->held_until = MIN(world.now, run->deadline);
 }
 
 void auditor_client_exits(const struct run *run, bool is_clean)
 {
     auditor_job_ends(run);
-    if (run->deed && is_clean && !task_is_killed())
-        auditor.deeds[run->deed - 1].released_at = world.now;
+    if (run->job_record && is_clean && !task_is_killed())
+        auditor.job_records[run->job_record - 1].released_at = world.now;
 }
 
-/* ---- who ----------------------------------------------------------------- */
+/* ---- lockaudit who ---- */
 
 static bool names(const struct hf_spans *spans, uint64_t token)
 {
@@ -95,16 +107,19 @@ static bool names(const struct hf_spans *spans, uint64_t token)
     return false;
 }
 
-/* A grant whose job never started is not among the deeds. And shares may have
- * the same token. */
+/*
+ * Could the holder of `token` have held `key` at the time `at`? A token without
+ * a record of an exclusive job is accepted: a grant whose job never started is
+ * not recorded, and shared holders may have the same token.
+ */
 static bool may_have_held(const char *key, uint64_t token, int64_t at)
 {
-    for (const struct deed *deed = auditor.deeds;
-         deed < auditor.deeds + auditor.count; deed++) {
-        if (deed->token == token && !deed->is_shared &&
-            strcmp(deed->key, key) == 0)
-            return at >= deed->asked_at - TOLERANCE &&
-                   at - TOLERANCE <= deed->released_at;
+    for (const struct job_record *job_record = auditor.job_records;
+         job_record < auditor.job_records + auditor.count; job_record++) {
+        if (job_record->token == token && !job_record->is_shared &&
+            strcmp(job_record->key, key) == 0)
+            return at >= job_record->asked_at - TOLERANCE &&
+                   at - TOLERANCE <= job_record->released_at;
     }
     return true;
 }
@@ -121,19 +136,20 @@ static void check_holders(const char *key, int64_t at,
     if (!is_possible)
         verdict_fail("who", "none of the holders named had %s at %.1f s", key,
                      seconds(at));
-    for (const struct deed *deed = auditor.deeds;
-         deed < auditor.deeds + auditor.count; deed++) {
-        if (strcmp(deed->key, key) == 0 && at > deed->started_at + TOLERANCE &&
-            at < deed->held_until - TOLERANCE &&
-            (answer == HF_VERDICT_FREE || !names(spans, deed->token)))
+    for (const struct job_record *job_record = auditor.job_records;
+         job_record < auditor.job_records + auditor.count; job_record++) {
+        if (strcmp(job_record->key, key) == 0 &&
+            at > job_record->started_at + TOLERANCE &&
+            at < job_record->held_until - TOLERANCE &&
+            (answer == HF_VERDICT_FREE || !names(spans, job_record->token)))
             verdict_fail(
                 "who", "token %u:%" PRIu64 " had %s at %.1f s, but is left out",
-                hf_token_epoch(deed->token), hf_token_revision(deed->token),
-                key, seconds(at));
+                hf_token_epoch(job_record->token),
+                hf_token_revision(job_record->token), key, seconds(at));
     }
 }
 
-static void ask_who(struct tool_place place, struct deed about)
+static void ask_who(struct tool_place place, struct job_record about)
 {
     int64_t at = one_in(&auditor.random, 2)
                      ? between(&auditor.random, 0, world.now)
@@ -143,9 +159,9 @@ static void ask_who(struct tool_place place, struct deed about)
     struct hf_spans spans = {.window = {at_ms, at_ms}};
     enum hf_who_answer answer = tools_who(place, about.key, &spans);
 
-    tell(DETAIL_STORY, "auditor", "who had %s at %.1f s, by %s: %d", about.key,
-         seconds(at), place.only ? place.only->machine->name : "all",
-         (int)answer);
+    world_log(DETAIL_STORY, "auditor", "who had %s at %.1f s, by %s: %d",
+              about.key, seconds(at),
+              place.only ? place.only->machine->name : "all", (int)answer);
     if (answer != HF_VERDICT_UNKNOWN)
         check_holders(about.key, at, answer, &spans);
     else if (!fleet.plan.fault_count && !task_is_killed() &&
@@ -156,11 +172,12 @@ static void ask_who(struct tool_place place, struct deed about)
     hf_spans_clear(&spans);
 }
 
-/* ---- jobs ---------------------------------------------------------------- */
+/* ---- lockctl jobs ---- */
 
-/* What was true of a key before a question began. */
+/* The true history of a key, as it was before the auditor ran the tool. */
 struct truth {
-    struct deed last; /* of those that had ended; token 0: there is none */
+    /* The ended job with the highest token. Its token is 0 if there is none. */
+    struct job_record last;
     json_int_t runs;
     json_int_t failures;
 };
@@ -169,15 +186,18 @@ static struct truth truth_of(const char *key)
 {
     struct truth truth = {.runs = 0};
 
-    for (const struct deed *deed = auditor.deeds + auditor.lost;
-         deed < auditor.deeds + auditor.count; deed++) {
-        if (strcmp(deed->key, key) != 0)
+    for (const struct job_record *job_record =
+             auditor.job_records + auditor.lost;
+         job_record < auditor.job_records + auditor.count; job_record++) {
+        if (strcmp(job_record->key, key) != 0)
             continue;
         truth.runs++;
-        truth.failures += deed->has_failed && deed->released_at != NEVER;
-        if (deed->ended_at != NEVER && deed->token > truth.last.token &&
-            !deed->line->plan->has_readers)
-            truth.last = *deed;
+        truth.failures +=
+            job_record->has_failed && job_record->released_at != NEVER;
+        if (job_record->ended_at != NEVER &&
+            job_record->token > truth.last.token &&
+            !job_record->line->plan->has_readers)
+            truth.last = *job_record;
     }
     return truth;
 }
@@ -199,7 +219,7 @@ static void check_job(const char *key, const struct truth *truth,
                       const json_t *job)
 {
     const json_t *last = json_object_get(job, "last");
-    const struct deed *deed = &truth->last;
+    const struct job_record *job_record = &truth->last;
     bool is_running = json_is_true(json_object_get(job, "running"));
 
     if (number_in(job, "runs") < truth->runs ||
@@ -208,17 +228,22 @@ static void check_job(const char *key, const struct truth *truth,
                      "%s had %lld runs and %lld failures, not %lld and %lld",
                      key, truth->runs, truth->failures, number_in(job, "runs"),
                      number_in(job, "failures"));
-    if (last_token_in(job) < deed->token && !is_running)
-        verdict_fail(
-            "jobs", "the last run of %s, token %u:%" PRIu64 ", is left out",
-            key, hf_token_epoch(deed->token), hf_token_revision(deed->token));
-    if (last_token_in(job) == deed->token && json_object_get(last, "status") &&
-        number_in(last, "status") != deed->result.status)
+    if (last_token_in(job) < job_record->token && !is_running)
+        verdict_fail("jobs",
+                     "the last run of %s, token %u:%" PRIu64 ", is left out",
+                     key, hf_token_epoch(job_record->token),
+                     hf_token_revision(job_record->token));
+    if (last_token_in(job) == job_record->token &&
+        json_object_get(last, "status") &&
+        number_in(last, "status") != job_record->result.status)
         verdict_fail("jobs", "the last run of %s did not exit with %lld", key,
                      number_in(last, "status"));
 }
 
-/* Once a failed run is over in the store, only a later run ends the alarm. */
+/*
+ * Must `jobs --check` report a failure? It must if the last run has failed,
+ * that run has ended in the store, and the tool shows no later run.
+ */
 static bool must_raise_alarm(const struct truth *truth, const json_t *job)
 {
     return truth->last.has_failed && last_token_in(job) <= truth->last.token &&
@@ -231,9 +256,13 @@ static const json_t *job_in(const struct jobs_result *result)
     return json_array_get(json_object_get(result->output, "jobs"), 0);
 }
 
-/* The list is asked for after the check, so it shows any run that the check may
- * have seen. Whether a job was running then is not known, so ask before too. */
-static void ask_jobs(struct tool_place place, struct deed about)
+/*
+ * Check the answers of `lockctl jobs` and of `jobs --check`. A successful
+ * --check is wrong only if the failed run was the last one, and had ended, for
+ * the whole time that --check ran. So the jobs are listed both before and after
+ * it.
+ */
+static void ask_jobs(struct tool_place place, struct job_record about)
 {
     struct truth truth = truth_of(about.key);
     struct jobs_result before = tools_jobs(place, about.key, false);
@@ -259,21 +288,24 @@ static void ask_jobs(struct tool_place place, struct deed about)
     json_decref(after.output);
 }
 
-/* ---- asking -------------------------------------------------------------- */
+/* ---- choosing the questions ---- */
 
-/* A run without a release is the most telling, and the next one soon hides it.
+/*
+ * Choose the job to ask `lockctl jobs` about. Prefer a recent job that failed
+ * without releasing its key: the tool is most likely to get that case wrong,
+ * and the next run of the line soon hides it.
  */
-static struct deed pick_for_jobs(void)
+static struct job_record pick_for_jobs(void)
 {
     for (size_t i = auditor.count; i-- > 0 && auditor.count - i < 20;) {
-        const struct deed *deed = &auditor.deeds[i];
+        const struct job_record *job_record = &auditor.job_records[i];
 
-        if (deed->has_failed && deed->released_at == NEVER &&
-            truth_of(deed->key).last.token == deed->token)
-            return *deed;
+        if (job_record->has_failed && job_record->released_at == NEVER &&
+            truth_of(job_record->key).last.token == job_record->token)
+            return *job_record;
     }
     return auditor
-        .deeds[between(&auditor.random, 0, (int64_t)auditor.count - 1)];
+        .job_records[between(&auditor.random, 0, (int64_t)auditor.count - 1)];
 }
 
 static void audit(void *argument)
@@ -292,8 +324,9 @@ static void audit(void *argument)
         if (one_in(&auditor.random, 2))
             ask_jobs(place, pick_for_jobs());
         else
-            ask_who(place, auditor.deeds[between(&auditor.random, 0,
-                                                 (int64_t)auditor.count - 1)]);
+            ask_who(place,
+                    auditor.job_records[between(&auditor.random, 0,
+                                                (int64_t)auditor.count - 1)]);
     }
 }
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The members, elections and connections of simulated etcd; see cluster.h. */
 #include "tests/sim/fleet/cluster.h"
 
 #include <stdio.h>
@@ -18,25 +19,30 @@ struct client_connection {
     TAILQ_ENTRY(client_connection) entry;
     struct member *member;
     struct socket *socket;
-    struct etcd_watch_stream *watches; /* NULL: it has no Watch stream */
+    /* NULL if the client has opened no Watch stream. */
+    struct etcd_watch_stream *watches;
     int32_t watch_stream;
 };
 
-/* A read or a write on its way through the cluster. */
+/* A read or a write that the cluster is processing. */
 struct call {
-    struct event event; /* first */
+    struct event event; /* Must be the first member. */
     TAILQ_ENTRY(call) entry;
     struct member *member;
-    struct client_connection *connection; /* NULL: nobody will get the answer */
+    /* NULL if no client waits for the answer any more. */
+    struct client_connection *connection;
     int32_t stream;
     struct etcd_request request;
-    bool is_last; /* of the messages of its stream */
+    bool is_last; /* This is the last message of its stream. */
     enum {
-        CALL_QUEUED,    /* the member waits for a leader */
-        CALL_PROPOSED,  /* on its way to the leader and to a majority */
-        CALL_UNDECIDED, /* in the log of a leader that has lost its majority */
+        CALL_QUEUED, /* The member is waiting for a leader. */
+        /* The call is on its way to the leader and to a majority. */
+        CALL_PROPOSED,
+        /* The write is in the log of a leader that has lost its majority. */
+        CALL_UNDECIDED,
         CALL_LOST,
-        CALL_EXECUTED /* the member has yet to learn that */
+        /* The call was executed, but the member has not learned that yet. */
+        CALL_EXECUTED
     } stage;
     uint64_t term;
     int64_t timeout_at;
@@ -44,7 +50,7 @@ struct call {
     struct hf_buf answer;
 };
 
-/* ---- who can reach whom -------------------------------------------------- */
+/* ---- connectivity between members ---------------------------------------- */
 
 static bool is_up(const struct member *member)
 {
@@ -88,7 +94,9 @@ bool member_has_quorum(const struct member *member, int64_t delay_max)
            has_majority(leader, delay_max);
 }
 
-/* The round trip from the leader to the nearest follower that it can reach. */
+/*
+ * Return the round-trip time from the leader to its nearest reachable follower.
+ */
 static int64_t quorum_time(const struct cluster *cluster)
 {
     const struct member *leader = cluster->leader;
@@ -104,7 +112,7 @@ static int64_t quorum_time(const struct cluster *cluster)
     return least;
 }
 
-/* ---- what a member knows ------------------------------------------------- */
+/* ---- replication --------------------------------------------------------- */
 
 static Hf__Header header_of(const struct member *member)
 {
@@ -245,7 +253,11 @@ static void propose(struct call *call)
     event_set(&call->event, world.now + takes);
 }
 
-/* The proposal has reached the leader. True: the call has moved on. */
+/*
+ * Execute a proposed call if its leader still has a majority, and return true.
+ * Otherwise return false: a write is then undecided or lost, and a read is
+ * queued again or fails.
+ */
 static bool decide(struct call *call)
 {
     struct cluster *cluster = call->member->cluster;
@@ -281,7 +293,10 @@ static void run_call(struct event *event)
         answer_call(call);
         return;
     }
-    /* A member that still believes in its leader forwards a write in vain. */
+    /*
+     * A member that has not yet noticed the loss of its leader forwards the
+     * write to that leader, and so the write is lost.
+     */
     if (call->stage == CALL_QUEUED && is_write(call) &&
         world.now < call->member->has_leader_until)
         call->stage = CALL_LOST;
@@ -312,10 +327,13 @@ static void run_election(struct event *event)
     if (!cluster->leader)
         return;
     cluster->term++;
-    /* etcd adds its election timeout. */
+    /*
+     * A new leader restarts all leases, and adds the election timeout to them.
+     */
     etcd_data_restart_leases(cluster->data, (world.now + SECOND) / MS);
     cluster->applied_index++;
-    tell(DETAIL_STORY, cluster->leader->machine->name, "is the leader now");
+    world_log(DETAIL_STORY, cluster->leader->machine->name,
+              "is the leader now");
     TAILQ_FOREACH(call, &cluster->calls, entry)
     {
         if (call->stage == CALL_UNDECIDED && keeps_undecided)
@@ -344,7 +362,8 @@ void cluster_notice_change(struct cluster *cluster)
         else
             member->has_leader_until =
                 MIN(member->has_leader_until, world.now + SECOND);
-        while (next) { /* what has arrived while the member was paused */
+        /* Process the packets that arrived while the member was paused. */
+        while (next) {
             struct client_connection *connection = next;
 
             next = TAILQ_NEXT(connection, entry);
@@ -354,7 +373,7 @@ void cluster_notice_change(struct cluster *cluster)
     replicate(cluster);
 }
 
-/* ---- what a member answers by itself ------------------------------------- */
+/* ---- requests that a member answers without the leader ------------------- */
 
 static void answer_status(const struct member *member, struct hf_buf *to)
 {
@@ -451,7 +470,10 @@ static void take_message(struct client_connection *connection, int32_t stream,
     run_call(&call->event);
 }
 
-/* A packet has whole messages, and the path of their call. */
+/*
+ * Process a data packet. It contains only whole gRPC messages, and its `text`
+ * is the path of the method.
+ */
 static void take_data(struct client_connection *connection,
                       const struct packet *packet)
 {
@@ -470,7 +492,10 @@ static void take_data(struct client_connection *connection,
     }
 }
 
-/* Nobody waits for these calls any more. A stream of 0 stands for all. */
+/*
+ * Detach the calls of `stream` from the connection, so that their answers are
+ * discarded. If `stream` is 0, do so for all streams.
+ */
 static void forget_calls(struct client_connection *connection, int32_t stream)
 {
     struct call *call;
@@ -555,7 +580,10 @@ static void name_cluster(struct cluster *cluster)
         cluster->members[i].id = hf_sim_random_next(&cluster->random) | 1;
 }
 
-/* A new cluster and a restored one both begin with a short log. */
+/*
+ * Install `data` and reset the Raft term and index. Both a new cluster and a
+ * restored cluster begin with a short log.
+ */
 static void begin_log(struct cluster *cluster, struct etcd_data *data)
 {
     while (!TAILQ_EMPTY(&cluster->calls))

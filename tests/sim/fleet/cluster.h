@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A simulated etcd cluster: members on machines of their own, around one copy
- * of the data (tests/sim/etcd).
+ * A simulated etcd cluster. Each member runs on a machine of its own, but all
+ * members share one copy of the data (tests/sim/etcd).
  *
- * Raft is not run, but its effects are. A leader needs links to a majority, and
- * a new one takes a second or two. A member lags by the delay from the leader.
- * A read waits for a quorum. A write that is on its way during a fault may be
- * committed, lost, or committed by the next leader, and its client hears
- * nothing for seven seconds.
+ * The simulation does not run Raft; it only reproduces what clients observe. A
+ * leader needs links to a majority, and an election takes one to two seconds. A
+ * member lags behind the leader by the delay of the link between them. A read
+ * waits for a quorum. A write that is in flight during a fault may be
+ * committed, lost, or committed by the next leader, and its client gets a
+ * timeout after seven seconds.
  */
 #ifndef TESTS_SIM_FLEET_CLUSTER_H
 #define TESTS_SIM_FLEET_CLUSTER_H
@@ -20,12 +21,17 @@
 enum { MEMBERS_MAX = 3 };
 
 struct member {
-    struct event catch_up; /* first */
+    /*
+     * Applies the leader's latest writes. Must be the first member of the
+     * struct.
+     */
+    struct event catch_up;
     struct cluster *cluster;
     struct machine *machine;
     uint64_t id;
-    int outages; /* it is down while this is above 0 */
-    /* What it knows, which may lag. */
+    /* The number of faults that currently keep this member stopped. */
+    int outages;
+    /* This member's view of the cluster, which may lag behind the leader's. */
     int64_t revision;
     uint64_t applied_index;
     uint64_t term;
@@ -34,7 +40,8 @@ struct member {
 };
 
 struct cluster {
-    struct event election; /* first */
+    /* Elects the next leader. Must be the first member of the struct. */
+    struct event election;
     char name[8];
     uint64_t id;
     struct etcd_data *data;
@@ -42,28 +49,47 @@ struct cluster {
     uint64_t term;
     struct member members[MEMBERS_MAX];
     size_t member_count;
-    struct member *leader; /* NULL: there is none */
-    int64_t commit_time;   /* of its disks, for one write */
-    int full_percent;      /* how much of its quota it says that it has used */
-    bool is_corrupt; /* its alarm CORRUPT is raised, so it takes no write */
+    struct member *leader; /* NULL while there is no leader. */
+    /* The longest time that the disks take to commit one write. */
+    int64_t commit_time;
+    /* The percentage of the storage quota that the cluster reports as used. */
+    int full_percent;
+    /* etcd's alarm CORRUPT is raised, so every write is refused. */
+    bool is_corrupt;
     struct hf_sim_random random;
-    TAILQ_HEAD(, call) calls; /* that wait for the leader or for a quorum */
+    /* The reads and writes that have not been answered yet. */
+    TAILQ_HEAD(, call) calls;
 };
 
+/*
+ * Start an empty cluster of 1 to MEMBERS_MAX members in the zeroed `cluster`,
+ * and create their machines.
+ */
 void cluster_start(struct cluster *cluster, const char *name,
                    size_t member_count);
+/* Stop all members and free the data, at the end of the simulation. */
 void cluster_end(struct cluster *cluster);
-/* Call this after each change of a link or a member. */
+/*
+ * Re-evaluate which members have a leader, and schedule an election if
+ * necessary. Call this after each change of a link or of a member.
+ */
 void cluster_notice_change(struct cluster *cluster);
-/* Kill a member, or start it again. */
+/* Kill a member. Calls may be nested. */
 void member_stop(struct member *member);
+/* Undo one member_stop. The member runs again when all of them are undone. */
 void member_start(struct member *member);
-/* Can this member get a read or a write through, with at most this delay on
- * each link? */
+/*
+ * Can this member reach a leader that has a majority, using only links whose
+ * delay is at most `delay_max`?
+ */
 bool member_has_quorum(const struct member *member, int64_t delay_max);
 
-/* The members must be stopped. They get a copy of the snapshot, as from etcdutl
- * snapshot restore; with `is_renamed`, under another cluster token. */
+/*
+ * Replace the data with a copy of `snapshot`, as `etcdutl snapshot restore`
+ * does. All members must be stopped. `bump` is added to the revision, like
+ * --bump-revision. With `is_renamed` the cluster and its members get new ids,
+ * as with another --initial-cluster-token.
+ */
 void cluster_restore(struct cluster *cluster, const struct etcd_data *snapshot,
                      int64_t bump, bool is_renamed);
 

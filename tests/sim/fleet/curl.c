@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A simulated script that takes a lock with curl; see curl.h. */
 #include "tests/sim/fleet/curl.h"
 
 #include <inttypes.h>
@@ -12,17 +13,21 @@
 #include "tests/sim/fleet/task.h"
 
 #define RETRY_AFTER (SECOND / 2)
-#define REST_MAX (120 * SECOND)
-#define MAX_TIME (3 * SECOND) /* curl -m */
+#define PAUSE_MAX (120 * SECOND)
+/* The time limit of one request, as in curl -m. */
+#define MAX_TIME (3 * SECOND)
 
 struct script {
     struct run *run;
     struct hf_http_client *http;
     size_t address;
-    struct hf_request grant; /* the answer to its POST */
+    struct hf_request grant; /* The answer to the POST that acquired the key. */
 };
 
-/* Returns the status, or 0. `answer` may be NULL. */
+/*
+ * Send one request, and return the HTTP status, or 0 if no answer came. The
+ * answer is decoded into `answer` unless that is NULL.
+ */
 static int ask(struct script *script, const char *method, const char *target,
                const char *body, int64_t limit, struct hf_request *answer)
 {
@@ -43,13 +48,16 @@ static int ask(struct script *script, const char *method, const char *target,
 static void say(const struct script *script, const char *what, int status)
 {
     if (!task_is_killed())
-        tell(DETAIL_STORY, script->run->host->machine->name,
-             "line %zu, by curl, %s (%d)", script->run->line->plan->part, what,
-             status);
+        world_log(DETAIL_STORY, script->run->host->machine->name,
+                  "line %zu, by curl, %s (%d)", script->run->line->plan->part,
+                  what, status);
 }
 
-/* A hundredth less, because two clocks differ in their rates. */
-static void trust_lease(struct run *run, int64_t sent_at)
+/*
+ * Set the deadline to one TTL after the request was sent, less 1 % because the
+ * clocks of client and arbiter may run at different rates.
+ */
+static void set_deadline(struct run *run, int64_t sent_at)
 {
     run->deadline = sent_at + run->line->plan->ttl * 99 / 100;
 }
@@ -64,25 +72,28 @@ static int renew(struct script *script, int64_t limit)
              script->grant.session.id);
     status = ask(script, "PUT", target, NULL, limit, NULL);
     if (status == 200) {
-        judge_renewed(script->run, sent_at);
-        trust_lease(script->run, sent_at);
+        checker_renewed(script->run, sent_at);
+        set_deadline(script->run, sent_at);
     }
     return status;
 }
 
-/* The README has no deadline. A script may rest while its renewals fail, and go
- * on when one gets 200. False: it is told that its session has ended. */
-static bool rest(struct script *script, int64_t until)
+/*
+ * Suspend the job and keep trying to renew. The HTTP API allows a script to
+ * pause its work while renewals fail, and to continue when one returns 200.
+ * Returns false if the session has ended (410), or at the time `until`.
+ */
+static bool pause_until_renewed(struct script *script, int64_t until)
 {
     int status = 0;
 
     say(script, "rests until it can renew", 0);
-    judge_job_ends(script->run);
+    checker_job_ends(script->run);
     while (status != 410 && world.now < until && !task_is_killed()) {
         status = renew(script, MAX_TIME);
         if (world.now < script->run->deadline && !task_is_killed()) {
             say(script, "goes on", status);
-            judge_starts(script->run);
+            checker_job_starts(script->run);
             return true;
         }
         task_sleep(RETRY_AFTER);
@@ -90,14 +101,16 @@ static bool rest(struct script *script, int64_t until)
     return false;
 }
 
-/* False: it has had to stop early. */
-static bool work(struct script *script)
+/*
+ * Run the job and renew its lease. Returns false if the job had to stop early.
+ */
+static bool run_job(struct script *script)
 {
     struct run *run = script->run;
     int64_t ends_at =
         world.now + between(&run->random, MS, run->line->plan->job_max);
     int64_t renew_at = world.now + run->line->plan->ttl / 3;
-    bool is_patient = one_in(&run->random, 2);
+    bool pauses_at_deadline = one_in(&run->random, 2);
 
     for (;;) {
         int status;
@@ -106,7 +119,8 @@ static bool work(struct script *script)
         if (task_is_killed())
             return false;
         if (world.now >= run->deadline &&
-            !(is_patient && rest(script, world.now + REST_MAX)))
+            !(pauses_at_deadline &&
+              pause_until_renewed(script, world.now + PAUSE_MAX)))
             return false;
         if (world.now >= ends_at)
             return true;
@@ -142,22 +156,25 @@ static bool run_script(struct script *script)
     snprintf(target, sizeof(target), "/v1/locks/%s", run->line->key);
     snprintf(body, sizeof(body), "{\"ttl_ms\":%" PRId64 "}",
              run->line->plan->ttl / MS);
-    trust_lease(run, world.now);
+    set_deadline(run, world.now);
     status = ask(script, "POST", target, body, MAX_TIME, &script->grant);
     if (task_is_killed())
-        return true; /* the judge knows */
+        /*
+         * checker_killed has already accounted for what is left in the store.
+         */
+        return true;
     if (status != 201 || world.now >= run->deadline) {
         say(script, "does not get its key", status);
         if (status == 409)
-            judge_busy(run);
+            checker_key_busy(run);
         return status == 409;
     }
     run->token = script->grant.out.acquire.token;
     say(script, "starts", status);
-    judge_starts(run);
-    if (!work(script))
+    checker_job_starts(run);
+    if (!run_job(script))
         say(script, "has lost its lease", 0);
-    judge_job_ends(run);
+    checker_job_ends(run);
     return release(script);
 }
 

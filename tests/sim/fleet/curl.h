@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A plain HTTP client that does only what the README shows: it takes a key,
- * renews its session, and releases the key. It works for one TTL from each
- * request that has got a yes, and tries the next arbiter after a failure. */
+/*
+ * A simulated shell script that uses the HTTP API with curl: it acquires a key,
+ * renews its session, and releases the key. After each successful request it
+ * relies on the lock for one TTL, counted from when it sent the request. After
+ * a failed request it tries the next arbiter.
+ */
 #ifndef TESTS_SIM_FLEET_CURL_H
 #define TESTS_SIM_FLEET_CURL_H
 
-#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/checker.h"
 
-/* Run the line in the current task. True: nothing is left in the store. */
+/*
+ * Carry out `run` in the current task. Returns true if the client has left
+ * nothing behind in the store.
+ */
 bool curl(struct run *run);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* gRPC channels from an arbiter to simulated etcd; see dialer.h. */
 #include "tests/sim/fleet/dialer.h"
 
 #include <stdio.h>
@@ -9,18 +10,19 @@
 #include "tests/sim/fleet/task.h"
 
 struct sim_dialer {
-    struct hf_dialer dialer; /* first */
+    struct hf_dialer dialer; /* Must be the first member. */
     struct machine *machine;
     struct task *task;
 };
 
 struct sim_channel {
-    struct hf_channel channel; /* first */
+    struct hf_channel channel; /* Must be the first member. */
     struct task *task;
     struct socket *socket;
     struct hf_rpc_list *ready;
     enum hf_channel_state state;
-    struct hf_table calls; /* by their stream */
+    /* The calls in flight, indexed by their stream id. */
+    struct hf_table calls;
     int32_t last_stream;
 };
 
@@ -144,7 +146,10 @@ static void wake_owner(struct socket *socket)
     task_wake(((struct sim_channel *)socket->owner)->task);
 }
 
-/* The address of an endpoint is the index of its machine. */
+/*
+ * Open a channel. In the simulator, endpoint->address holds the index of the
+ * member's machine.
+ */
 static struct hf_channel *dial(struct hf_dialer *base,
                                const struct hf_endpoint *endpoint,
                                struct hf_rpc_list *ready,

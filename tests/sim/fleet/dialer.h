@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The network below an arbiter's etcd store: a struct hf_dialer that leads to a
- * simulated cluster. */
+/*
+ * The simulated network between an arbiter and etcd: an implementation of
+ * struct hf_dialer whose channels lead to a simulated cluster.
+ */
 #ifndef TESTS_SIM_FLEET_DIALER_H
 #define TESTS_SIM_FLEET_DIALER_H
 
 #include "store/etcd/grpc/dialer.h"
 #include "tests/sim/fleet/cluster.h"
 
-/* For the current task, which is woken whenever a channel has something. Its
- * list of members begins with number `first`, modulo their count. */
+/*
+ * Create a dialer for the current task, which is woken whenever a packet
+ * arrives on a channel. The dialer's list of endpoints begins with the member
+ * whose index is `first`, modulo the number of members. The dialer's `close`
+ * operation frees it.
+ */
 struct hf_dialer *dialer_new(struct machine *machine, struct cluster *cluster,
                              size_t first);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Simulated state files and worker threads; see disk.h. */
 #include "tests/sim/fleet/disk.h"
 
 #include <errno.h>
@@ -16,10 +17,13 @@ static int64_t draw_write_time(struct disk *disk)
 /* ---- files --------------------------------------------------------------- */
 
 struct sim_file {
-    struct hf_durable_file file; /* first */
+    struct hf_durable_file file; /* Must be the first member. */
     struct disk *disk;
     struct hf_buf *content;
-    struct hf_buf draft; /* empty: no write is running */
+    /*
+     * The content that is being written. Empty while no write is in progress.
+     */
+    struct hf_buf draft;
     int64_t written_at;
     int errnum;
 };
@@ -38,7 +42,7 @@ static void file_start_write(struct hf_durable_file *base,
 {
     struct sim_file *file = (struct sim_file *)base;
 
-    file->errnum = file->disk->fillings ? ENOSPC : 0;
+    file->errnum = file->disk->full_count ? ENOSPC : 0;
     if (file->errnum || task_is_killed())
         return;
     hf_buf_init(&file->draft, FILE_SIZE_MAX);
@@ -97,7 +101,7 @@ void disk_wipe(struct disk *disk)
 /* ---- workers ------------------------------------------------------------- */
 
 struct sim_worker {
-    struct arbiter_worker worker; /* first */
+    struct arbiter_worker worker; /* Must be the first member. */
     struct disk *disk;
     arbiter_worker_function *function;
     void *argument;
@@ -116,7 +120,7 @@ static bool worker_park(struct arbiter_worker *base)
     task_wake(worker->loop);
     while (worker->is_parked && !task_is_killed())
         task_wait(NEVER);
-    /* Only some of its turns write to the disk. */
+    /* A real worker writes to the disk only in some of its rounds. */
     if (one_in(&worker->disk->random, 4))
         task_sleep(draw_write_time(worker->disk));
     return !task_is_killed();

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The disk of a simulated server, and the threads that block on it. */
+/*
+ * The disk of a simulated server: its state files, and the worker threads that
+ * block while they write to the disk.
+ */
 #ifndef TESTS_SIM_FLEET_DISK_H
 #define TESTS_SIM_FLEET_DISK_H
 
@@ -11,17 +14,27 @@ enum { DISK_FILES_MAX = 3 };
 
 struct disk {
     struct machine *machine;
-    struct hf_buf files[DISK_FILES_MAX]; /* empty: it does not exist */
+    /*
+     * The contents of the files. An empty buffer means that the file is absent.
+     */
+    struct hf_buf files[DISK_FILES_MAX];
     int64_t write_time;
-    int fillings; /* it is full while this is above 0 */
+    int full_count; /* The number of faults that currently make the disk full.
+                     */
     struct hf_sim_random random;
 };
 
-/* File number `index`, for the current task. If that task is killed, a write
- * that has not finished is lost. */
+/*
+ * Open file number `index` (below DISK_FILES_MAX) for the current task. If that
+ * task is killed, a write that has not finished is lost.
+ */
 struct hf_durable_file *disk_open(struct disk *disk, size_t index);
+/* Delete all files of the disk. */
 void disk_wipe(struct disk *disk);
-/* A worker of the current task, which is slow if the disk is. */
+/*
+ * Start a worker thread of the current task, which runs `function`. The worker
+ * is delayed by the disk's write time, so a slow disk makes it slow.
+ */
 struct arbiter_worker *disk_start_worker(struct disk *disk,
                                          arbiter_worker_function *function,
                                          void *argument);

@@ -1,25 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Faults of the network, the arbiters, etcd and the hosts; see fault.h. */
 #include "tests/sim/fleet/fault.h"
 
 #include <sys/param.h>
 
-#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/visitor.h"
 #include "tests/sim/fleet/workload.h"
 
-#define SAY(...) tell(DETAIL_STORY, "FAULT", __VA_ARGS__)
+#define SAY(...) world_log(DETAIL_STORY, "FAULT", __VA_ARGS__)
 
-/* ---- victims ------------------------------------------------------------- */
+/* ---- choosing a target --------------------------------------------------- */
 
 static size_t below(struct fault *fault, size_t count)
 {
     return (size_t)between(&fault->random, 0, (int64_t)count - 1);
 }
 
-/* Half the time it is the leader. */
+/* Pick a member of `cluster`. At least half of the time this is the leader. */
 static struct member *member_of(struct fault *fault, struct cluster *cluster)
 {
     struct member *member =
@@ -34,16 +35,22 @@ static struct member *any_member(struct fault *fault)
     return member_of(fault, fleet_any_cluster(&fault->random));
 }
 
-/* Between `a` and `b`; with `b` NULL, between `a` and all. */
+/*
+ * Tell the clusters and the checker that the link between `a` and `b` has
+ * changed. If `b` is NULL, the machine `a` or all its links have changed.
+ */
 static void note_change(const struct machine *a, const struct machine *b)
 {
     for (size_t i = 0; i < fleet.plan.cluster_count; i++)
         cluster_notice_change(&fleet.clusters[i]);
     paths_changed(a, b);
-    judge_disturbance();
+    checker_disturbance();
 }
 
-/* False: the world has ended before the fault. */
+/*
+ * Sleep for the duration of the fault. Returns false if the simulation has
+ * ended meanwhile.
+ */
 static bool sleep_through(const struct fault *fault)
 {
     task_sleep(fault->duration);
@@ -52,7 +59,10 @@ static bool sleep_through(const struct fault *fault)
 
 /* ---- the network --------------------------------------------------------- */
 
-/* The same harm to the links from one machine to several. */
+/*
+ * A fault that impairs the links between one machine and several others, all in
+ * the same way.
+ */
 struct link_fault {
     struct machine *from;
     struct machine *to[MACHINES_MAX];
@@ -61,18 +71,21 @@ struct link_fault {
     struct link back;
 };
 
-static void add_harm(struct link *link, const struct link *harm, int sign)
+static void add_impairment(struct link *link, const struct link *impairment,
+                           int sign)
 {
-    link->cuts += sign * harm->cuts;
-    link->refusals += sign * harm->refusals;
-    link->delay += sign * harm->delay;
+    link->cuts += sign * impairment->cuts;
+    link->refusals += sign * impairment->refusals;
+    link->delay += sign * impairment->delay;
 }
 
 static void change_links(const struct link_fault *links, int sign)
 {
     for (size_t i = 0; i < links->count; i++) {
-        add_harm(network_link(links->from, links->to[i]), &links->there, sign);
-        add_harm(network_link(links->to[i], links->from), &links->back, sign);
+        add_impairment(network_link(links->from, links->to[i]), &links->there,
+                       sign);
+        add_impairment(network_link(links->to[i], links->from), &links->back,
+                       sign);
         if (sign > 0 && links->there.refusals)
             network_reset(links->from, links->to[i]);
     }
@@ -83,9 +96,12 @@ static void change_links(const struct link_fault *links, int sign)
         network_retransmit();
 }
 
-/* `whom` names the other ends, for the story. */
-static void harm_links(const struct fault *fault,
-                       const struct link_fault *links, const char *whom)
+/*
+ * Impair the links for the duration of the fault. `whom` names the machines at
+ * their other ends in the log.
+ */
+static void impair_links(const struct fault *fault,
+                         const struct link_fault *links, const char *whom)
 {
     const char *name = links->from->name;
 
@@ -106,7 +122,7 @@ static void harm_links(const struct fault *fault,
     change_links(links, -1);
 }
 
-/* In both directions, or in one. */
+/* Choose a cut that blocks either both directions or only one. */
 static struct link_fault draw_cut(struct fault *fault, struct machine *from)
 {
     size_t kind = below(fault, 4);
@@ -126,23 +142,23 @@ static struct link_fault draw_delay(struct fault *fault, struct machine *from)
         .from = from, .there.delay = delay, .back.delay = delay};
 }
 
-static void harm_one_link(const struct fault *fault, struct link_fault links,
-                          struct machine *to)
+static void impair_one_link(const struct fault *fault, struct link_fault links,
+                            struct machine *to)
 {
     links.to[links.count++] = to;
     if (to != links.from)
-        harm_links(fault, &links, to->name);
+        impair_links(fault, &links, to->name);
 }
 
-static void harm_links_to_cluster(const struct fault *fault,
-                                  struct link_fault links,
-                                  const struct cluster *cluster)
+static void impair_links_to_cluster(const struct fault *fault,
+                                    struct link_fault links,
+                                    const struct cluster *cluster)
 {
     for (size_t i = 0; i < cluster->member_count; i++) {
         if (cluster->members[i].machine != links.from)
             links.to[links.count++] = cluster->members[i].machine;
     }
-    harm_links(fault, &links, cluster == fleet.clusters ? "etcd" : "etcd b");
+    impair_links(fault, &links, cluster == fleet.clusters ? "etcd" : "etcd b");
 }
 
 static void cut_host(struct fault *fault)
@@ -150,7 +166,7 @@ static void cut_host(struct fault *fault)
     struct link_fault links =
         draw_cut(fault, fleet_any_host(&fault->random)->machine);
 
-    harm_one_link(fault, links, fleet_any_server(&fault->random)->machine);
+    impair_one_link(fault, links, fleet_any_server(&fault->random)->machine);
 }
 
 static void slow_host(struct fault *fault)
@@ -158,7 +174,7 @@ static void slow_host(struct fault *fault)
     struct link_fault links =
         draw_delay(fault, fleet_any_host(&fault->random)->machine);
 
-    harm_one_link(fault, links, fleet_any_server(&fault->random)->machine);
+    impair_one_link(fault, links, fleet_any_server(&fault->random)->machine);
 }
 
 static void cut_arbiter(struct fault *fault)
@@ -166,7 +182,7 @@ static void cut_arbiter(struct fault *fault)
     struct link_fault links =
         draw_cut(fault, fleet_any_server(&fault->random)->machine);
 
-    harm_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
+    impair_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void slow_arbiter(struct fault *fault)
@@ -174,7 +190,7 @@ static void slow_arbiter(struct fault *fault)
     struct link_fault links =
         draw_delay(fault, fleet_any_server(&fault->random)->machine);
 
-    harm_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
+    impair_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void refuse(struct fault *fault)
@@ -182,7 +198,7 @@ static void refuse(struct fault *fault)
     struct link_fault links = {
         .from = fleet_any_server(&fault->random)->machine, .there.refusals = 1};
 
-    harm_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
+    impair_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void slow_leader(struct fault *fault)
@@ -190,7 +206,7 @@ static void slow_leader(struct fault *fault)
     struct cluster *cluster = fleet_any_cluster(&fault->random);
 
     if (cluster->leader)
-        harm_links_to_cluster(
+        impair_links_to_cluster(
             fault, draw_delay(fault, cluster->leader->machine), cluster);
 }
 
@@ -202,7 +218,7 @@ static void cut_link(struct fault *fault)
                                : member_of(fault, cluster)->machine;
     struct link_fault links = draw_cut(fault, from);
 
-    harm_one_link(fault, links, member_of(fault, cluster)->machine);
+    impair_one_link(fault, links, member_of(fault, cluster)->machine);
 }
 
 static struct link_fault cut_from_all(struct machine *machine)
@@ -227,7 +243,7 @@ static void isolate(struct fault *fault)
 {
     struct link_fault links = cut_from_all(any_server_or_member(fault));
 
-    harm_links(fault, &links, "everybody");
+    impair_links(fault, &links, "everybody");
 }
 
 static void reset(struct fault *fault)
@@ -274,8 +290,10 @@ static void kill_arbiter(struct fault *fault)
     start_later(fault, server);
 }
 
-/* Its peers hear nothing until the machine is back and resets their
- * connections. */
+/*
+ * Unlike a kill, a power loss closes no connection. The peers notice nothing
+ * until the machine has booted and resets their connections.
+ */
 static void power_off(struct fault *fault)
 {
     struct server *server = fleet_any_server(&fault->random);
@@ -329,9 +347,9 @@ static void stop_cleanly(struct server *server)
 {
     SAY("%s gets SIGTERM", server->machine->name);
     if (paths_is_connected(server))
-        judge_clean_stop();
+        checker_clean_stop();
     else
-        judge_disturbance();
+        checker_disturbance();
     server_stop(server);
     paths_changed(server->machine, NULL);
 }
@@ -344,7 +362,9 @@ static void stop_arbiter(struct fault *fault)
     start_later(fault, server);
 }
 
-/* As a deployment does it: one at a time, and the next when this one is back.
+/*
+ * A rolling restart: restart the arbiters one after the other, with a pause in
+ * between, for as long as the fault lasts.
  */
 static void roll(struct fault *fault)
 {
@@ -402,18 +422,21 @@ static void bad_disk(struct fault *fault)
     SAY("the disk of %s is %s", server->machine->name,
         is_full ? "full" : "slow");
     server->disk.write_time += delay;
-    server->disk.fillings += is_full;
-    /* A TTL that it has never granted cannot be saved. */
+    server->disk.full_count += is_full;
+    /*
+     * With a full disk the arbiter cannot record a TTL that is longer than any
+     * it has granted before, so it may refuse new jobs.
+     */
     if (is_full)
-        paths_grant(MAY_REFUSE);
+        paths_begin_allowance(MAY_REFUSE);
     note_change(server->machine, NULL);
     if (!sleep_through(fault))
         return;
     SAY("the disk of %s is well again", server->machine->name);
     server->disk.write_time -= delay;
-    server->disk.fillings -= is_full;
+    server->disk.full_count -= is_full;
     if (is_full)
-        paths_withdraw(MAY_REFUSE);
+        paths_end_allowance(MAY_REFUSE);
     note_change(server->machine, NULL);
 }
 
@@ -442,23 +465,23 @@ static void no_space(struct fault *fault)
 {
     struct cluster *cluster = fleet_any_cluster(&fault->random);
     bool is_full = one_in(&fault->random, 2);
-    enum licence licence = is_full ? MAY_STOP_JOBS : MAY_REFUSE;
+    enum allowance allowance = is_full ? MAY_STOP_JOBS : MAY_REFUSE;
 
     if (cluster->full_percent)
         return;
     cluster->full_percent = is_full ? 100 : 90;
     SAY("cluster %s has used %d %% of its space", cluster->name,
         cluster->full_percent);
-    paths_grant(licence);
+    paths_begin_allowance(allowance);
     etcd_data_set_alarm(cluster->data, is_full);
-    judge_disturbance();
+    checker_disturbance();
     if (!sleep_through(fault))
         return;
     SAY("cluster %s has space again", cluster->name);
     cluster->full_percent = 0;
     etcd_data_set_alarm(cluster->data, false);
-    judge_disturbance();
-    paths_withdraw(licence);
+    checker_disturbance();
+    paths_end_allowance(allowance);
 }
 
 /* ---- hosts --------------------------------------------------------------- */
@@ -466,12 +489,12 @@ static void no_space(struct fault *fault)
 static void kill_run(struct run *run)
 {
     SAY("%s is killed", run->name);
-    judge_killed(run);
+    checker_killed(run);
     network_hang_up(run->task);
     task_kill(run->task);
 }
 
-/* One client, or one after the other for as long as the fault lasts. */
+/* Kill one client, or one client after the other while the fault lasts. */
 static void kill_client(struct fault *fault)
 {
     int64_t until =
@@ -521,7 +544,7 @@ static void clock_step(struct fault *fault)
     machine->wall_offset -= step;
 }
 
-/* ---- the plan ------------------------------------------------------------ */
+/* ---- running the faults of the plan -------------------------------------- */
 
 static void run_fault(void *argument)
 {

@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Builds the fleet of a plan, and runs one simulation; see fleet.h. */
 #include "tests/sim/fleet/fleet.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "tests/sim/fleet/auditor.h"
+#include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/fault.h"
-#include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/verdict.h"
 #include "tests/sim/fleet/workload.h"
 
-/* After the last fault has begun. Long enough for it to heal, and for a wait
- * that does not end to be noticed. */
-#define AFTERMATH (75 * SECOND)
+/*
+ * How long the simulation continues after the last fault may have begun. This
+ * is long enough for the fault to end, and for an endless wait to be detected.
+ */
+#define COOL_DOWN (75 * SECOND)
 #define SET_UP_LIMIT (60 * SECOND)
 
 struct fleet fleet;
@@ -54,7 +57,7 @@ static void write_classes(void)
     fleet.classes[CLASS_FENCED].fenced = true;
     fleet.classes[CLASS_FENCED].correctness = true;
     fleet.classes[CLASS_OPEN].fails_open = true;
-    fleet.classes[CLASS_KEPT].hold_min_ms = HOLD_MIN / MS;
+    fleet.classes[CLASS_MIN_HOLD].hold_min_ms = HOLD_MIN / MS;
     snprintf(fleet.classes[CLASS_NAMED].key,
              sizeof(fleet.classes[CLASS_NAMED].key), "site/v0/{command path}");
 }
@@ -105,11 +108,11 @@ void fleet_run(uint64_t parts, const char *folder)
             verdict_fail("set-up", "the fleet was not ready in a minute");
         world_run_until(world.now + 100 * MS);
     }
-    judge_begin();
+    checker_begin();
     workload_begin();
     auditor_begin();
     faults_begin();
-    world_run_until(world.now + fleet.plan.duration + AFTERMATH);
+    world_run_until(world.now + fleet.plan.duration + COOL_DOWN);
     verdict->simulated = world.now;
     tear_down();
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fleet of one run: its machines, and the files that its operators keep. */
+/*
+ * The fleet is the whole simulated installation: the etcd clusters, the servers
+ * that run arbiters, the hosts that run jobs, and the configuration files.
+ */
 #ifndef TESTS_SIM_FLEET_FLEET_H
 #define TESTS_SIM_FLEET_FLEET_H
 
@@ -8,43 +11,56 @@
 #include "tests/sim/fleet/plan.h"
 #include "tests/sim/fleet/server.h"
 
-/* The minimum hold of CLASS_KEPT. */
-/* The minimum hold of CLASS_KEPT, and the duplicate window of CLASS_BATCH. */
+/*
+ * The minimum hold of CLASS_MIN_HOLD, and the duplicate window of CLASS_BATCH.
+ */
 #define HOLD_MIN (8 * SECOND)
 
 struct host {
     struct machine *machine;
-    size_t first_server; /* its list of arbiters begins there */
+    /*
+     * The index of the server with which this host's list of arbiters begins.
+     */
+    size_t first_server;
     bool is_revoked;
-    /* The rules of CLASS_OPEN, as lockrun remembers them; no name: it does not.
+    /*
+     * The rules of CLASS_OPEN as lockrun has cached them on this host. The name
+     * is empty if nothing is cached.
      */
     struct hf_class open_rules;
 };
 
 struct fleet {
     struct plan plan;
-    const char *folder; /* for the trails, which are real files */
+    /* The directory for the trails, which are real SQLite files. */
+    const char *folder;
     struct cluster clusters[CLUSTERS_MAX];
     struct server servers[SERVERS_MAX];
     struct host hosts[HOSTS_MAX];
-    struct host alice; /* the machines of two operators */
+    struct host alice; /* alice and bob are the machines of two operators. */
     struct host bob;
     struct host stranger;
 
-    /* What configuration management has put on all servers. */
+    /*
+     * The lock classes and the shard map in the configuration of all servers.
+     */
     struct hf_class classes[CLASS_KINDS];
     struct hf_map map;
 
-    int replays; /* above 0: requests are sent again */
+    int replays; /* The number of REPLAY faults that are active; see proxy.h. */
 };
 
 extern struct fleet fleet;
 
+/* Pick a server, a cluster or a host at random. */
 struct server *fleet_any_server(struct hf_sim_random *random);
 struct cluster *fleet_any_cluster(struct hf_sim_random *random);
 struct host *fleet_any_host(struct hf_sim_random *random);
 
-/* Run the plan of world.seed with these parts. A failed check ends the process.
+/*
+ * Run the simulation of world.seed, with only those parts of its plan whose
+ * bits are set in `parts` (see plan.h). The trails are written to the existing
+ * directory `folder`. A failed check ends the process.
  */
 void fleet_run(uint64_t parts, const char *folder);
 

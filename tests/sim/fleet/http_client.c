@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated HTTP client; see http_client.h. */
 #include "tests/sim/fleet/http_client.h"
 
 #include <stdlib.h>
@@ -14,12 +15,12 @@ struct client_connection {
     TAILQ_ENTRY(client_connection) entry;
     struct socket *socket;
     size_t address;
-    struct hf_http_call *call; /* NULL: it is idle */
+    struct hf_http_call *call; /* NULL while the connection is idle. */
     bool is_up;
 };
 
 struct sim_client {
-    struct hf_http_client http; /* first */
+    struct hf_http_client http; /* Must be the first member. */
     struct machine *machine;
     struct machine *servers[SERVERS_MAX];
     struct task *task;
@@ -52,10 +53,10 @@ static void send_request(struct sim_client *client,
                                    "localhost", client->headers, request->body,
                                    request->body ? strlen(request->body) : 0));
     if (!task_is_killed()) {
-        tell(DETAIL_VERBOSE, client->machine->name, "to %s: %s %s %s",
-             connection->socket->remote->name, request->method, request->target,
-             request->body ? request->body : "");
-        proxy_see(&text);
+        world_log(DETAIL_VERBOSE, client->machine->name, "to %s: %s %s %s",
+                  connection->socket->remote->name, request->method,
+                  request->target, request->body ? request->body : "");
+        proxy_observe(&text);
     }
     socket_send(connection->socket,
                 packet_new(PACKET_DATA, 0, text.data, text.size));
@@ -69,8 +70,8 @@ static void take_answer(struct sim_client *client,
 {
     struct hf_http_call *call = connection->call;
 
-    tell(DETAIL_VERBOSE, client->machine->name, "from %s: %d %.4000s",
-         connection->socket->remote->name, packet->status, packet->data);
+    world_log(DETAIL_VERBOSE, client->machine->name, "from %s: %d %.4000s",
+              connection->socket->remote->name, packet->status, packet->data);
     call->status = packet->status;
     call->retry_after = hf_span_ms(1000 * packet->retry_after_s);
     (void)hf_buf_add(&call->answer, packet->data, packet->size);
@@ -141,7 +142,10 @@ static void submit(struct hf_http_client *http, struct hf_http_call *call,
     struct client_connection *connection = find_idle(client, call->address);
 
     (void)now;
-    if (connection) /* notice if the server has closed it */
+    /*
+     * Read pending packets, to notice if the server has closed the connection.
+     */
+    if (connection)
         take_packets(client, connection);
     while ((connection = find_idle(client, call->address)) &&
            http->reconnects[call->address])
@@ -265,7 +269,9 @@ void http_client_set_headers(struct hf_http_client *client,
 
 /* ---- the real transport -------------------------------------------------- */
 
-/* Each machine has one user. */
+/*
+ * Each machine has only one user, so the owner id is derived from the machine.
+ */
 static void read_owner_id(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE])
 {
     const struct machine *machine = (const struct machine *)sys;

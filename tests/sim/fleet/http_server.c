@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated HTTP server; see http_server.h. */
 #include "tests/sim/fleet/http_server.h"
 
 #include <stdlib.h>
@@ -8,16 +9,17 @@
 #include "tests/sim/fleet/task.h"
 
 struct http_connection {
-    struct hf_exchange exchange; /* first */
+    struct hf_exchange exchange; /* Must be the first member. */
     TAILQ_ENTRY(http_connection) entry;
     struct http_server *server;
     struct socket *socket;
     struct hf_peer peer;
     struct hf_http_reader reader;
-    unsigned int *counter; /* in which it is counted, or NULL */
+    /* The counter in which this connection is counted, or NULL. */
+    unsigned int *counter;
     bool has_packets;
     bool is_with_node;
-    bool is_last; /* close it after the answer */
+    bool is_last; /* The connection is closed after the next answer. */
 };
 
 static void close_connection(struct http_connection *connection)
@@ -73,7 +75,10 @@ void http_server_close(struct http_server *server)
         close_connection(TAILQ_FIRST(&server->connections));
 }
 
-/* NULL: the connection has no news for the node. */
+/*
+ * Process one packet. Returns the exchange if the arbiter has to see it,
+ * because a request has arrived or its client has gone, and otherwise NULL.
+ */
 static struct hf_exchange *take_packet(struct http_connection *connection)
 {
     struct packet *packet = socket_receive(connection->socket);
@@ -93,7 +98,7 @@ static struct hf_exchange *take_packet(struct http_connection *connection)
     }
     hf_assert(!was_with_node);
     (void)hf_http_read(&connection->reader,
-                       &message); /* forgets the last one */
+                       &message); /* This call discards the previous request. */
     hf_assert(
         !hf_http_reader_add(&connection->reader, packet->data, packet->size));
     hf_assert(hf_http_read(&connection->reader, &message) == HF_HTTP_WHOLE);

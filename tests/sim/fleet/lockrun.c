@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated lockrun; see lockrun.h. */
 #include "tests/sim/fleet/lockrun.h"
 
 #include <inttypes.h>
@@ -15,13 +16,14 @@ struct process {
     struct machine *machine;
     struct hf_transport *transport;
     struct hf_session *session;
-    struct hf_class rules; /* no name: they are not known */
+    /* The rules of the lock's class. The name is empty until they are known. */
+    struct hf_class rules;
     bool has_seen_holder;
 };
 
 #define SAY(process, format, ...)                                              \
-    tell(DETAIL_STORY, (process)->machine->name, "line %zu " format,           \
-         (process)->run->line->plan->part, ##__VA_ARGS__)
+    world_log(DETAIL_STORY, (process)->machine->name, "line %zu " format,      \
+              (process)->run->line->plan->part, ##__VA_ARGS__)
 #define NOW(process)                                                           \
     machine_steady((process)->machine), machine_wall((process)->machine)
 
@@ -30,7 +32,10 @@ static const struct hf_error *error_of(const struct process *process)
     return hf_session_error(process->session);
 }
 
-/* NONE: `until` has come, or the process has got a signal. */
+/*
+ * Wait for the next event of the session. Returns "no event" at the time
+ * `until`, or if the process gets a signal.
+ */
 static enum hf_news next_news(struct process *process, int64_t until)
 {
     while (!task_is_killed()) {
@@ -49,10 +54,10 @@ static enum hf_news next_news(struct process *process, int64_t until)
         task_wait(
             MIN(until, machine_when(process->machine,
                                     hf_session_wake_at(process->session))));
+        /* After a suspension, the job may write before lockrun can kill it. */
         if (process->run->stage == RUN_WORKING &&
             world.now > process->run->deadline && !task_is_killed())
-            judge_writes(
-                process->run); /* after a suspension, the job may be first */
+            checker_job_writes(process->run);
     }
     return HF_NEWS_NONE;
 }
@@ -110,7 +115,10 @@ static void open_session(struct process *process)
     hf_assert(process->session);
 }
 
-/* Returns GRANTED, BUSY or FAILED; or NONE after a signal. */
+/*
+ * Request the key. Returns the event GRANTED, BUSY or FAILED, or "no event" if
+ * the process has got a signal.
+ */
 static enum hf_news get_key(struct process *process)
 {
     for (;;) {
@@ -138,11 +146,14 @@ static int64_t draw_job_end(struct run *run)
 static void go_unlocked(struct process *process)
 {
     SAY(process, "runs without a lock: %s", error_of(process)->text);
-    judge_unlocked(process->run, error_of(process));
+    checker_job_unlocked(process->run, error_of(process));
     process->run->deadline = NEVER;
 }
 
-/* The job ignores SIGTERM, so it works for as long as it possibly can. */
+/*
+ * Run the job and return its result. The job ignores SIGTERM, which is the
+ * worst case: it runs until it finishes or is killed.
+ */
 static struct hf_result supervise(struct process *process)
 {
     struct run *run = process->run;
@@ -169,7 +180,7 @@ static struct hf_result supervise(struct process *process)
             news == HF_NEWS_TERM ? "SIGTERM" : "SIGKILL",
             error_of(process)->text);
         if (result.ending != HF_ENDING_LOST)
-            judge_stopped(run, error_of(process));
+            checker_job_stopped(run, error_of(process));
         result = (struct hf_result){.ending = HF_ENDING_LOST};
         if (news == HF_NEWS_KILL)
             ends_at = world.now;
@@ -178,8 +189,11 @@ static struct hf_result supervise(struct process *process)
     return result;
 }
 
-/* Wait for the end of the session. True: it has left nothing behind. */
-static bool see_session_out(struct process *process)
+/*
+ * Wait for the end of the session. Returns true if the key was released, so
+ * that nothing is left behind in the store.
+ */
+static bool await_session_end(struct process *process)
 {
     enum hf_news news;
 
@@ -189,17 +203,17 @@ static bool see_session_out(struct process *process)
     return news == HF_NEWS_RELEASED && !error_of(process)->code;
 }
 
-/* The command is missing on this host. */
+/* Behave as if the job's command were not installed on this host. */
 static bool fail_to_start(struct process *process)
 {
     const struct hf_result result = {.ending = HF_ENDING_NOT_STARTED,
                                      .status = 127};
 
     SAY(process, "has its key, but cannot be started");
-    judge_not_started(process->run);
+    checker_job_not_started(process->run);
     hf_session_set_result(process->session, &result);
     hf_session_release(process->session, NOW(process));
-    return see_session_out(process) || task_is_killed();
+    return await_session_end(process) || task_is_killed();
 }
 
 static bool run_locked(struct process *process)
@@ -212,17 +226,20 @@ static bool run_locked(struct process *process)
     SAY(process, "starts, with token %u:%" PRIu64 "%s",
         hf_token_epoch(run->token), hf_token_revision(run->token),
         run->is_shared ? ", shared" : "");
-    judge_starts(run);
+    checker_job_starts(run);
     result = supervise(process);
     if (task_is_killed())
-        return true; /* the judge knows */
+        /*
+         * checker_killed has already accounted for what is left in the store.
+         */
+        return true;
     if (result.ending == HF_ENDING_EXIT)
-        judge_writes(run);
+        checker_job_writes(run);
     run->result = result;
-    judge_job_ends(run);
+    checker_job_ends(run);
     hf_session_set_result(process->session, &result);
     hf_session_release(process->session, NOW(process));
-    is_clean = see_session_out(process);
+    is_clean = await_session_end(process);
     if (!task_is_killed())
         SAY(process, "has ended, and %s",
             is_clean ? "has released its key" : "could not release its key");
@@ -241,20 +258,20 @@ static bool run_line(struct process *process)
                                         : run_locked(process);
     if (news == HF_NEWS_BUSY) {
         SAY(process, "finds its key taken");
-        judge_busy(run);
+        checker_key_busy(run);
         return true;
     }
     if (news == HF_NEWS_NONE) {
-        judge_job_ends(run);
+        checker_job_ends(run);
         hf_session_abandon(process->session, NOW(process));
-        (void)see_session_out(process);
+        (void)await_session_end(process);
     } else if (may_start_unlocked(process)) {
         go_unlocked(process);
-        judge_starts(run);
+        checker_job_starts(run);
         task_sleep(draw_job_end(run) - world.now);
     } else {
         SAY(process, "fails: %s", error_of(process)->text);
-        judge_refused(run, error_of(process));
+        checker_refused(run, error_of(process));
     }
     return false;
 }

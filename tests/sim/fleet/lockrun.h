@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A simulated lockrun: the real session, deadline, transport and failover,
- * around a job that only takes time. It does with each piece of news what
- * cmd/lockrun does. */
+/*
+ * A simulated lockrun. It uses the product's code for the session, the
+ * deadline, the transport and the failover, and reacts to each event of the
+ * session as cmd/lockrun does. Its job does nothing but take time.
+ */
 #ifndef TESTS_SIM_FLEET_LOCKRUN_H
 #define TESTS_SIM_FLEET_LOCKRUN_H
 
-#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/checker.h"
 
-/* Run the line in the current task. True: nothing is left in the store. */
+/*
+ * Carry out `run` in the current task. Returns true if the client has left
+ * nothing behind in the store.
+ */
 bool lockrun(struct run *run);
 
 #endif

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs whole fleets in simulated time; see docs/internals/simulator.md.
+ * The program that runs whole fleets in simulated time; see
+ * docs/internals/simulator.md. It has two modes:
  *
- *   simulate --seeds A-B [--first] [--jobs N]       search
- *   simulate --seed N [--parts HEX] [--verbose]     tell the story of one run
+ * `simulate --seeds A-B [--first] [--jobs N]` searches for failing seeds.
  *
- * Each run of a search is a child process, so a crash is one more failed check.
+ * `simulate --seed N [--parts HEX] [--verbose]` prints the log of one seed.
+ *
+ * Each simulation is a child process, so a crash is reported like a failed
+ * check.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -27,9 +30,9 @@
 
 enum { JOBS_MAX = 64, FAILURES_SHRUNK = 3, RUN_LIMIT_S = 120 };
 
-/* One child at a time runs in each. */
+/* A place for one child process. With --jobs N, N slots are in use. */
 struct slot {
-    pid_t pid; /* 0: it is free */
+    pid_t pid; /* 0 while the slot is free. */
     uint64_t seed;
     struct verdict *verdict;
 };
@@ -52,7 +55,10 @@ static _Noreturn void die(const char *what)
 
 /* ---- one run ------------------------------------------------------------- */
 
-/* In memory if possible: the trails are synced for each change. */
+/*
+ * Create the directory for the trails. Prefer a file system in memory, because
+ * the trails are synced after each change.
+ */
 static void make_folder(void)
 {
     const char *parent = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : P_tmpdir;
@@ -108,7 +114,10 @@ static void start_run(struct slot *slot, uint64_t seed, uint64_t parts,
         die(path);
     if (detail)
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
-    /* Of processor time, so that a busy machine fails no seed. */
+    /*
+     * Limit processor time, not real time, so that a busy machine fails no
+     * seed.
+     */
     (void)setrlimit(RLIMIT_CPU, &(struct rlimit){RUN_LIMIT_S, RUN_LIMIT_S});
     world_begin(seed, detail);
     fleet_run(parts, path);
@@ -147,7 +156,10 @@ static const struct verdict *run_alone(uint64_t seed, uint64_t parts,
 
 /* ---- searching ----------------------------------------------------------- */
 
-/* Leave out one part after the other, as long as the same check fails. */
+/*
+ * Shrink a failing plan: omit one part after the other, as long as the same
+ * check still fails. Returns the set of the parts that remain.
+ */
 static uint64_t shrink(uint64_t seed, const char *check)
 {
     struct plan plan;
@@ -206,8 +218,8 @@ struct search {
     uint64_t jobs;
     bool stops_at_failure;
     uint64_t shrunk_max;
-    bool needs[FAULT_KINDS]; /* seeds without these kinds of fault are left out
-                              */
+    /* Only seeds whose plans contain all of these kinds of fault are run. */
+    bool needs[FAULT_KINDS];
 };
 
 static bool is_wanted(const struct search *search, uint64_t seed)
@@ -265,7 +277,7 @@ static int search_and_report(const struct search *search)
     return totals.failures != 0;
 }
 
-static int tell_story(uint64_t seed, uint64_t parts, enum detail detail)
+static int print_story(uint64_t seed, uint64_t parts, enum detail detail)
 {
     const struct verdict *outcome = run_alone(seed, parts, detail);
 
@@ -286,7 +298,7 @@ static _Noreturn void usage(void)
     exit(2);
 }
 
-/* A number, which `end` must follow. */
+/* Parse a number that must be followed by the character `end`. */
 static uint64_t number(const char *text, int base, char end)
 {
     char *rest;
@@ -354,7 +366,7 @@ int main(int argc, char **argv)
         usage();
     make_folder();
     status =
-        seed ? tell_story(seed, parts, detail) : search_and_report(&search);
+        seed ? print_story(seed, parts, detail) : search_and_report(&search);
     (void)rmdir(folder);
     return status;
 }

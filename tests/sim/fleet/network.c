@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated network; see network.h. */
 #include "tests/sim/fleet/network.h"
 
 #include <stdlib.h>
@@ -14,15 +15,17 @@ struct queue {
 };
 
 struct endpoint {
-    struct event delivery; /* first; of the oldest packet in `out` */
+    /* Delivers the oldest packet in `out`. Must be the first member. */
+    struct event delivery;
     struct socket socket;
     struct connection *connection;
     struct endpoint *peer;
-    struct queue out;  /* on the way to the peer */
-    struct queue in;   /* arrived */
-    bool is_owned;     /* somebody has the socket, and has to close it */
-    bool has_sent_all; /* nothing more goes to the peer */
-    bool has_got_all;  /* nothing more comes from it */
+    struct queue out; /* Packets on their way to the peer. */
+    struct queue in;  /* Packets that have arrived, but have not been read. */
+    /* The socket is in use, and its user still has to close it. */
+    bool is_owned;
+    bool has_sent_all; /* No further packet is sent to the peer. */
+    bool has_got_all;  /* No further packet is accepted from the peer. */
 };
 
 struct connection {
@@ -31,7 +34,8 @@ struct connection {
     struct endpoint server;
     const struct task *opener;
     struct hf_sim_random random;
-    bool is_delivering; /* so it must not be freed */
+    /* deliver() is using the connection, so it must not be freed. */
+    bool is_delivering;
 };
 
 static TAILQ_HEAD(,
@@ -170,7 +174,7 @@ static void deliver(struct event *event)
     struct connection *connection = end->connection;
 
     if (link_of(end)->cuts)
-        return; /* until network_retransmit */
+        return; /* network_retransmit resumes the delivery. */
     connection->is_delivering = true;
     while (end->out.first && end->out.first->due <= world.now)
         arrive(end->peer, pop(&end->out));
@@ -277,7 +281,9 @@ void network_hang_up_accepted(const struct machine *machine)
     }
 }
 
-/* Its peer learns of the reset like of any packet, so not through a cut link.
+/*
+ * Reset one end. The reset reaches the peer as an ordinary packet, so it does
+ * not get through a link that is cut.
  */
 static void reset(struct endpoint *end)
 {

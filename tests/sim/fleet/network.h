@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The network between the machines, with connections that behave like TCP's.
- * Packets of one connection arrive in order or not at all. While a link is cut
- * they are kept, and they arrive when it has healed, even if their sender has
- * closed the connection long ago.
+ * The simulated network between the machines. Connections behave like TCP
+ * connections: their packets arrive in order or not at all. While a link is
+ * cut, its packets are queued. They arrive when the link is restored, even if
+ * their sender closed the connection long before.
  */
 #ifndef TESTS_SIM_FLEET_NETWORK_H
 #define TESTS_SIM_FLEET_NETWORK_H
@@ -12,12 +12,14 @@
 #include "tests/sim/fleet/world.h"
 
 enum packet_kind {
-    PACKET_CONNECT,  /* only the network sees these */
-    PACKET_ACCEPTED, /* the connection is up */
-    PACKET_CLOSED,   /* refused, reset or closed; nothing follows */
+    PACKET_CONNECT,  /* Opens a connection. Sockets never receive this kind. */
+    PACKET_ACCEPTED, /* The connection is established. */
+    /* The connection was refused, reset or closed. No packet follows. */
+    PACKET_CLOSED,
     PACKET_DATA,
-    PACKET_END,    /* of one stream; from a server, with a status */
-    PACKET_CANCEL, /* of one stream */
+    /* Ends one stream. When a server sends it, it carries a status. */
+    PACKET_END,
+    PACKET_CANCEL, /* Cancels one stream. */
     PACKET_PING
 };
 
@@ -28,7 +30,8 @@ struct packet {
     int32_t stream;
     int status;
     int retry_after_s;
-    const char *text; /* static: the path of a call, or why it has failed */
+    /* A static string: the path of a gRPC call, or the reason for a failure. */
+    const char *text;
     size_t size;
     char data[];
 };
@@ -37,49 +40,66 @@ struct packet {
 struct socket {
     struct machine *machine;
     struct machine *remote;
-    uint64_t id; /* of the connection; never repeats */
-    /* Set these two. `on_packet` is called when socket_receive has something.
+    uint64_t id; /* Identifies the connection. Ids are never reused. */
+    /*
+     * The user of the socket sets `on_packet` and `owner`. `on_packet` is
+     * called whenever a packet becomes available to socket_receive.
      */
     void (*on_packet)(struct socket *socket);
     void *owner;
 };
 
-/* One direction between two machines. Faults count up and down, so they can
- * overlap. */
+/*
+ * The network path from one machine to another, in one direction. Each fault
+ * adds to these values when it begins and subtracts when it ends, so faults can
+ * overlap.
+ */
 struct link {
-    int cuts;      /* packets do not get through */
-    int refusals;  /* connections are refused */
-    int64_t delay; /* besides the usual fraction of a millisecond */
+    int cuts;     /* While this is above 0, no packet gets through. */
+    int refusals; /* While this is above 0, new connections are refused. */
+    /* Added to the normal latency, which is a fraction of a millisecond. */
+    int64_t delay;
 };
 
-/* With a copy of the data, which may be NULL. */
+/* Allocate a packet with a copy of `data`, which may be NULL if `size` is 0. */
 struct packet *packet_new(enum packet_kind kind, int32_t stream,
                           const void *data, size_t size);
 
-/* Start to connect. The first packet says whether that has worked. The socket
- * belongs to the current task; see network_hang_up. */
+/*
+ * Begin to connect. The first packet that the socket receives is
+ * PACKET_ACCEPTED or PACKET_CLOSED. The socket belongs to the current task; see
+ * network_hang_up.
+ */
 struct socket *socket_connect(struct machine *from, struct machine *to,
                               void (*on_packet)(struct socket *socket),
                               void *owner);
-/* Takes over the packet. */
+/* Send `packet` to the peer. The network takes ownership of the packet. */
 void socket_send(struct socket *socket, struct packet *packet);
-/* The next packet that has arrived, which the caller frees; or NULL. */
+/* Return the next packet that has arrived, or NULL. The caller frees it. */
 struct packet *socket_receive(struct socket *socket);
-/* The socket must not be used afterwards. What was sent is still delivered. */
+/*
+ * Close the socket, which must not be used afterwards. Packets that were
+ * already sent are still delivered.
+ */
 void socket_close(struct socket *socket);
 
+/* Return the link from `from` to `to`, which the caller may change. */
 struct link *network_link(const struct machine *from, const struct machine *to);
-/* Call this when a cut has ended. */
+/* Resume the delivery of queued packets. Call this when a cut has ended. */
 void network_retransmit(void);
-/* Reset all connections between two machines; what is on its way is lost. With
- * `b` NULL, all connections of `a`. */
+/*
+ * Reset all connections between the machines `a` and `b`, or all connections of
+ * `a` if `b` is NULL. Packets in flight are lost.
+ */
 void network_reset(const struct machine *a, const struct machine *b);
-/* A process has died: its kernel ends the connections that this task has
- * opened. Whatever the task sends on them afterwards is dropped. */
+/*
+ * Close the connections that `task` has opened, as the kernel does when a
+ * process dies. Whatever the task sends on them afterwards is dropped.
+ */
 void network_hang_up(const struct task *task);
-/* The same for the connections that a machine has accepted. */
+/* Like network_hang_up, for the connections that `machine` has accepted. */
 void network_hang_up_accepted(const struct machine *machine);
-/* Free what is left at the end of the world. */
+/* Free the connections that remain at the end of the simulation. */
 void network_end(void);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The actions of simulated operators; see operator.h. */
 #include "tests/sim/fleet/operator.h"
 
 #include <inttypes.h>
@@ -7,25 +8,30 @@
 #include <sys/param.h>
 
 #include "tests/sim/fleet/auditor.h"
+#include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/http_client.h"
-#include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/workload.h"
 
-#define SAY(...) tell(DETAIL_STORY, "OPERATOR", __VA_ARGS__)
+#define SAY(...) world_log(DETAIL_STORY, "OPERATOR", __VA_ARGS__)
 #define RETRY_AFTER (500 * MS)
 
 static bool is_set_up;
 static struct etcd_data *first_snapshots[CLUSTERS_MAX];
-/* As the witnesses of a real site have it on record. */
+/* The highest epoch seen so far. At a real site, the witnesses record it. */
 static uint32_t highest_epoch;
-/* Operators know of each other: they do one thing of each of these kinds at a
- * time. */
+/*
+ * Operators coordinate with each other: only one freeze is in progress at a
+ * time, and only one action that ends holds.
+ */
 static bool is_freezing, is_ending_holds;
 
-/* False: the world has ended. */
-static bool take_turn(bool *is_taken)
+/*
+ * Wait until the flag `is_taken` is clear, and set it. Returns false if the
+ * simulation has ended meanwhile.
+ */
+static bool wait_for_turn(bool *is_taken)
 {
     while (*is_taken && !task_is_killed())
         task_sleep(RETRY_AFTER);
@@ -35,7 +41,10 @@ static bool take_turn(bool *is_taken)
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* The caller clears the request. */
+/*
+ * Send `request` over `client`, close the client, and return true on success.
+ * The caller clears the request.
+ */
 static bool call(struct machine *machine, struct hf_http_client *client,
                  struct hf_request *request)
 {
@@ -106,14 +115,14 @@ static bool advance_epoch(const struct server *server,
         SAY("cluster %s is in epoch %" PRIu32, cluster->name,
             request.out.epoch.epoch);
         if (!in.now)
-            judge_advanced(cluster, request.out.epoch.epoch);
+            checker_advanced(cluster, request.out.epoch.epoch);
     }
     hf_request_clear(&request);
     return is_done;
 }
 
-static void insist_on_advance(struct hf_sim_random *random,
-                              const struct cluster *cluster, bool is_now)
+static void advance_until_done(struct hf_sim_random *random,
+                               const struct cluster *cluster, bool is_now)
 {
     while (!task_is_killed()) {
         const struct server *server = fleet_any_server(random);
@@ -124,8 +133,11 @@ static void insist_on_advance(struct hf_sim_random *random,
                                                   .above = highest_epoch,
                                                   .now = is_now};
 
-            /* No arbiter can tell this from a new cluster. So lockctl waits by
-             * itself, for longest_ttl of lockctl-cluster(8). */
+            /*
+             * The data was lost, but no arbiter can distinguish this from a new
+             * cluster. So lockctl itself waits for the old leases to expire,
+             * for the time longest_ttl of lockctl-cluster(8).
+             */
             if (is_set_up && !epoch.epoch && !epoch.checks.failed[0]) {
                 auditor_all_is_lost();
                 task_sleep(fleet.classes[CLASS_DEFAULT].ttl_max_ms * MS * 101 /
@@ -138,10 +150,13 @@ static void insist_on_advance(struct hf_sim_random *random,
     }
 }
 
-/* From here to the next function, any job may be stopped. */
+/*
+ * Tell the checker that any job may be stopped from now until
+ * finish_ending_holds is called.
+ */
 static void begin_ending_holds(bool may_overlap)
 {
-    paths_grant(MAY_STOP_JOBS);
+    paths_begin_allowance(MAY_STOP_JOBS);
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         lines[i].may_stop_until = NEVER;
         if (may_overlap)
@@ -155,8 +170,8 @@ static void finish_ending_holds(void)
         lines[i].may_stop_until = world.now;
         lines[i].may_overlap_until = MIN(lines[i].may_overlap_until, world.now);
     }
-    judge_disturbance();
-    paths_withdraw(MAY_STOP_JOBS);
+    checker_disturbance();
+    paths_end_allowance(MAY_STOP_JOBS);
     is_ending_holds = false;
 }
 
@@ -164,17 +179,19 @@ void operator_advance(struct fault *fault)
 {
     bool is_now = one_in(&fault->random, 3);
 
-    if (!take_turn(&is_ending_holds))
+    if (!wait_for_turn(&is_ending_holds))
         return;
     begin_ending_holds(is_now);
-    insist_on_advance(&fault->random, fleet_any_cluster(&fault->random),
-                      is_now);
+    advance_until_done(&fault->random, fleet_any_cluster(&fault->random),
+                       is_now);
     finish_ending_holds();
 }
 
 /* ---- moves --------------------------------------------------------------- */
 
-/* What lockctl cluster move reads of a cluster in each round. */
+/*
+ * The state of one cluster, as `lockctl cluster move` reads it in each round.
+ */
 struct cluster_view {
     const struct cluster *cluster;
     struct hf_epoch_info epoch;
@@ -256,7 +273,9 @@ static void finish_move(const struct server *server,
                                    .now = true});
 }
 
-/* The steps are those of cmd/lockctl/cluster/move.c. True: there is none left.
+/*
+ * Perform the next step of a move, as cmd/lockctl/cluster/move.c does. Returns
+ * true if no step is left.
  */
 static bool take_step_of_move(const struct server *server)
 {
@@ -286,7 +305,9 @@ static bool take_step_of_move(const struct server *server)
     return true;
 }
 
-/* Restart an arbiter that runs with another map. True: that was not necessary.
+/*
+ * Return true if the arbiter runs with the current shard map. Otherwise restart
+ * it, so that it reads the map, and return false.
  */
 static bool has_new_map(struct server *server)
 {
@@ -301,7 +322,7 @@ static bool has_new_map(struct server *server)
     return false;
 }
 
-static void insist_on_move(struct hf_sim_random *random)
+static void move_until_done(struct hf_sim_random *random)
 {
     struct server *server = fleet_any_server(random);
 
@@ -322,22 +343,24 @@ void operator_move(struct fault *fault)
     static const char *const maps[] = {"a", "a,b", "b"};
     int64_t choice = between(&fault->random, 0, 2);
 
-    if (fleet.plan.cluster_count < 2 || !take_turn(&is_ending_holds))
+    if (fleet.plan.cluster_count < 2 || !wait_for_turn(&is_ending_holds))
         return;
     if (strcmp(fleet.map.coord, maps[choice]) == 0)
         choice = (choice + 1) % 3;
     SAY("moves the keys from [%s] to [%s]", fleet.map.coord, maps[choice]);
     snprintf(fleet.map.coord, sizeof(fleet.map.coord), "%s", maps[choice]);
     begin_ending_holds(false);
-    insist_on_move(&fault->random);
+    move_until_done(&fault->random);
     finish_ending_holds();
 }
 
 /* ---- disasters ---------------------------------------------------------- */
 
-/* Arbiters usually run on the servers of etcd. So a disaster may hit them and
- * their disks too, and they come back one by one. */
-static void share_disaster(void *argument)
+/*
+ * Make a disaster hit one arbiter too. Arbiters usually run on the same servers
+ * as etcd, so they may die with it, lose their disks, and come back one by one.
+ */
+static void crash_server_with_etcd(void *argument)
 {
     struct server *server = argument;
     struct hf_sim_random *random = &server->machine->random;
@@ -375,7 +398,10 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
     cluster_notice_change(cluster);
 }
 
-/* The data may have no shard map or an old one, and a move mends that. */
+/*
+ * Restore `snapshot` and advance the epoch. The snapshot may have an old shard
+ * map or none, so a fleet with two clusters also needs a move afterwards.
+ */
 static void restore(struct fault *fault, struct cluster *cluster,
                     const struct etcd_data *snapshot)
 {
@@ -385,22 +411,25 @@ static void restore(struct fault *fault, struct cluster *cluster,
     if (task_is_killed())
         return;
     for (size_t i = 0; hits_servers && i < fleet.plan.server_count; i++)
-        (void)task_start(fleet.alice.machine, share_disaster,
+        (void)task_start(fleet.alice.machine, crash_server_with_etcd,
                          &fleet.servers[i]);
     replace_data(fault, cluster, snapshot);
-    insist_on_advance(&fault->random, cluster, false);
+    advance_until_done(&fault->random, cluster, false);
     if (fleet.plan.cluster_count > 1)
-        insist_on_move(&fault->random);
+        move_until_done(&fault->random);
     finish_ending_holds();
 }
 
-/* The snapshot is from before the first job, or as old as the fault is long. */
+/*
+ * The snapshot is either the one from before the first job, or a new one that
+ * ages for the duration of the fault before it is restored.
+ */
 void operator_restore(struct fault *fault)
 {
     struct cluster *cluster = fleet_any_cluster(&fault->random);
     struct etcd_data *snapshot;
 
-    if (!take_turn(&is_ending_holds))
+    if (!wait_for_turn(&is_ending_holds))
         return;
     if (one_in(&fault->random, 2)) {
         SAY("has only the first snapshot of cluster %s", cluster->name);
@@ -419,7 +448,7 @@ void operator_rebuild(struct fault *fault)
     struct cluster *cluster = fleet_any_cluster(&fault->random);
     struct etcd_data *nothing;
 
-    if (!take_turn(&is_ending_holds))
+    if (!wait_for_turn(&is_ending_holds))
         return;
     SAY("has no snapshot of cluster %s", cluster->name);
     nothing = etcd_data_new();
@@ -427,12 +456,15 @@ void operator_rebuild(struct fault *fault)
     etcd_data_free(nothing);
 }
 
-/* Each hold of the cluster is suspect, so the operator advances afterwards. */
-void operator_mend(struct fault *fault)
+/*
+ * No hold in a corrupt cluster can be trusted, so the operator advances the
+ * epoch after the repair.
+ */
+void operator_repair(struct fault *fault)
 {
     struct cluster *cluster = fleet_any_cluster(&fault->random);
 
-    if (!take_turn(&is_ending_holds))
+    if (!wait_for_turn(&is_ending_holds))
         return;
     SAY("sees the alarm CORRUPT in cluster %s", cluster->name);
     begin_ending_holds(false);
@@ -442,7 +474,7 @@ void operator_mend(struct fault *fault)
     SAY("has mended cluster %s", cluster->name);
     cluster->is_corrupt = false;
     paths_changed(cluster->members[0].machine, NULL);
-    insist_on_advance(&fault->random, cluster, false);
+    advance_until_done(&fault->random, cluster, false);
     finish_ending_holds();
 }
 
@@ -455,9 +487,9 @@ static void set_up(void *argument)
     (void)argument;
     task_sleep(2 * SECOND);
     for (size_t i = 0; i < fleet.plan.cluster_count; i++)
-        insist_on_advance(&random, &fleet.clusters[i], false);
+        advance_until_done(&random, &fleet.clusters[i], false);
     if (fleet.plan.cluster_count > 1)
-        insist_on_move(&random);
+        move_until_done(&random);
     for (size_t i = 0; i < fleet.plan.cluster_count; i++)
         first_snapshots[i] = etcd_data_copy(fleet.clusters[i].data, 0);
     is_set_up = true;
@@ -491,11 +523,11 @@ void operator_apply(struct fault *fault)
                  version);
     SAY("applies a policy with the key %s through %s", named->key,
         server->machine->name);
-    paths_grant(MAY_REFUSE);
+    paths_begin_allowance(MAY_REFUSE);
     if (call_as_root(server, &request))
         SAY("the policy is applied, as version %" PRIu64,
             request.out.policy.version);
-    paths_withdraw(MAY_REFUSE);
+    paths_end_allowance(MAY_REFUSE);
     hf_request_clear(&request);
 }
 
@@ -510,13 +542,16 @@ void operator_revoke(struct fault *fault)
     host->is_revoked = true;
     paths_changed(host->machine, NULL);
     (void)call_as_root(fleet_any_server(&fault->random), &request);
-    judge_disturbance();
+    checker_disturbance();
     hf_request_clear(&request);
 }
 
 /* ---- freezes and forced releases ----------------------------------------- */
 
-/* A freeze of a line that names its keys covers all such lines. */
+/*
+ * Record that `line` is frozen until the time `until`. The lines of CLASS_NAMED
+ * are frozen by their common prefix, so one freeze covers them all.
+ */
 static void note_freeze(const struct line *line, int64_t until)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
@@ -535,7 +570,7 @@ void operator_freeze(struct fault *fault)
     int64_t before, until;
     bool is_sure;
 
-    if (!fleet.plan.line_count || !take_turn(&is_freezing))
+    if (!fleet.plan.line_count || !wait_for_turn(&is_freezing))
         return;
     line =
         &lines[between(&fault->random, 0, (int64_t)fleet.plan.line_count - 1)];
@@ -563,7 +598,10 @@ void operator_freeze(struct fault *fault)
     is_freezing = false;
 }
 
-/* False: it may still happen later. */
+/*
+ * Request a forced release as alice, and approve it as bob. Returns false if
+ * the approval has failed, in which case it may still take effect later.
+ */
 static bool force(struct line *line, uint64_t token)
 {
     struct hf_request ask = {
@@ -593,20 +631,23 @@ void operator_force(struct fault *fault)
     const struct run *run;
     struct line *line;
 
-    if (!take_turn(&is_ending_holds))
+    if (!wait_for_turn(&is_ending_holds))
         return;
     run = workload_pick(&fault->random, false);
     if (run && run->token && run->line->plan->class != CLASS_NAMED) {
         line = run->line;
         SAY("asks to force the release of %s", run->name);
-        /* Only a hold behind a fence is ended before its job has stopped. */
+        /*
+         * Only in a fenced class does a forced release end the hold before the
+         * job has stopped, so only there may jobs overlap.
+         */
         if (line->plan->class == CLASS_FENCED)
             line->may_overlap_until = NEVER;
         line->may_stop_until = NEVER;
         if (force(line, run->token))
             line->may_overlap_until = MIN(line->may_overlap_until, world.now);
         line->may_stop_until = world.now;
-        judge_disturbance();
+        checker_disturbance();
     }
     is_ending_holds = false;
 }

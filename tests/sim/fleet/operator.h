@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What operators do, with the requests that lockctl sends. Each function is one
- * fault of the plan, and runs in the task of that fault. Operators do not give
- * up on an advance, a restore or a move. */
+/*
+ * Simulated operators, who send the same requests as lockctl. Each function
+ * that takes a struct fault implements one kind of fault in fault.def, and runs
+ * in the task of that fault. An operator retries an epoch advance, a restore or
+ * a move of keys until it succeeds.
+ */
 #ifndef TESTS_SIM_FLEET_OPERATOR_H
 #define TESTS_SIM_FLEET_OPERATOR_H
 
@@ -9,16 +12,28 @@
 
 /* Start a task that gives each cluster its first epoch, and its shard map. */
 void operator_set_up(void);
+/* Has the task of operator_set_up finished? */
 bool operator_has_set_up(void);
 
+/* Apply a policy in which a key template or a quota has changed. */
 void operator_apply(struct fault *fault);
+/* Revoke the certificate of a random host. */
 void operator_revoke(struct fault *fault);
+/* Freeze the key of a random line for the duration of the fault. */
 void operator_freeze(struct fault *fault);
+/* Force the release of a random hold, with a second operator's approval. */
 void operator_force(struct fault *fault);
+/* Advance the epoch of a random cluster, sometimes with --now. */
 void operator_advance(struct fault *fault);
+/* Restore a random cluster from a snapshot, and advance its epoch. */
 void operator_restore(struct fault *fault);
+/* Replace a random cluster with an empty one, and advance its epoch. */
 void operator_rebuild(struct fault *fault);
-void operator_mend(struct fault *fault);
+/* Raise etcd's alarm CORRUPT, clear it later, and advance the epoch. */
+void operator_repair(struct fault *fault);
+/*
+ * Change the shard map, and move the keys. Does nothing with only one cluster.
+ */
 void operator_move(struct fault *fault);
 
 #endif

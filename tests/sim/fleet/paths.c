@@ -1,26 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tracks which hosts have a healthy path to the store; see paths.h. */
 #include "tests/sim/fleet/paths.h"
 
 #include <sys/param.h>
 
-/* A link that takes no longer than this in each direction is healthy. */
+/* A link is healthy if its delay in each direction is at most this long. */
 #define DELAY_MAX (400 * MS)
-/* An arbiter leaves a silent member after 2 s, or up to 8 s if etcd has been
- * slow. */
+/*
+ * How long an arbiter gets to recover after a change. It switches away from an
+ * unresponsive member after 2 s, or after up to 8 s if etcd has been slow.
+ */
 #define SETTLE (12 * SECOND)
-/* For the arbiters to notice that a seal, a move or an overload is over. */
+/*
+ * How long the arbiters get to notice that the store accepts requests again, or
+ * that a move or an overload has ended.
+ */
 #define RECOVER (6 * SECOND)
 
-/* When each was last seen to be bad, or to change. */
+/*
+ * When each server, and each link from a host to a server, was last seen to be
+ * unhealthy or to change.
+ */
 static int64_t server_bad_at[SERVERS_MAX];
 static int64_t link_bad_at[HOSTS_MAX][SERVERS_MAX];
-static int64_t flaw_seen_at;
+static int64_t fault_seen_at;
 static bool is_connected[SERVERS_MAX];
 
 static struct {
     int count;
     int64_t ended_at;
-} licences[MAY_STOP_JOBS + 1];
+} allowances[MAY_STOP_JOBS + 1];
 
 static bool is_link_good(const struct machine *a, const struct machine *b)
 {
@@ -64,7 +73,7 @@ static void sample_links(void)
                 network_link(&world.machines[a], &world.machines[b]);
 
             if (link->cuts || link->refusals || link->delay)
-                flaw_seen_at = world.now;
+                fault_seen_at = world.now;
         }
     }
 }
@@ -108,24 +117,28 @@ void paths_changed(const struct machine *a, const struct machine *b)
     }
 }
 
-void paths_grant(enum licence licence)
+void paths_begin_allowance(enum allowance allowance)
 {
-    for (enum licence each = MAY_REFUSE; each <= licence; each++)
-        licences[each].count++;
+    for (enum allowance each = MAY_REFUSE; each <= allowance; each++)
+        allowances[each].count++;
 }
 
-void paths_withdraw(enum licence licence)
+void paths_end_allowance(enum allowance allowance)
 {
-    for (enum licence each = MAY_REFUSE; each <= licence; each++) {
-        licences[each].count--;
-        licences[each].ended_at = world.now;
+    for (enum allowance each = MAY_REFUSE; each <= allowance; each++) {
+        allowances[each].count--;
+        allowances[each].ended_at = world.now;
     }
 }
 
-/* For the path through one server. The result may be in the future. */
+/*
+ * Return the time from which the path from `host` through one server counts as
+ * healthy. The result may be in the future.
+ */
 static int64_t healthy_since(const struct host *host, size_t server)
 {
-    /* Two seconds for the link: that is how late TCP may send a packet again.
+    /*
+     * The link gets two seconds, because TCP may take that long to retransmit.
      */
     return MAX(server_bad_at[server] + SETTLE,
                link_bad_at[host - fleet.hosts][server] + 2 * SECOND);
@@ -140,9 +153,9 @@ int64_t paths_reachable_since(const struct host *host)
     return since <= world.now ? since : NEVER;
 }
 
-int64_t paths_flawless_since(void)
+int64_t paths_fault_free_since(void)
 {
-    int64_t since = flaw_seen_at + SETTLE;
+    int64_t since = fault_seen_at + SETTLE;
 
     for (size_t h = 0; h < fleet.plan.host_count; h++) {
         since = MAX(since, paths_promised_since(&fleet.hosts[h], MAY_REFUSE));
@@ -152,19 +165,19 @@ int64_t paths_flawless_since(void)
     return since;
 }
 
-int64_t paths_promised_since(const struct host *host, enum licence licence)
+int64_t paths_promised_since(const struct host *host, enum allowance allowance)
 {
-    if (licences[licence].count)
+    if (allowances[allowance].count)
         return NEVER;
     return MAX(paths_reachable_since(host),
-               licences[licence].ended_at + RECOVER);
+               allowances[allowance].ended_at + RECOVER);
 }
 
 bool paths_has_working_server(void)
 {
     for (size_t s = 0; s < fleet.plan.server_count; s++) {
         if (is_connected[s])
-            return !licences[MAY_STOP_JOBS].count;
+            return !allowances[MAY_STOP_JOBS].count;
     }
     return false;
 }

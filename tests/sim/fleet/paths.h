@@ -1,43 +1,68 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which hosts have a healthy path to the store, and since when? Holdfast
- * promises progress to a client that can reach one arbiter that can reach a
- * quorum, even if every other fault lasts for ever. This module knows the true
- * state of all links and processes, and says when that promise applies.
+ * Tracks which hosts have a healthy path to the store, and since when. A path
+ * is healthy if the host can reach an arbiter that can reach a quorum of etcd.
+ * Holdfast promises progress to such a host, even if all other faults last
+ * forever. This module knows the true state of all links and processes, and
+ * tells the checker when that promise applies.
  *
- * A path that has just changed gets some seconds to settle, in which its
- * arbiter may still be looking for another member.
+ * After a change, a path counts as healthy only when some seconds have passed,
+ * because its arbiter may need that time to switch to another member of etcd.
  */
 #ifndef TESTS_SIM_FLEET_PATHS_H
 #define TESTS_SIM_FLEET_PATHS_H
 
 #include "tests/sim/fleet/fleet.h"
 
-/* What an operator's work or a condition of the store lets the service do. */
-enum licence {
-    MAY_REFUSE,   /* new jobs: overload, a move */
-    MAY_STOP_JOBS /* that, and stop running jobs: a seal, a full store */
+/*
+ * What the service is allowed to do even to a host with a healthy path, during
+ * an operator's action or an abnormal state of the store.
+ */
+enum allowance {
+    MAY_REFUSE, /* It may refuse new jobs, for example under overload. */
+    /* It may also stop running jobs, for example when the store is full. */
+    MAY_STOP_JOBS
 };
 
-/* Call this every 100 ms. */
+/* Record the current state of all links and servers. Call this every 100 ms. */
 void paths_sample(void);
-/* Something has changed between two machines; with `b` NULL, between `a` and
- * all. */
+/*
+ * Report that the link between the machines `a` and `b` has changed. If `b` is
+ * NULL, the machine `a` itself or all its links have changed.
+ */
 void paths_changed(const struct machine *a, const struct machine *b);
-/* Calls of these two come in pairs, which may overlap. */
-void paths_grant(enum licence licence);
-void paths_withdraw(enum licence licence);
+/*
+ * Begin and end a period with this allowance. The calls must come in pairs, and
+ * the periods may overlap.
+ */
+void paths_begin_allowance(enum allowance allowance);
+void paths_end_allowance(enum allowance allowance);
 
-/* Since when a request of the host reaches a quorum. NEVER: it does not. */
+/*
+ * Return the time since which `host` has had a healthy path, or NEVER if it has
+ * none now.
+ */
 int64_t paths_reachable_since(const struct host *host);
-/* Since when that is so, and the service has not had this licence. */
-int64_t paths_promised_since(const struct host *host, enum licence licence);
-/* Since when nothing at all has been wrong with links, servers and disks. */
-int64_t paths_flawless_since(void);
-/* Is some arbiter connected to all clusters, with nothing in the way of its
- * work? */
+/*
+ * Return the time since which `host` has had a healthy path while `allowance`
+ * was not in effect. The result is in the future, or NEVER, if that is not so
+ * now.
+ */
+int64_t paths_promised_since(const struct host *host, enum allowance allowance);
+/*
+ * Return the time since which all links, servers and disks have been free of
+ * faults. The result is in the future, or NEVER, if that is not so now.
+ */
+int64_t paths_fault_free_since(void);
+/*
+ * Was some arbiter connected to all clusters at the last sample, and is the
+ * allowance MAY_STOP_JOBS not in effect?
+ */
 bool paths_has_working_server(void);
-/* Is this one connected to all clusters? */
+/*
+ * Is the arbiter on `server` running, with a fast disk, and able to reach a
+ * quorum of every cluster?
+ */
 bool paths_is_connected(const struct server *server);
 
 #endif

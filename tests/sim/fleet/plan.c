@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Generates and prints the plan of a seed; see plan.h. */
 #include "tests/sim/fleet/plan.h"
 
 #include <stdio.h>
@@ -161,7 +162,7 @@ static void print_line(const struct line_plan *line)
         [CLASS_FENCED] = "a fenced class",
         [CLASS_OPEN] = "a class with quorum_loss: open",
         [CLASS_NAMED] = "a class that names its keys",
-        [CLASS_KEPT] = "a class with a minimum hold",
+        [CLASS_MIN_HOLD] = "a class with a minimum hold",
         [CLASS_BATCH] = "a class with a duplicate window",
     };
 

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a seed stands for: a fleet, its work, and its faults. Each seed draws
- * its own few kinds of fault and its own rate, as in swarm testing (Groce and
- * others, 2012), so that each kind also occurs alone and in each combination.
+ * A plan is the scenario that a seed generates: the size of the fleet, its
+ * workload, and its faults. Each seed selects only a few kinds of fault, and
+ * its own number of faults, so that over many seeds each kind occurs both alone
+ * and in combinations. This is swarm testing (Groce and others, 2012).
  *
- * The lines and the faults of a plan are its *parts*, numbered from 0. A run
- * can leave some of them out, which is how a failure is shrunk.
+ * The command lines and the faults of a plan are called its parts, and are
+ * numbered from 0. A run can omit some parts, which is how a failing plan is
+ * shrunk to a minimal one.
  */
 #ifndef TESTS_SIM_FLEET_PLAN_H
 #define TESTS_SIM_FLEET_PLAN_H
@@ -19,7 +21,8 @@ enum {
     LINES_MAX = 6,
     MOMENTS_MAX = 6,
     FAULTS_MAX = 58,
-    PARTS_MAX = LINES_MAX + FAULTS_MAX /* so that a set of them is 64 bits */
+    /* At most 64, so that a set of parts fits into a uint64_t. */
+    PARTS_MAX = LINES_MAX + FAULTS_MAX
 };
 #define ALL_PARTS UINT64_MAX
 
@@ -33,35 +36,49 @@ enum fault_kind {
 struct fault {
     enum fault_kind kind;
     size_t part;
-    int64_t at;                  /* after the fleet was set up */
-    int64_t duration;            /* NEVER: it does not heal */
-    struct hf_sim_random random; /* for its victim, and all other details */
+    /* When the fault begins, counted from the end of the fleet's setup. */
+    int64_t at;
+    /* NEVER for a fault that lasts until the end of the simulation. */
+    int64_t duration;
+    /* Chooses the target of the fault, and all other details. */
+    struct hf_sim_random random;
 };
 
-/* The classes of the policy; fleet.c has their rules. */
+/* The lock classes in the fleet's policy. fleet.c defines their rules. */
 enum class_kind {
     CLASS_DEFAULT,
     CLASS_FENCED,
-    CLASS_OPEN,  /* quorum_loss: open */
-    CLASS_NAMED, /* it names its keys, and operators change how */
-    CLASS_KEPT,  /* it has a minimum hold */
-    CLASS_BATCH, /* it has a duplicate window */
+    /* Has quorum_loss: open, so jobs may run without a lock in an outage. */
+    CLASS_OPEN,
+    CLASS_NAMED, /* Makes its keys from a template, which operators change. */
+    CLASS_MIN_HOLD, /* Has a minimum hold. */
+    CLASS_BATCH,    /* Has a duplicate window. */
     CLASS_KINDS
 };
 
-/* A command line that is in the crontabs, or the loops, of several hosts. */
+/*
+ * A command line that several hosts run under one key, from cron or in a loop.
+ */
 struct line_plan {
     size_t part;
     enum class_kind class;
     size_t host_count;
-    int64_t begins_at; /* after the fleet was set up */
+    /*
+     * When the hosts begin to run the line, counted from the end of the setup.
+     */
+    int64_t begins_at;
     int64_t ttl;
 
-    int64_t wait;     /* 0: it tries once, at each multiple of `period` */
-    int64_t period;   /* with a wait: the longest pause between two runs */
-    int64_t job_max;  /* how long the job may take */
-    bool has_readers; /* some runs take the key shared */
-    bool has_curl;    /* some runs are plain HTTP clients */
+    /*
+     * How long a run waits for the key. With 0, cron starts a run at each
+     * multiple of `period`, and the run tries only once.
+     */
+    int64_t wait;
+    /* If `wait` is not 0, this is the longest pause between two runs. */
+    int64_t period;
+    int64_t job_max;  /* The longest time that the job takes. */
+    bool has_readers; /* Some runs take the key in shared mode. */
+    bool has_curl;    /* Some runs use curl instead of lockrun. */
 };
 
 struct plan {
@@ -69,14 +86,18 @@ struct plan {
     size_t cluster_count;
     size_t member_count;
     size_t host_count;
-    int64_t duration; /* in which faults begin; the work goes on for longer */
-    /* Faults that come together are the dangerous ones, and even drawing makes
-     * them rare. So in some plans most faults begin and end near these moments.
+    /* Faults begin within this time. The workload continues for longer. */
+    int64_t duration;
+    /*
+     * Faults that coincide are the most dangerous, but they rarely coincide if
+     * their times are drawn uniformly. So in some plans most faults begin and
+     * end close to one of these moments.
      */
     int64_t moments[MOMENTS_MAX];
     size_t moment_count;
     int64_t compact_every;
-    bool has_low_limits; /* which a flood reaches */
+    /* The arbiters' limits are so low that a FLOOD fault reaches them. */
+    bool has_low_limits;
     bool has_verbose_log;
     struct line_plan lines[LINES_MAX];
     size_t line_count;
@@ -84,13 +105,21 @@ struct plan {
     size_t fault_count;
 };
 
-/* Draw the plan of world.seed. Of its parts, keep those whose bit is set. */
+/*
+ * Generate the plan of world.seed, with only those parts whose bits are set in
+ * `parts`.
+ */
 void plan_draw(struct plan *plan, uint64_t parts);
-/* The bits of the parts that the plan has. */
+/* Return the set of the parts that the plan contains, one bit for each. */
 uint64_t plan_parts(const struct plan *plan);
+/* Does the plan contain a fault of this kind? */
 bool plan_has(const struct plan *plan, enum fault_kind kind);
-/* The kind with this name in fault.def, such as "RESTORE"; or FAULT_KINDS. */
+/*
+ * Return the kind that has this name in fault.def, such as "RESTORE", or
+ * FAULT_KINDS if there is no such kind.
+ */
 enum fault_kind plan_kind_named(const char *name);
+/* Describe the fleet and each part of the plan on standard output. */
 void plan_print(const struct plan *plan);
 
 #endif

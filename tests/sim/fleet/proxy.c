@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The proxy that duplicates requests; see proxy.h. */
 #include "tests/sim/fleet/proxy.h"
 
 #include <stdlib.h>
@@ -9,16 +10,18 @@
 #include "tests/sim/fleet/workload.h"
 
 #define ANSWER_LIMIT (15 * SECOND)
-/* Until all arbiters have heard of the result of a job. */
-#define NEWS_LIMIT (3 * SECOND)
+/* How long it may take until all arbiters know that a job has ended. */
+#define RESULT_DELAY_MAX (3 * SECOND)
 
 struct copy {
     TAILQ_ENTRY(copy) entry;
-    const struct run *run; /* only to compare it; it may have been freed */
+    /* Only for comparisons, because the run may already have been freed. */
+    const struct run *run;
     const struct host *host;
     struct line *line;
     int64_t asked_at;
-    int64_t finished_at; /* when the run had told its result; or NEVER */
+    /* When the run reported its result, or NEVER if it has not done so. */
+    int64_t finished_at;
     struct packet *request;
     struct hf_sim_random random;
 };
@@ -45,12 +48,15 @@ static void await_answer(struct socket *socket)
     }
 }
 
-/* The client knows of no copy, so it has not withdrawn any. But the arbiters
- * remember the jobs that they have seen end. */
+/*
+ * Can the arbiters recognize this duplicate as stale? The client does not know
+ * of the duplicate, so it has not withdrawn it. But the arbiters remember the
+ * jobs that they have seen end.
+ */
 static bool is_known_to_be_late(const struct copy *copy)
 {
-    return copy->finished_at < world.now - NEWS_LIMIT &&
-           paths_flawless_since() <= copy->asked_at;
+    return copy->finished_at < world.now - RESULT_DELAY_MAX &&
+           paths_fault_free_since() <= copy->asked_at;
 }
 
 static void repeat(void *argument)
@@ -63,11 +69,11 @@ static void repeat(void *argument)
     struct socket *socket;
 
     task_sleep(between(&copy->random, 0, delay));
-    tell(DETAIL_STORY, "proxy", "repeats a request of %s to %s: %.*s",
-         copy->host->machine->name, server->machine->name,
-         (int)strcspn(copy->request->data, "?\r"), copy->request->data);
+    world_log(DETAIL_STORY, "proxy", "repeats a request of %s to %s: %.*s",
+              copy->host->machine->name, server->machine->name,
+              (int)strcspn(copy->request->data, "?\r"), copy->request->data);
     if (strncmp(copy->request->data, "POST", strlen("POST")) == 0)
-        judge_stray_request(copy->line, !is_known_to_be_late(copy));
+        checker_stray_request(copy->line, !is_known_to_be_late(copy));
     socket = socket_connect(copy->host->machine, server->machine, wake_owner,
                             task_current());
     socket_send(socket, copy->request);
@@ -77,15 +83,17 @@ static void repeat(void *argument)
     free(copy);
 }
 
-/* Without a grant id, nobody could tell the copy of an ACQUIRE from a new
- * request. */
+/*
+ * Only requests that the arbiters could recognize are duplicated. An ACQUIRE
+ * without a grant id is indistinguishable from a new request.
+ */
 static bool can_be_recognized(const struct hf_buf *request)
 {
     return strncmp(request->data, "POST", strlen("POST")) != 0 ||
            strstr(request->data, "\"grant\"");
 }
 
-void proxy_see(const struct hf_buf *request)
+void proxy_observe(const struct hf_buf *request)
 {
     struct run *run = fleet.replays ? workload_current() : NULL;
     struct copy *copy;

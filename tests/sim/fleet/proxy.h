@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A proxy that repeats requests: while fleet.replays is above 0, some requests
- * of hosts arrive once more, up to a minute later and at any arbiter. The proxy
- * drops the answer to the copy. */
+/*
+ * A simulated proxy that duplicates requests. While fleet.replays is above 0,
+ * some requests of the hosts arrive a second time, up to a minute later and at
+ * any arbiter. The proxy discards the answer to the duplicate.
+ */
 #ifndef TESTS_SIM_FLEET_PROXY_H
 #define TESTS_SIM_FLEET_PROXY_H
 
-#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/checker.h"
 
-/* The current task sends this request. */
-void proxy_see(const struct hf_buf *request);
-/* This run has released its key, and told the result of its job. */
+/*
+ * Show the proxy a request that the current task sends. The proxy may copy it.
+ */
+void proxy_observe(const struct hf_buf *request);
+/* Report that `run` has released its key and reported the result of its job. */
 void proxy_note_finished(const struct run *run);
 
 #endif

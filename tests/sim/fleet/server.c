@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the real arbiter on a simulated server; see server.h. */
 #include "tests/sim/fleet/server.h"
 
 #include <fcntl.h>
@@ -11,18 +12,19 @@
 #include "audit/history.h"
 #include "store/batch/batch.h"
 #include "store/etcd/etcd.h"
+#include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/dialer.h"
 #include "tests/sim/fleet/fleet.h"
-#include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/task.h"
 
-/* As in the daemon. */
+/* The same time limits as in the real daemon. */
 #define START_LIMIT (10 * SECOND)
 #define DRAIN_LIMIT (5 * SECOND)
-/* What systemd waits before it starts a unit again that has failed. */
+/* How long systemd waits before it restarts a unit that has failed. */
 #define RESTART_AFTER (2 * SECOND)
 
-enum { POLICY_FILE = CLUSTERS_MAX }; /* the state files of etcd come first */
+/* The index of the policy's state file. It follows one file per cluster. */
+enum { POLICY_FILE = CLUSTERS_MAX };
 
 static struct server *server_of(struct arbiter_platform *platform)
 {
@@ -39,11 +41,11 @@ static void answer(struct arbiter_platform *platform,
     (void)platform;
     (void)now;
     if (status == 201)
-        judge_grant_sent(exchange->request->path);
+        checker_grant_sent(exchange->request->path);
     http_server_answer(exchange, status, headers, body);
 }
 
-/* This server has room for all connections. */
+/* Nothing to do: the simulated server has no limit on its connections. */
 static void mark_long_poll(struct arbiter_platform *platform,
                            struct hf_exchange *exchange, struct hf_time now)
 {
@@ -74,7 +76,7 @@ static char *unix_names(struct arbiter_platform *platform,
     return strdup("unix:0 unix:root");
 }
 
-/* A simulated certificate is its identity. */
+/* In the simulator, a forwarded certificate is just the identity as text. */
 static enum hf_err read_forwarded(struct arbiter_platform *platform,
                                   const char *header,
                                   char identity[HF_IDENTITY_SIZE],
@@ -87,7 +89,7 @@ static enum hf_err read_forwarded(struct arbiter_platform *platform,
                                                           : HF_ERR_USAGE;
 }
 
-/* A simulated token is its identity too. */
+/* In the simulator, a login token is just the identity as text. */
 static enum hf_err verify_login(struct arbiter_platform *platform,
                                 const char *header,
                                 char identity[HF_IDENTITY_SIZE],
@@ -134,8 +136,8 @@ static void log_line(struct arbiter_platform *platform,
                      enum arbiter_priority priority, const char *line)
 {
     if (!task_is_killed())
-        tell(priority == ARBITER_INFO ? DETAIL_VERBOSE : DETAIL_STORY,
-             server_of(platform)->machine->name, "logs: %s", line);
+        world_log(priority == ARBITER_INFO ? DETAIL_VERBOSE : DETAIL_STORY,
+                  server_of(platform)->machine->name, "logs: %s", line);
 }
 
 static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
@@ -193,7 +195,10 @@ static void read_settings(struct arbiter_options *options)
     }
 }
 
-/* The daemon gives etcd some time to answer before it listens. */
+/*
+ * Wait up to START_LIMIT for etcd to answer, as the real daemon does before it
+ * begins to listen.
+ */
 static void wait_for_store(struct server *server, struct hf_store *store)
 {
     struct hf_store_request request = {.kind = HF_STORE_TXN};
@@ -253,7 +258,10 @@ static enum hf_err start(struct server *server, struct hf_store **stores,
     return arbiter_node_start(server->node, 16000, error);
 }
 
-/* Returns when the next turn is due. */
+/*
+ * Run one iteration of the arbiter's event loop. Returns the time at which the
+ * next iteration is due.
+ */
 static int64_t turn(struct server *server, struct hf_store *const *stores)
 {
     struct hf_exchange *exchange;
@@ -272,16 +280,19 @@ static int64_t turn(struct server *server, struct hf_store *const *stores)
     return machine_when(server->machine, wake_at);
 }
 
-/* An arbiter that was away while its cluster was rebuilt refuses the new store.
- * Its message tells an operator to remove the state file, and so one does. */
+/*
+ * An arbiter that was down while its cluster was rebuilt refuses the new store,
+ * and its message tells the operator to remove a state file. Detect that case,
+ * schedule the removal, and return true so that the arbiter is restarted.
+ */
 static bool needs_operator(struct server *server,
                            struct hf_store *const *stores)
 {
     for (size_t i = 0; i < fleet.plan.cluster_count; i++) {
         if (hf_etcd_is_unusable(stores[i]) &&
             plan_has(&fleet.plan, FAULT_REBUILD)) {
-            tell(DETAIL_STORY, "OPERATOR", "removes a state file of %s",
-                 server->machine->name);
+            world_log(DETAIL_STORY, "OPERATOR", "removes a state file of %s",
+                      server->machine->name);
             server->file_to_remove = &server->disk.files[i];
             return true;
         }
@@ -317,7 +328,7 @@ static void serve(struct server *server, struct hf_store *const *stores)
     http_server_close(&server->http);
 }
 
-/* The arbiter, and systemd around it. */
+/* The task of a server: run the arbiter, and restart it as systemd would. */
 static void run_unit(void *argument)
 {
     struct server *server = argument;
@@ -343,7 +354,7 @@ static void run_unit(void *argument)
     server->task = NULL;
 }
 
-/* ---- from outside -------------------------------------------------------- */
+/* ---- the functions of server.h ------------------------------------------- */
 
 void server_install(struct server *server, size_t index)
 {
@@ -400,7 +411,10 @@ void server_trim_trails(const struct server *server)
         if (access(path, F_OK) != 0 ||
             hf_history_open(HF_HISTORY_TRAIL, path, false, &history, &error))
             continue;
-        /* This fails only for a trail that another fault has damaged. */
+        /*
+         * The error is ignored: it occurs only if another fault damaged the
+         * trail.
+         */
         (void)hf_history_trim(history, &trim, &error);
         hf_history_close(history);
     }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A simulated server, which runs the real arbiter from arbiter/node/node.h down
- * to the dialer of its etcd store. This is what arbiter/daemon is to a real
- * one. */
+/*
+ * A simulated server. It runs the real arbiter, from arbiter/node/node.h down
+ * to the dialer of the etcd store, and takes the place of arbiter/daemon and of
+ * systemd.
+ */
 #ifndef TESTS_SIM_FLEET_SERVER_H
 #define TESTS_SIM_FLEET_SERVER_H
 
@@ -10,38 +12,57 @@
 #include "tests/sim/fleet/http_server.h"
 
 struct server {
-    struct arbiter_platform platform; /* first */
+    struct arbiter_platform platform; /* Must be the first member. */
     struct machine *machine;
     size_t index;
     struct disk disk;
-    int outages; /* it is not started while this is above 0 */
+    /*
+     * The number of faults that currently keep the arbiter from being started.
+     */
+    int outages;
 
-    /* Its process. */
-    struct task *task; /* NULL: it is not running */
+    /* The remaining members describe the arbiter's process. */
+    struct task *task; /* NULL while the arbiter is not running. */
     struct arbiter_options options;
     struct arbiter_node *node;
     struct http_server http;
     bool is_serving;
     bool has_sigterm;
-    struct hf_buf *file_to_remove; /* when it has exited; or NULL */
+    /*
+     * A state file that an operator deletes once the arbiter has exited, or
+     * NULL.
+     */
+    struct hf_buf *file_to_remove;
 };
 
-/* Create its machine, and start it. */
+/* Create the machine of server number `index`, and start its arbiter. */
 void server_install(struct server *server, size_t index);
+/* Free the server's state files, at the end of the simulation. */
 void server_uninstall(struct server *server);
 
-/* Each of the first two begins an outage, and the third ends one. */
+/* Kill the arbiter, as SIGKILL does. It stays down until server_start. */
 void server_kill(struct server *server);
-/* Send SIGTERM. `task` is NULL when it has exited. */
+/*
+ * Send SIGTERM to the arbiter. server->task becomes NULL when it has exited,
+ * and it stays down until server_start.
+ */
 void server_stop(struct server *server);
+/*
+ * Undo one server_kill or server_stop. The arbiter starts again when all of
+ * them are undone.
+ */
 void server_start(struct server *server);
 
-/* Delete some old rows from each trail, as the arbiter does when a trail has
- * outgrown --trail-size. No run is long enough to fill the smallest size. */
+/*
+ * Delete some old rows from each trail of the server, as the arbiter does when
+ * a trail has outgrown --trail-size. This has to be forced, because no
+ * simulation is long enough to reach the smallest allowed size.
+ */
 void server_trim_trails(const struct server *server);
 
-/* For a server that is not running. */
+/* Delete the state files and the trails. The arbiter must not be running. */
 void server_wipe_disk(struct server *server);
+/* Overwrite the header of each trail. The arbiter must not be running. */
 void server_damage_trails(const struct server *server);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tasks as coroutines, implemented with ucontext; see task.h. */
 #include "tests/sim/fleet/task.h"
 
 #include <stdlib.h>
@@ -11,11 +12,11 @@
 #endif
 
 enum { STACK_SIZE = 1024 * 1024, STACKS_KEPT = 64 };
-/* A process that asks to run again at once still takes this long. */
+/* The shortest time for which a task waits, even if it asks to run at once. */
 #define TURN INT64_C(20000)
 
 struct task {
-    struct event event; /* first; when it runs next */
+    struct event event; /* Resumes the task. Must be the first member. */
     TAILQ_ENTRY(task) entry;
     struct machine *machine;
     void (*function)(void *argument);
@@ -27,18 +28,21 @@ struct task {
     void *stack;
     ucontext_t context;
     ucontext_t caller;
-    const void *caller_stack; /* for AddressSanitizer */
+    /* The caller's stack, which AddressSanitizer needs to know. */
+    const void *caller_stack;
     size_t caller_stack_size;
 };
 
 static TAILQ_HEAD(, task) tasks = TAILQ_HEAD_INITIALIZER(tasks);
 static struct task *current;
-/* To map a stack and to touch its pages would take most of a short task's time.
+/*
+ * The stacks of finished tasks are reused, because mapping a stack and faulting
+ * its pages in would take most of the time of a short task.
  */
 static void *spare_stacks[STACKS_KEPT];
 static size_t spare_count;
 
-/* AddressSanitizer has to be told before and after each change of the stack. */
+/* AddressSanitizer has to be told before and after each switch of stacks. */
 static void before_switch(void **saved, const void *stack, size_t size)
 {
 #ifdef __SANITIZE_ADDRESS__

@@ -1,38 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A task is a process or a thread on a simulated machine: a coroutine that runs
- * until it waits. So an actor reads like the program that it stands for.
+ * A task simulates a process or a thread. It is a coroutine that runs until it
+ * waits, so a simulated program can be written as ordinary sequential code.
  *
- * A task that is killed goes on running, but none of its waits takes any time.
- * It must notice that with task_is_killed, free its memory and return. Its
- * sockets are closed already, so nobody hears from it any more.
+ * A task that is killed continues to run, but all its waits return at once. It
+ * must notice this with task_is_killed, free its memory and return. Its sockets
+ * have already been closed, so it can no longer affect other machines.
  */
 #ifndef TESTS_SIM_FLEET_TASK_H
 #define TESTS_SIM_FLEET_TASK_H
 
 #include "tests/sim/fleet/world.h"
 
-/* Start a task at the next opportunity. It is freed when its function returns.
+/*
+ * Create a task on `machine` that calls `function(argument)`. The task starts
+ * from the event loop, not within this call, and is freed when the function
+ * returns.
  */
 struct task *task_start(struct machine *machine,
                         void (*function)(void *argument), void *argument);
-/* Let a task that waits go on; or let its next task_wait return at once. */
+/*
+ * End the task_wait of `task`. If the task is not waiting, its next task_wait
+ * returns at once.
+ */
 void task_wake(struct task *task);
-/* Run the task to its end, now. It must not be running. */
+/*
+ * Mark the task as killed, and run it until its function returns. It must not
+ * be the current task.
+ */
 void task_kill(struct task *task);
-/* In the order of their start. */
+/* Kill all tasks, in the order in which they were started. */
 void task_kill_all(void);
 
-/* NULL while an event is handled outside of all tasks. */
+/*
+ * Return the running task, or NULL while an event is handled outside of tasks.
+ */
 struct task *task_current(void);
+/* Is there a current task, and does it run on `machine`? */
 bool task_runs_on(const struct machine *machine);
 
-/* The rest is for the current task. Times are those of the world. */
+/*
+ * The remaining functions act on the current task. Their times are simulated
+ * nanoseconds (world.h).
+ */
 
-/* Until this time, or until task_wake. */
+/* Wait until the time `until`, or until task_wake is called for this task. */
 void task_wait(int64_t until);
-/* For this long, whoever tries to wake the task. */
+/* Wait for `duration`. task_wake does not end this wait. */
 void task_sleep(int64_t duration);
+/* Has the current task been killed? */
 bool task_is_killed(void);
 
 #endif

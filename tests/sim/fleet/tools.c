@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the history tools of the product in the simulator; see tools.h. */
 #include "tests/sim/fleet/tools.h"
 
 #include <stdio.h>
@@ -12,9 +13,13 @@
 
 /* ---- a transport whose calls block --------------------------------------- */
 
-/* hf_call would wait in poll(2), so this has each answer before it is asked. */
+/*
+ * A transport whose `submit` blocks the task until the answer has arrived. The
+ * answer is then ready when hf_call asks for it, so hf_call never waits in the
+ * real poll(2).
+ */
 struct blocking {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* Must be the first member. */
     struct tool_place place;
     struct hf_transport *remote;
     struct hf_request *answered;
@@ -72,7 +77,7 @@ static struct hf_transport *open_blocking(struct tool_place place)
     return &blocking->transport;
 }
 
-/* ---- in the place of client/arbiters.c ----------------------------------- */
+/* ---- replacements for client/arbiters.c ---------------------------------- */
 
 size_t hf_arbiters_count(const struct hf_transport *transport)
 {
@@ -94,9 +99,12 @@ enum hf_err hf_arbiters_open(struct hf_sys *sys,
     return HF_ERR_OK;
 }
 
-/* ---- in the place of the rest of lockctl --------------------------------- */
+/* ---- replacements for the rest of lockctl -------------------------------- */
 
-/* lockctl has a copy of its struct hf_sys, so its machine is kept here. */
+/*
+ * The machine on which lockctl runs. struct lockctl holds its struct hf_sys by
+ * value, so the clock functions cannot find the machine by a cast.
+ */
 static struct machine *lockctl_machine;
 static bool has_said_incomplete;
 
@@ -209,11 +217,12 @@ struct jobs_result tools_jobs(struct tool_place place, const char *key,
     result.status = lockctl_jobs(&ctl);
     result.output = json_loadb(ctl.out.data, ctl.out.size, 0, NULL);
     result.says_incomplete = has_said_incomplete;
-    tell(DETAIL_STORY, place.host->machine->name, "jobs%s %s at %s: %d%s %s",
-         is_check ? " --check" : "", key,
-         place.only ? place.only->machine->name : "all", result.status,
-         result.says_incomplete ? ", incomplete" : "",
-         world.detail == DETAIL_VERBOSE && ctl.out.size ? ctl.out.data : "");
+    world_log(DETAIL_STORY, place.host->machine->name,
+              "jobs%s %s at %s: %d%s %s", is_check ? " --check" : "", key,
+              place.only ? place.only->machine->name : "all", result.status,
+              result.says_incomplete ? ", incomplete" : "",
+              world.detail == DETAIL_VERBOSE && ctl.out.size ? ctl.out.data
+                                                             : "");
     hf_buf_clear(&ctl.out);
     close_blocking(ctl.transport);
     return result;

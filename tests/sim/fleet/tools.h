@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl jobs` and `lockaudit who` on a simulated machine. The code that
- * reads and judges the history is the real one. tools.c stands in for the
- * command line, the output, and the sockets. All functions are for the current
- * task.
+ * Runs `lockctl jobs` and `lockaudit who` on a simulated machine. The code that
+ * reads and evaluates the history is the product's own; tools.c replaces only
+ * the command line, the output and the sockets. The functions block the current
+ * task until the tool has finished.
  */
 #ifndef TESTS_SIM_FLEET_TOOLS_H
 #define TESTS_SIM_FLEET_TOOLS_H
@@ -13,23 +13,30 @@
 #include "audit/who.h"
 #include "tests/sim/fleet/fleet.h"
 
-/* Where a tool runs, and whom it asks. */
+/* The host on which a tool runs, and the arbiters that it asks. */
 struct tool_place {
     const struct host *host;
-    const struct server *only; /* NULL: it knows all arbiters */
+    /* The only arbiter that the tool knows, or NULL if it knows all of them. */
+    const struct server *only;
 };
 
 struct jobs_result {
     int status;
-    json_t *output; /* of --json, or NULL; the caller releases it */
+    json_t *output; /* The output of --json, or NULL. The caller releases it. */
     bool says_incomplete;
 };
 
-/* `lockctl jobs --json KEY`, perhaps with --check. Only one task may use it. */
+/*
+ * Run `lockctl jobs --json KEY`, with --check if `is_check` is set. Only one
+ * task may use this function, because it keeps its state in static variables.
+ */
 struct jobs_result tools_jobs(struct tool_place place, const char *key,
                               bool is_check);
-/* `lockaudit who KEY` for spans->window. An error is "not known". The caller
- * clears the spans. */
+/*
+ * Run `lockaudit who KEY` for the interval spans->window, and add the holders
+ * to `spans`, which the caller clears. If the tool fails, the answer is "not
+ * known".
+ */
 enum hf_who_answer tools_who(struct tool_place place, const char *key,
                              struct hf_spans *spans);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reports a failed check to the parent process; see verdict.h. */
 #include "tests/sim/fleet/verdict.h"
 
 #include <stdarg.h>
@@ -18,7 +19,7 @@ void verdict_fail(const char *check, const char *format, ...)
     vsnprintf(verdict->text, sizeof(verdict->text), format, arguments);
     va_end(arguments);
     verdict->simulated = world.now;
-    tell(DETAIL_STORY, "FAILED", "%s: %s", check, verdict->text);
+    world_log(DETAIL_STORY, "FAILED", "%s: %s", check, verdict->text);
     (void)fflush(stdout);
     _exit(1);
 }

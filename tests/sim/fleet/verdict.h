@@ -1,22 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How a run has ended. Each run is a child process, and reports through memory
- * that it shares with its parent. */
+/*
+ * The verdict is the outcome of one simulation. Each simulation is a child
+ * process, which writes its verdict into memory that it shares with its parent.
+ */
 #ifndef TESTS_SIM_FLEET_VERDICT_H
 #define TESTS_SIM_FLEET_VERDICT_H
 
 #include <stdint.h>
 
 struct verdict {
-    char check[16]; /* the one that has failed; "": none */
+    /* The name of the check that has failed, or "" if none has. */
+    char check[16];
     char text[1000];
-    int64_t simulated; /* how much of the world's time has passed */
+    int64_t simulated; /* How much simulated time has passed. */
     uint64_t jobs;
 };
 
-/* Where the current run reports. */
+/* The verdict of the simulation that runs in this process. */
 extern struct verdict *verdict;
 
-/* End the run, because this check has failed. */
+/*
+ * Record that `check` has failed, with a printf-style explanation, and end the
+ * process with status 1.
+ */
 _Noreturn void verdict_fail(const char *check, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Clients that query or flood the arbiters; see visitor.h. */
 #include "tests/sim/fleet/visitor.h"
 
 #include <stdio.h>
@@ -6,15 +7,18 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/http_client.h"
-#include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
 
 #define ANSWER_LIMIT (5 * SECOND)
 enum { FLOOD_CONNECTIONS = 150, FLOOD_REQUESTS_EACH = 6 };
 
-/* The stranger is a listed proxy, so it can speak for others. */
+/*
+ * The headers with which a visitor claims an identity. The arbiters trust the
+ * machine "stranger" as a proxy, so it may forward the identities of others.
+ */
 static const struct hf_http_header identities[][2] = {
     {{"X-Forwarded-Client-Cert", "cert:reader"}},
     {{"X-Forwarded-Client-Cert", "cert:alice"}},
@@ -33,9 +37,9 @@ static size_t any_address(struct hf_sim_random *random,
 
 /* ---- questions ----------------------------------------------------------- */
 
-/* As a browser, a monitor or a careless script sends them. */
-static void ask_plainly(struct hf_sim_random *random,
-                        struct hf_http_client *client)
+/* Send a raw HTTP request, like a browser, a monitor or a careless script. */
+static void send_raw_request(struct hf_sim_random *random,
+                             struct hf_http_client *client)
 {
     static const struct hf_http_request requests[] = {
         {.method = "GET", .target = "/"},
@@ -121,9 +125,9 @@ static void draw_question(struct hf_sim_random *random,
         request->in.acquire.status = 127;
 }
 
-/* As lockctl and lockaudit send them. */
-static void ask_properly(struct hf_sim_random *random,
-                         struct hf_http_client *client)
+/* Send a well-formed request through the transport, as lockctl does. */
+static void send_api_request(struct hf_sim_random *random,
+                             struct hf_http_client *client)
 {
     struct hf_transport *transport =
         transport_new(fleet.stranger.machine, client);
@@ -135,11 +139,11 @@ static void ask_properly(struct hf_sim_random *random,
     transport->ops->close(transport);
 }
 
-void visitor_look(struct fault *fault)
+void visitor_query(struct fault *fault)
 {
     struct hf_sim_random *random = &fault->random;
 
-    tell(DETAIL_STORY, "FAULT", "somebody asks questions");
+    world_log(DETAIL_STORY, "FAULT", "somebody asks questions");
     for (int count = 0; count < 20 && !task_is_killed(); count++) {
         struct hf_http_client *client;
 
@@ -147,9 +151,9 @@ void visitor_look(struct fault *fault)
         client = http_client_new(&fleet.stranger);
         http_client_set_headers(client, PICK(random, identities));
         if (one_in(random, 2))
-            ask_plainly(random, client);
+            send_raw_request(random, client);
         else
-            ask_properly(random, client);
+            send_api_request(random, client);
         task_sleep(between(random, 0, fault->duration / 10));
     }
 }
@@ -198,7 +202,9 @@ static void send_flood(void *argument)
         free(flood);
 }
 
-/* An arbiter may then turn new jobs away, but must go on renewing. */
+/*
+ * During a flood the arbiter may refuse new jobs, but must still renew leases.
+ */
 void visitor_flood(struct fault *fault)
 {
     struct flood *flood = world_alloc(sizeof(*flood));
@@ -208,12 +214,12 @@ void visitor_flood(struct fault *fault)
     flood->address = (size_t)between(&flood->random, 0,
                                      (int64_t)fleet.plan.server_count - 1);
     flood->identity_count = one_in(&flood->random, 2) ? 1 : 20;
-    tell(DETAIL_STORY, "FAULT",
-         "%d clients with %d identities flood an arbiter", FLOOD_CONNECTIONS,
-         flood->identity_count);
-    paths_grant(MAY_REFUSE);
+    world_log(DETAIL_STORY, "FAULT",
+              "%d clients with %d identities flood an arbiter",
+              FLOOD_CONNECTIONS, flood->identity_count);
+    paths_begin_allowance(MAY_REFUSE);
     for (int i = 0; i < FLOOD_CONNECTIONS; i++)
         (void)task_start(fleet.stranger.machine, send_flood, flood);
     task_sleep(FLOOD_REQUESTS_EACH * ANSWER_LIMIT);
-    paths_withdraw(MAY_REFUSE);
+    paths_end_allowance(MAY_REFUSE);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Starts the runs of the command lines on the hosts; see workload.h. */
 #include "tests/sim/fleet/workload.h"
 
 #include <stdio.h>
@@ -9,13 +10,13 @@
 #include "tests/sim/fleet/proxy.h"
 #include "tests/sim/fleet/task.h"
 
-/* One line on one host. */
+/* The schedule of one command line on one host, like an entry in a crontab. */
 struct entry {
-    struct event event; /* first; the next start */
+    struct event event; /* Starts the next run. Must be the first member. */
     struct line *line;
     struct host *host;
     struct hf_sim_random random;
-    int64_t skew; /* of this host's cron */
+    int64_t skew; /* How late this host's cron starts the line. */
 };
 
 static struct entry entries[LINES_MAX][HOSTS_MAX];
@@ -27,11 +28,11 @@ static void run_client(void *argument)
     struct entry *entry = &entries[run->line - lines][run->host - fleet.hosts];
     bool is_clean;
 
-    judge_asks(run);
+    checker_key_requested(run);
     is_clean = run->is_curl ? curl(run) : lockrun(run);
     if (is_clean && run->stage == RUN_FINISHING)
         proxy_note_finished(run);
-    judge_exits(run, is_clean);
+    checker_client_exits(run, is_clean);
     if (plan->wait)
         event_set(&entry->event,
                   world.now + between(&entry->random, 10 * MS, plan->period));
@@ -55,7 +56,8 @@ static void start_run(struct event *event)
     run->random.state = hf_sim_random_next(&entry->random);
     run->wait = plan->wait;
     if (plan->class == CLASS_BATCH && one_in(&run->random, 6))
-        run->wait = 20 * SECOND; /* somebody runs the cron line by hand */
+        /* Somebody runs the cron line by hand, and waits for the key. */
+        run->wait = 20 * SECOND;
     run->is_curl = plan->has_curl && one_in(&run->random, 2);
     run->is_shared =
         plan->has_readers && !run->is_curl && one_in(&run->random, 2);

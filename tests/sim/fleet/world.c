@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Simulated time, events and machines; see world.h. */
 #include "tests/sim/fleet/world.h"
 
 #include <errno.h>
@@ -12,9 +13,9 @@
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/verdict.h"
 
-/* The true wall clock at the start: 2027-01-15. */
+/* The true wall-clock time at the start of a simulation: 2027-01-15. */
 #define WALL_START (INT64_C(1800000000) * SECOND)
-/* More events than this within a second of the world are a busy loop. */
+/* More events than this within one simulated second indicate a busy loop. */
 enum { EVENTS_PER_SECOND_MAX = 400000 };
 
 struct world world;
@@ -55,7 +56,7 @@ double seconds(int64_t span)
     return (double)span / (double)SECOND;
 }
 
-void tell(enum detail detail, const char *who, const char *format, ...)
+void world_log(enum detail detail, const char *who, const char *format, ...)
 {
     va_list arguments;
 
@@ -180,7 +181,7 @@ struct machine *machine_new(const char *format, ...)
     va_start(arguments, format);
     vsnprintf(machine->name, sizeof(machine->name), format, arguments);
     va_end(arguments);
-    /* The trail is a real SQLite file, so the functions for files are real. */
+    /* Keep the real file functions, because the trail is a real SQLite file. */
     hf_sys_init_real(&machine->sys);
     machine->sys.steady = read_steady;
     machine->sys.wall = read_wall;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The simulated world: its time, its events, its machines and their processes.
- * One run has one world, and a process of its own, so the world is global.
+ * The world is the base of the simulator: simulated time, a queue of events,
+ * and machines with their clocks. Each simulation runs in a process of its own,
+ * so the world is a global variable.
  *
- * Time stands still while an event is handled. Everything that looks random is
- * derived from the seed, so a seed always gives the same history.
+ * Time does not advance while an event is handled. All randomness is derived
+ * from the seed, so a seed always produces the same sequence of events.
  */
 #ifndef TESTS_SIM_FLEET_WORLD_H
 #define TESTS_SIM_FLEET_WORLD_H
@@ -14,21 +15,32 @@
 #include "tests/sim/store/clock.h"
 #include "tests/sim/store/random.h"
 
-/* Times and spans of the world are nanoseconds; times count from the start. */
+/*
+ * Simulated times and durations are in nanoseconds. Times count from the start
+ * of the simulation.
+ */
 #define MS INT64_C(1000000)
 #define SECOND INT64_C(1000000000)
 #define NEVER INT64_MAX
 
 enum { MACHINES_MAX = 24 };
 
-/* How much of the history is printed. */
+/* How much the simulation logs on standard output. */
 enum detail {
     DETAIL_NONE,
-    DETAIL_STORY,  /* faults, jobs, operators, and the logs of the arbiters */
-    DETAIL_VERBOSE /* also each request, and each decision of the core */
+    /*
+     * Faults, jobs, operators' actions, and the arbiters' warnings and errors.
+     */
+    DETAIL_STORY,
+    /* In addition, each request and each decision of the core. */
+    DETAIL_VERBOSE
 };
 
-/* The first member of its owner. Set `run`, and zero the rest. */
+/*
+ * A callback that is scheduled for a simulated time. Embed the event as the
+ * first member of a struct, so that `run` can cast its argument to that struct.
+ * Set `run`, and zero the rest.
+ */
 struct event {
     struct hf_timer timer;
     void (*run)(struct event *event);
@@ -38,19 +50,23 @@ struct socket;
 struct task;
 
 struct machine {
-    struct hf_sys sys; /* first; its clocks and random bytes */
+    /* The machine's clocks and random bytes. Must be the first member. */
+    struct hf_sys sys;
     char name[16];
     size_t index;
     struct hf_sim_clock clock;
-    int64_t wall_offset; /* of its wall clock from the true time */
+    /* How far the machine's wall clock is ahead of the true time. */
+    int64_t wall_offset;
     struct hf_sim_random random;
-    int64_t paused_until; /* none of its processes runs before this */
-    /* Unless 0: pause the machine for this long right after the next time that
-     * one of its processes has read the clock. */
+    int64_t paused_until; /* No task of this machine runs before this time. */
+    /*
+     * If this is not 0, the machine is paused for this long right after one of
+     * its tasks next reads the steady clock.
+     */
     int64_t stall;
-    /* Called for each new connection; NULL: nothing listens. */
+    /* Called for each new connection. NULL while nothing listens. */
     void (*accept)(struct socket *socket);
-    void *listener; /* for `accept` */
+    void *listener; /* The context for `accept`. */
 };
 
 struct world {
@@ -63,42 +79,62 @@ struct world {
 
 extern struct world world;
 
+/* Reset the world to time 0, without machines. */
 void world_begin(uint64_t seed, enum detail detail);
-/* Handle events until this time. */
+/* Handle events in the order of their times, up to the time `until`. */
 void world_run_until(int64_t until);
-/* Kill all tasks, and let them unwind. */
+/* Stop logging, and kill all tasks so that they free their memory. */
 void world_end(void);
 
-/* Zeroed memory. Ends the program if there is none. */
+/* Allocate zeroed memory. Aborts the process if memory is exhausted. */
 void *world_alloc(size_t size);
-/* A generator of its own for each purpose and number. So a run without one of
- * its faults stays much like the run with it. */
+/*
+ * Return a random generator that depends only on the seed, `purpose` and
+ * `number`. Since each part of a plan has a generator of its own, omitting one
+ * fault changes the rest of the simulation as little as possible.
+ */
 struct hf_sim_random world_random(const char *purpose, uint64_t number);
-/* `least` to `most`, inclusive. */
+/* Return a random number from `least` to `most`, inclusive. */
 int64_t between(struct hf_sim_random *random, int64_t least, int64_t most);
+/* Return true with a probability of 1 / `count`. */
 bool one_in(struct hf_sim_random *random, int64_t count);
-/* Any element of an array. */
+/* Pick a random element of an array. */
 #define PICK(random, list)                                                     \
     (list)[between(random, 0, sizeof(list) / sizeof(*(list)) - 1)]
-/* For the story. */
+/* Convert a simulated time or duration to seconds, for log messages. */
 double seconds(int64_t span);
 
-/* Have the event run at this time, instead of any other. NEVER cancels it. */
+/*
+ * Schedule the event for the time `at`, replacing any earlier schedule. NEVER
+ * cancels the event.
+ */
 void event_set(struct event *event, int64_t at);
+/* Is the event scheduled? */
 bool event_is_set(const struct event *event);
 
-/* Add a machine, whose steady clock errs by up to 0.3 %. */
+/*
+ * Add a machine with a printf-style name. Its steady clock runs up to 0.3 % too
+ * fast or too slow.
+ */
 struct machine *machine_new(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
+/* Read the machine's steady clock, or its wall clock. */
 struct hf_time machine_steady(const struct machine *machine);
 struct hf_wall machine_wall(const struct machine *machine);
-/* When, in the world's time, the machine's steady clock shows this. */
+/*
+ * Return the simulated time at which the machine's steady clock will show
+ * `reading`. A reading in the past yields the current time.
+ */
 int64_t machine_when(const struct machine *machine, struct hf_time reading);
 bool machine_is_paused(const struct machine *machine);
+/* Keep all tasks of the machine from running for `duration`, from now on. */
 void machine_pause(struct machine *machine, int64_t duration);
 
-/* Print a line of the history, if that much detail is wanted. */
-void tell(enum detail detail, const char *who, const char *format, ...)
+/*
+ * Print one line with the time, the name `who` and the message, provided that
+ * world.detail is at least `detail`.
+ */
+void world_log(enum detail detail, const char *who, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -1,22 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A clock that is wrong: what a process in a simulated world reads while the
- * world's own clock says something else. No state. For the simulated store and
- * the simulator.
+ * The clock of a simulated process, which has an offset and a rate error
+ * relative to the true simulated time (the world's time). The functions are
+ * pure conversions between the two times.
  */
 #ifndef HF_SIM_STORE_CLOCK_H
 #define HF_SIM_STORE_CLOCK_H
 
 #include "base/time.h"
 
-/* Shows `ahead` when the world's clock shows 0, and then runs at
- * (1 + rate_ppm/10^6) times its speed; |rate_ppm| is below 500,000. */
+/*
+ * The clock shows `ahead` at the world's time 0, and runs at (1 +
+ * rate_ppm/10^6) times the true speed. |rate_ppm| must be below 500,000.
+ */
 struct hf_sim_clock {
     struct hf_span ahead;
     int32_t rate_ppm;
 };
 
-/* ns * numerator / denominator without overflow in between, rounded down. */
+/* Return ns * numerator / denominator, rounded down, without overflowing. */
 static inline int64_t hf_sim_clock_scale(int64_t ns, int64_t numerator,
                                          int64_t denominator)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The leases of the simulated store; see state.h. */
 #include "tests/sim/store/state.h"
 
 #include <stdlib.h>
@@ -47,7 +48,7 @@ struct sim_lease *sim_lease_insert(struct sim_state *state,
     return copy;
 }
 
-/* The time by the world's clock in which the store's clock counts `ttl_ms`. */
+/* Convert `ttl_ms` on the store's clock into a duration in the world's time. */
 static struct hf_span world_span(const struct sim_state *state, int64_t ttl_ms)
 {
     struct hf_span span = hf_span_ms(ttl_ms);
@@ -61,7 +62,10 @@ static struct hf_span world_span(const struct sim_state *state, int64_t ttl_ms)
 struct sim_lease *sim_lease_new(struct sim_state *state, uint32_t process,
                                 int64_t ttl_ms)
 {
-    /* Ids rise by random steps, so that nobody relies on the difference. */
+    /*
+     * Lease ids rise by random steps, to expose code that assumes consecutive
+     * ids.
+     */
     uint64_t noise = hf_sim_random_below(&state->random, 1 << 16);
     struct sim_lease fresh = {.id = ++state->leases_granted << 16 | noise,
                               .ttl_ms = ttl_ms,
@@ -143,13 +147,14 @@ int64_t sim_lease_remaining_ms(const struct sim_state *state,
     int64_t ns =
         hf_sim_clock_scale(left.ns, 1000000 + state->options.rate_ppm, 1000000);
 
-    if (ns <= 0) /* must be below 0, which means "lapsed" */
+    /* An expired lease must yield a negative result, even at exactly 0 ns. */
+    if (ns <= 0)
         return ns / 1000000 - 1;
     return ns / 1000000;
 }
 
-bool sim_lease_is_takers(const struct sim_state *state,
-                         const struct sim_lease *lease, uint32_t process)
+bool sim_lease_may_be_removed(const struct sim_state *state,
+                              const struct sim_lease *lease, uint32_t process)
 {
     if (state->options.expires_by_itself || lease->process == process)
         return false;

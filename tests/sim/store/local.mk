@@ -2,8 +2,8 @@
 # List new files of this directory below, including headers and tables.
 check_LIBRARIES += tests/sim/store/libhf_sim.a
 tests_sim_store_libhf_sim_a_SOURCES = \
-	tests/sim/store/carry.c \
 	tests/sim/store/clock.h \
+	tests/sim/store/execute.c \
 	tests/sim/store/lease.c \
 	tests/sim/store/queue.c \
 	tests/sim/store/queue.h \

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The heap of pending events, and deep copies of requests; see queue.h. */
 #include "tests/sim/store/queue.h"
 
 #include <stdlib.h>

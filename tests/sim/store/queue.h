@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Events of a simulated store: requests on their way to it, answers on their
- * way back, and a heap that finds the next one. Private to tests/sim/store.
+ * The pending events of the simulated store: requests on their way to the
+ * store, and answers on their way back. A heap orders them by time. Private to
+ * tests/sim/store.
  */
 #ifndef HF_SIM_STORE_QUEUE_H
 #define HF_SIM_STORE_QUEUE_H
@@ -22,24 +23,28 @@ enum sim_fate {
 };
 
 enum sim_stage {
-    SIM_COMING,   /* executed at `at` */
-    SIM_WATCHING, /* waits for a change; not in the heap */
-    SIM_GOING,    /* answered at `at` */
-    SIM_READY,    /* waits for next(); not in the heap */
-    SIM_LOST      /* is never answered; not in the heap */
+    SIM_COMING,   /* The request reaches the store at the time `at`. */
+    SIM_WATCHING, /* A watch that waits for a change. It is not in the heap. */
+    SIM_GOING,    /* The answer reaches the caller at the time `at`. */
+    /* The answer waits for the caller's next(). It is not in the heap. */
+    SIM_READY,
+    SIM_LOST /* The request is never answered. It is not in the heap. */
 };
 
 struct sim_op {
-    struct sim_handle *handle; /* NULL: execute it and tell nobody */
+    /* NULL if the request is to be executed, but its answer discarded. */
+    struct sim_handle *handle;
     struct hf_store_request *request;
     uint32_t process;
     enum sim_fate fate;
     enum sim_stage stage;
     struct hf_time at;
     struct hf_time answer_at;
-    uint64_t number; /* of two events at one moment the lower one is first */
-    size_t place;    /* in the heap */
-    uint64_t cursor; /* WATCHING: number of the next log entry to read */
+    /* Orders events that have the same time: the lower number is first. */
+    uint64_t number;
+    size_t place; /* The index in the heap. */
+    /* In stage SIM_WATCHING, the number of the next log entry to read. */
+    uint64_t cursor;
     /* Links in the handle's list, and in the world's list of watches. */
     struct sim_op *before, *behind;
     struct sim_op *watch_before, *watch_behind;
@@ -55,7 +60,9 @@ struct sim_heap {
 
 void sim_heap_push(struct sim_heap *heap, struct sim_op *op);
 void sim_heap_remove(struct sim_heap *heap, struct sim_op *op);
-/* The next event, or NULL. */
+/*
+ * Return the earliest event without removing it, or NULL if the heap is empty.
+ */
 struct sim_op *sim_heap_first(const struct sim_heap *heap);
 
 /*

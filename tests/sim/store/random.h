@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 struct hf_sim_random {
-    uint64_t state; /* set it to the seed */
+    uint64_t state; /* Initialize this with the seed. */
 };
 
 static inline uint64_t hf_sim_random_next(struct hf_sim_random *random)
@@ -27,7 +27,10 @@ static inline uint64_t hf_sim_random_next(struct hf_sim_random *random)
     return z ^ (z >> 31);
 }
 
-/* 0 to `limit` - 1; `limit` must be above 0. The bias is below limit/2^64. */
+/*
+ * Return a number from 0 to `limit` - 1. `limit` must be above 0. The bias is
+ * below limit/2^64.
+ */
 static inline uint64_t hf_sim_random_below(struct hf_sim_random *random,
                                            uint64_t limit)
 {
@@ -35,7 +38,7 @@ static inline uint64_t hf_sim_random_below(struct hf_sim_random *random,
                       64);
 }
 
-/* `least` to `most`, inclusive. */
+/* Return a number from `least` to `most`, inclusive. */
 static inline int64_t hf_sim_random_range(struct hf_sim_random *random,
                                           int64_t least, int64_t most)
 {
@@ -46,7 +49,10 @@ static inline int64_t hf_sim_random_range(struct hf_sim_random *random,
     return (int64_t)((uint64_t)least + hf_sim_random_below(random, width + 1));
 }
 
-/* True with probability chance/65536; draws no number if that is 0. */
+/*
+ * Return true with the probability chance/65536. If `chance` is 0, the
+ * generator is not advanced.
+ */
 static inline bool hf_sim_random_hits(struct hf_sim_random *random,
                                       uint32_t chance)
 {

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The handles of the simulated store, and the delays and faults of their
+ * requests; see sim.h.
+ */
 #include "tests/sim/store/sim.h"
 
 #include <stdlib.h>
@@ -96,17 +100,20 @@ void sim_answer_later(struct hf_sim_world *world, struct sim_op *op)
 
 /* ---- executing requests ---- */
 
-/* Execute a request without telling anybody. */
-static void carry_out_unheard(struct hf_sim_world *world, uint32_t process,
-                              const struct hf_store_request *request)
+/* Execute a copy of the request, and discard the answer. */
+static void execute_unanswered(struct hf_sim_world *world, uint32_t process,
+                               const struct hf_store_request *request)
 {
     struct hf_store_request *copy = sim_request_copy(request);
 
-    sim_carry_out(world, process, copy);
+    sim_execute(world, process, copy);
     sim_request_free(copy);
 }
 
-/* Execute the request at `at`, when the caller is gone or has an answer. */
+/*
+ * Schedule a copy of the request for execution at the time `at`. Nobody gets
+ * that answer: the caller is gone by then, or was already told UNKNOWN.
+ */
 static void orphan(struct hf_sim_world *world, uint32_t process,
                    const struct hf_store_request *request, struct hf_time at)
 {
@@ -126,7 +133,10 @@ static void answer_unknown(struct hf_store_request *request)
                  "simulated store: no answer came in time");
 }
 
-/* A request has reached the store, and its handle is still open. */
+/*
+ * A request of an open handle has reached the store. Execute it, fail it or
+ * lose it, as op->fate says.
+ */
 static void arrive(struct hf_sim_world *world, struct sim_op *op)
 {
     switch (op->fate) {
@@ -136,10 +146,10 @@ static void arrive(struct hf_sim_world *world, struct sim_op *op)
             sim_watch_start(world, op);
             return;
         }
-        sim_carry_out(world, op->process, op->request);
+        sim_execute(world, op->process, op->request);
         break;
     case SIM_UNKNOWN_DONE:
-        carry_out_unheard(world, op->process, op->request);
+        execute_unanswered(world, op->process, op->request);
         answer_unknown(op->request);
         break;
     case SIM_UNKNOWN_NOT:
@@ -150,7 +160,7 @@ static void arrive(struct hf_sim_world *world, struct sim_op *op)
         sim_fail(op->request, HF_ERR_UNAVAILABLE, "cannot be reached");
         break;
     case SIM_LOST_DONE:
-        carry_out_unheard(world, op->process, op->request);
+        execute_unanswered(world, op->process, op->request);
         op->stage = SIM_LOST;
         return;
     case SIM_LOST_NOT:
@@ -180,7 +190,11 @@ void hf_sim_world_free(struct hf_sim_world *world)
     hf_assert(world->handle_count == 0);
     while ((op = sim_heap_first(&world->heap))) {
         sim_heap_remove(&world->heap, op);
-        sim_request_free(op->request); /* only orphans are left */
+        /*
+         * All handles are closed, so each remaining request is a copy that we
+         * own.
+         */
+        sim_request_free(op->request);
         free(op);
     }
     while ((op = world->spare)) {
@@ -205,8 +219,8 @@ struct hf_time hf_sim_world_wake_at(const struct hf_sim_world *world)
     return hf_time_min(op ? op->at : HF_TIME_NEVER, world->state.removal_hint);
 }
 
-/* Execute the next event of this moment; false if there is none. */
-static bool happen(struct hf_sim_world *world)
+/* Process one event that is due now. Returns false if there is none. */
+static bool run_next_event(struct hf_sim_world *world)
 {
     struct sim_op *op = sim_heap_first(&world->heap);
 
@@ -219,7 +233,7 @@ static bool happen(struct hf_sim_world *world)
         return false;
     sim_heap_remove(&world->heap, op);
     if (!op->handle) {
-        sim_carry_out(world, op->process, op->request);
+        sim_execute(world, op->process, op->request);
         sim_request_free(op->request);
         op_free(world, op);
     } else if (op->stage == SIM_COMING) {
@@ -237,7 +251,7 @@ void hf_sim_world_advance(struct hf_sim_world *world, struct hf_time now)
     while (next.ns <= now.ns) {
         if (next.ns > world->state.now.ns)
             world->state.now = next;
-        while (happen(world))
+        while (run_next_event(world))
             continue;
         next = hf_sim_world_wake_at(world);
     }
@@ -249,9 +263,9 @@ const struct hf_change *hf_sim_world_committed(struct hf_sim_world *world)
 {
     struct sim_log *log = &world->state.log;
 
-    if (log->told == log->first + log->count)
+    if (log->next_unread == log->first + log->count)
         return NULL;
-    return &sim_log_entry(log, log->told++)->change;
+    return &sim_log_entry(log, log->next_unread++)->change;
 }
 
 uint64_t hf_sim_world_commits(const struct hf_sim_world *world)
@@ -271,7 +285,10 @@ struct hf_store_identity hf_sim_world_identity(const struct hf_sim_world *world)
 
 /* ---- handles ---- */
 
-/* Requests that change nothing are never answered UNKNOWN. */
+/*
+ * Can this kind of request change the store? Only such requests are lost or
+ * answered with UNKNOWN.
+ */
 static bool changes_something(enum hf_store_kind kind)
 {
     switch (kind) {
@@ -317,7 +334,7 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
     struct hf_span delay;
     struct sim_op *op = op_new(world);
 
-    (void)now; /* the world has its own clock */
+    (void)now; /* The world has its own clock. */
     hf_assert(!handle->killed);
     hf_store_answer_reset(request);
     request->outcome = HF_OUTCOME_FAILED;
@@ -349,7 +366,10 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
     sim_heap_push(&world->heap, op);
 }
 
-/* Forget a request. If it has not been executed yet, it still may be. */
+/*
+ * Drop a request that was cancelled. If it has not reached the store yet, it
+ * may still be executed later.
+ */
 static void forget(struct hf_sim_world *world, struct sim_op *op)
 {
     switch (op->stage) {
@@ -423,7 +443,8 @@ static struct hf_time wake_at(struct hf_store *store)
     }
     if (first.ns == INT64_MAX)
         return first;
-    /* Add 1 ns, so that a slow clock has really reached that moment. */
+    /* Add 1 ns, so that rounding cannot make the caller wake up before the
+     * event. */
     return (struct hf_time){hf_sim_clock_read(handle->clock, first).ns + 1};
 }
 

@@ -18,54 +18,89 @@
 #include "tests/sim/store/clock.h"
 
 /*
- * Probabilities are in 1/65536 for each request; 0 is never. The contract of a
- * store allows the faults above the line. Those below it have happened in real
- * stores.
+ * The faults of the store. The numbers are probabilities per request, in units
+ * of 1/65536. The contract in store/store.h allows the faults of the first
+ * group.
  */
 struct hf_sim_faults {
-    uint32_t unknown_done; /* executed, answered UNKNOWN */
-    uint32_t unknown_not;  /* not executed, answered UNKNOWN */
-    uint32_t unknown_late; /* answered UNKNOWN, executed later, at a random
-                              moment within late_max */
-    uint32_t failed;       /* answered FAILED, not executed */
-    uint32_t answer_lost;  /* never answered (the caller must cancel), executed
-                              or not */
-    uint32_t compacted;    /* a new watch is REFUSED_COMPACTED */
-    bool no_space;         /* transactions with a put on any side, and lease
-                              grants, are FAILED (NOSPACE) */
-    struct hf_span delay_max;  /* answers take 0 to this long; the request is
-                                  executed at some moment in between */
-    struct hf_span late_max;   /* see unknown_late */
-    struct hf_span expiry_max; /* expires_by_itself: a lapsed lease is removed
-                                  after 0 to this long */
-    /* ---- */
-    uint32_t watch_lost;     /* a watch misses a change; for each change */
-    uint32_t lease_early;    /* a renewed lease is removed all the same, at a
-                                random moment of its TTL; for each renewal */
-    uint32_t keepalive_lies; /* the renewal of a lease that is gone succeeds */
+    /* The request is executed, but answered with UNKNOWN. */
+    uint32_t unknown_done;
+    /* The request is not executed, and answered with UNKNOWN. */
+    uint32_t unknown_not;
+    /*
+     * The request is answered with UNKNOWN, and executed at a random time
+     * within `late_max`.
+     */
+    uint32_t unknown_late;
+    /* The request is not executed, and answered with FAILED. */
+    uint32_t failed;
+    /*
+     * The request may or may not be executed, and is never answered. The caller
+     * must cancel it.
+     */
+    uint32_t answer_lost;
+    uint32_t compacted; /* A new watch is refused with REFUSED_COMPACTED. */
+    /* Lease grants, and transactions that contain a put, fail with NOSPACE. */
+    bool no_space;
+    /*
+     * An answer takes up to this long. The request is executed at a random time
+     * between its submission and its answer.
+     */
+    struct hf_span delay_max;
+    struct hf_span late_max; /* See `unknown_late`. */
+    /*
+     * With `expires_by_itself`, an expired lease is removed up to this much
+     * later.
+     */
+    struct hf_span expiry_max;
+    /*
+     * The remaining faults break the contract, but have occurred in real
+     * stores.
+     */
+    /* A watch misses a change. This is drawn for each change. */
+    uint32_t watch_lost;
+    /*
+     * A lease is removed at a random time within its TTL. This is drawn for
+     * each renewal.
+     */
+    uint32_t lease_early;
+    /* The renewal of a lease that no longer exists succeeds. */
+    uint32_t keepalive_lies;
 };
 
 struct hf_sim_options {
     uint64_t seed;
     struct hf_store_traits traits;
     struct hf_sim_faults faults;
-    uint64_t first_revision; /* of the first commit; 0 means 1 */
-    /* Each revision is 1 to this much above the one before; 0 means 1. */
+    uint64_t first_revision; /* The revision of the first commit; 0 means 1. */
+    /*
+     * Each commit raises the revision by a random step from 1 to this; 0 means
+     * 1.
+     */
     uint64_t revision_step_max;
     /* The store's clock runs at (1 + rate_ppm/10^6) times the world's. */
     int32_t rate_ppm;
-    /* Number of changes kept for watches; older ones are compacted. 0: all. */
+    /*
+     * How many changes are kept for watches; older ones are compacted. With 0,
+     * all are kept.
+     */
     uint32_t history_max;
     /* Shorter TTLs are raised to this. */
     int64_t ttl_min_ms;
-    /* Behave like a server, which removes lapsed leases by itself. Otherwise
-     * the clients that want the keys do, as in an embedded store. */
+    /*
+     * If true, the store removes expired leases by itself, like a server. If
+     * false, an expired lease is removed when another client wants one of its
+     * keys, as in the SQLite store.
+     */
     bool expires_by_itself;
 };
 
 struct hf_sim_world;
 
-/* NULL: no memory. Close all handles before you free it. */
+/*
+ * Create a world, or return NULL if memory is exhausted. Close all its handles
+ * before you free it.
+ */
 struct hf_sim_world *hf_sim_world_new(const struct hf_sim_options *options);
 void hf_sim_world_free(struct hf_sim_world *world);
 /* Change the faults. Outstanding requests are not affected. */
@@ -74,44 +109,63 @@ void hf_sim_world_faults(struct hf_sim_world *world,
 /* Let time pass up to `now`: execute and answer requests, remove leases. Does
  * nothing if `now` is in the past. */
 void hf_sim_world_advance(struct hf_sim_world *world, struct hf_time now);
-/* When to call advance next: never too late. NEVER: nothing is pending. */
+/*
+ * Return a time that is not later than the world's next event, or NEVER if no
+ * event is pending. Call hf_sim_world_advance at that time.
+ */
 struct hf_time hf_sim_world_wake_at(const struct hf_sim_world *world);
 
-/* A handle of a new process that reads the world's clock. Close it with
- * ops->close. NULL: no memory. */
+/*
+ * Open a store handle for a new process, whose clock is the world's clock.
+ * Close it with ops->close. Returns NULL if memory is exhausted.
+ */
 struct hf_store *hf_sim_open(struct hf_sim_world *world);
 /* From now on, `wake_at` of this handle uses `clock`. */
 void hf_sim_set_clock(struct hf_store *handle, struct hf_sim_clock clock);
 /*
- * The process of a handle died. Its requests that have not been executed may
- * still be, or not. `tree_dead`: its job, if it started one, is dead too. If
- * traits.local is set, the kernel then proves of its leases: DEAD if nothing
- * was started or everything is GONE, or if the job is dead and had a cgroup;
- * LIVES if the job is alive; otherwise NONE. The handle accepts no more
- * requests, but must still be closed.
+ * Simulate the death of the handle's process. Its outstanding requests may or
+ * may not still be executed. The handle accepts no more requests, but must
+ * still be closed. `tree_dead` says that the process's job, if it has started
+ * one, has died too.
+ *
+ * If traits.local is set, the store then reports a proof for the process's
+ * leases, as the SQLite store does with the kernel's help:
+ *   DEAD if no job was started, if the job was reported as GONE, or if the job
+ *     has died and had a cgroup;
+ *   LIVES if the job is still alive;
+ *   NONE otherwise.
  */
 void hf_sim_kill(struct hf_store *handle, bool tree_dead);
-/* The job of a process that was killed without its tree has died now. */
+/* Simulate the later death of a job whose process was killed without it. */
 void hf_sim_kill_tree(struct hf_sim_world *world, uint32_t process);
-/* The number of the process of a handle; the first of a world has 1. */
+/* Return the number of the handle's process. The numbers begin with 1. */
 uint32_t hf_sim_process(const struct hf_store *handle);
 
 /*
- * Copy the whole state, and restore it later. Outstanding watches are then
+ * A snapshot is a copy of the whole state, which can be restored later in one
+ * of the following ways. A restore ends all outstanding watches with
  * REFUSED_COMPACTED. Other requests are executed against the restored state.
  */
 enum hf_sim_restore {
-    /* The older copy of an embedded store: the same store; revisions continue
-     * above all that were issued; leases lapse when they would have. */
+    /*
+     * Like an older copy of a SQLite store. The id stays the same, revisions
+     * continue above all that were issued, and leases keep their expiry times.
+     */
     HF_SIM_RESTORE_RISING,
-    /* An embedded store whose file was replaced by another store's: new id;
-     * revisions continue above all that were issued. */
+    /*
+     * Like a SQLite store whose file was replaced with that of another store.
+     * The id changes, and revisions continue above all that were issued.
+     */
     HF_SIM_RESTORE_NEW_ID,
-    /* The store is not sure about its revisions: they continue from those of
-     * the copy, and epoch_min is raised. */
+    /*
+     * Like a store that cannot tell which revisions it has issued. Revisions
+     * continue from that of the snapshot, and epoch_min is raised.
+     */
     HF_SIM_RESTORE_EPOCH,
-    /* A cluster that was restored: new id; revisions and epoch_min are those of
-     * the copy; leases have their whole TTL again. */
+    /*
+     * Like a restored etcd cluster. The id changes, revisions continue from
+     * that of the snapshot, and every lease gets its whole TTL again.
+     */
     HF_SIM_RESTORE_NEW_LIFE
 };
 struct hf_sim_snapshot;
@@ -122,9 +176,9 @@ void hf_sim_snapshot_restore(struct hf_sim_world *world,
 void hf_sim_snapshot_free(struct hf_sim_snapshot *snapshot);
 
 /*
- * The next committed change, in order, each returned once. The oracle judges
- * these. NULL: nothing new. Valid until the next call on the world or a handle.
- * A restore does not show here: read all changes before you restore.
+ * Return the next committed change that has not been returned yet, or NULL. The
+ * change is valid until the next call on the world or on a handle. A restore
+ * produces no changes here, so read all changes before you restore.
  */
 const struct hf_change *hf_sim_world_committed(struct hf_sim_world *world);
 /* The number of all commits, including those undone by a restore. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Snapshots of the simulated store, and the ways to restore them; see sim.h. */
 #include "tests/sim/store/sim.h"
 
 #include <stdlib.h>
@@ -9,7 +10,8 @@
 struct hf_sim_snapshot {
     uint64_t revision;
     uint32_t epoch_min;
-    struct sim_key *keys; /* the lease of each is in key_leases, by its id */
+    /* The id of the lease of keys[i] is in key_leases[i]. */
+    struct sim_key *keys;
     hf_lease_id *key_leases;
     size_t key_count;
     struct sim_lease *leases;
@@ -72,8 +74,11 @@ static void set_identity(struct sim_state *state,
     switch (how) {
     case HF_SIM_RESTORE_RISING:
         state->revision = state->revision_top;
-        /* A copy from before a raise of the epoch has revisions that may have
-         * been issued again since. */
+        /*
+         * If epoch_min was raised after the snapshot was taken, the snapshot's
+         * revisions may have been issued again since. So raise epoch_min once
+         * more.
+         */
         if (snapshot->epoch_min < state->identity.epoch_min)
             state->identity.epoch_min++;
         break;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The keys of the simulated store, and its log of changes; see state.h. */
 #include "tests/sim/store/state.h"
 
 #include <stdlib.h>
@@ -68,7 +69,7 @@ static void log_trim(struct sim_state *state)
         state->compacted = sim_log_entry(log, log->watch)->change.revision;
         log->watch++;
     }
-    while (log->first < log->watch && log->first < log->told) {
+    while (log->first < log->watch && log->first < log->next_unread) {
         drop_entry(&log->entries[log->start]);
         log->start++;
         log->count--;
@@ -274,7 +275,7 @@ void sim_key_insert(struct sim_state *state, const struct sim_key *key,
     insert_at(state, sim_key_place(state, sim_blob_bytes(key->key)), copy);
 }
 
-/* ---- the whole ---- */
+/* ---- the state as a whole ---- */
 
 void sim_state_init(struct sim_state *state,
                     const struct hf_sim_options *options)

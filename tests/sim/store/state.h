@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state of the simulated store: keys, leases, the log of changes, and how
- * transactions change them. Has no outstanding requests, and no faults except
- * those of leases: these are in sim.c. Private to tests/sim/store.
+ * The data of the simulated store: keys, leases and the log of changes, and the
+ * functions that modify them. Outstanding requests and their faults are in
+ * sim.c; only the faults of leases are implemented here. Private to
+ * tests/sim/store.
  */
 #ifndef HF_SIM_STORE_STATE_H
 #define HF_SIM_STORE_STATE_H
@@ -24,45 +25,54 @@ struct sim_key {
     struct sim_blob *value;
     uint64_t created;
     uint64_t changed;
-    struct sim_lease *lease; /* NULL for none */
-    struct sim_key *before;  /* links in the list of the lease's keys */
+    struct sim_lease *lease; /* NULL if the key has no lease. */
+    struct sim_key *before;  /* The links in the list of the lease's keys. */
     struct sim_key *behind;
 };
 
 struct sim_lease {
     hf_lease_id id;
     int64_t ttl_ms;
-    struct hf_time lapses;  /* in the world's time */
-    struct hf_time removal; /* when advance removes it; NEVER: clients do */
-    uint32_t process;       /* the one that granted it */
+    struct hf_time lapses; /* When the lease expires, in the world's time. */
+    /* When the store removes the lease, or NEVER if that is left to clients. */
+    struct hf_time removal;
+    /* The number of the process that was granted the lease. */
+    uint32_t process;
     enum hf_lease_phase phase;
     struct hf_lease_left left;
     bool has_cgroup;
-    uint64_t disturbed; /* the revision that did that last */
+    /*
+     * The revision of the last transaction that named this lease in `disturbs`.
+     */
+    uint64_t disturbed;
     struct sim_key *keys;
 };
 
-/* What the kernel knows about a process that opened a handle. */
+/* What a real kernel would know about a process that has opened a handle. */
 struct sim_process {
     bool ended;
     bool tree_dead;
 };
 
 struct sim_entry {
-    struct hf_change change; /* its bytes are in the two blobs */
+    /* Its key and its value point into the two blobs. */
+    struct hf_change change;
     struct sim_blob *key;
     struct sim_blob *value;
 };
 
-/* Entries are numbered from 0 and numbers are never reused. */
+/* The log of changes. Entries are numbered from 0, and no number is reused. */
 struct sim_log {
     struct sim_entry *entries;
-    size_t start; /* index in `entries` of the entry with number `first` */
+    /* The index in `entries` of the entry with the number `first`. */
+    size_t start;
     size_t count;
     size_t room;
     uint64_t first;
-    uint64_t told;  /* number of the next entry for the oracle */
-    uint64_t watch; /* number of the first entry that watches can see */
+    /* The number of the entry that hf_sim_world_committed returns next. */
+    uint64_t next_unread;
+    /* The number of the oldest entry that watches can still see. */
+    uint64_t watch;
 };
 
 /* The arrays are sorted: keys by their bytes, leases by id. */
@@ -72,7 +82,8 @@ struct sim_state {
     struct hf_time now;
     struct hf_store_identity identity;
     uint64_t revision;
-    uint64_t revision_top; /* the highest ever, whatever was restored */
+    /* The highest revision that was ever issued, even before a restore. */
+    uint64_t revision_top;
     uint64_t compacted;
     uint64_t commits;
 
@@ -82,21 +93,28 @@ struct sim_state {
     struct sim_lease **leases;
     size_t lease_count;
     size_t lease_room;
-    uint64_t leases_granted;     /* ever: ids are never reused */
-    struct hf_time removal_hint; /* no lease is removed before this */
+    /* Counts all leases ever granted, so that no id is reused. */
+    uint64_t leases_granted;
+    /* No lease is due for removal before this time. */
+    struct hf_time removal_hint;
 
-    struct sim_process *processes; /* the index is the number - 1 */
+    struct sim_process *processes; /* Process number n is at the index n - 1. */
     size_t process_count;
     size_t process_room;
 
     struct sim_log log;
-    struct sim_key **found; /* where LIST sorts */
+    struct sim_key **found; /* Scratch space in which a LIST sorts its keys. */
     size_t found_room;
 };
 
-/* Returns the pointer; aborts if it is NULL. */
+/*
+ * Check the result of an allocation: return `memory`, or abort if it is NULL.
+ */
 void *sim_memory(void *memory);
-/* Make room for one more element in an array that has room for `room`. */
+/*
+ * Make room for one more element of `size` bytes in an array that has `count`
+ * elements and the capacity *room. Returns the array, which may have moved.
+ */
 void *sim_grow(void *array, size_t count, size_t *room, size_t size);
 
 struct sim_blob *sim_blob_new(struct hf_bytes bytes);
@@ -114,7 +132,7 @@ struct sim_key *sim_key_find(const struct sim_state *state,
                              struct hf_bytes key);
 bool sim_has_prefix(struct hf_bytes key, struct hf_bytes prefix);
 struct hf_record sim_key_record(const struct sim_key *key);
-/* Take the next revision. Call this only if something certainly changes. */
+/* Allocate the next revision. Call this only if the data really changes. */
 uint64_t sim_next_revision(struct sim_state *state);
 void sim_key_put(struct sim_state *state, struct hf_bytes key,
                  struct hf_bytes value, struct sim_lease *lease,
@@ -135,27 +153,33 @@ void sim_log_compact(struct sim_state *state);
 struct sim_lease *sim_lease_find(const struct sim_state *state, hf_lease_id id);
 struct sim_lease *sim_lease_new(struct sim_state *state, uint32_t process,
                                 int64_t ttl_ms);
-/* Start its TTL again from now. */
+/* Restart the TTL of the lease from the current time. */
 void sim_lease_renew(struct sim_state *state, struct sim_lease *lease);
-/* Remove a lease and its keys, in a revision of their own if it has any. */
+/* Remove a lease and its keys. If it has keys, that takes a new revision. */
 void sim_lease_end(struct sim_state *state, struct sim_lease *lease);
 enum hf_lease_proof sim_lease_proof(const struct sim_state *state,
                                     const struct sim_lease *lease);
 int64_t sim_lease_remaining_ms(const struct sim_state *state,
                                const struct sim_lease *lease);
-/* May `process` remove the lease? It must have ended, and be another's. */
-bool sim_lease_is_takers(const struct sim_state *state,
-                         const struct sim_lease *lease, uint32_t process);
-/* Remove the leases whose time for that has come. */
+/*
+ * May `process` remove the lease? Only in a store that leaves this to its
+ * clients, and only a lease of another process that has expired or whose holder
+ * is provably dead.
+ */
+bool sim_lease_may_be_removed(const struct sim_state *state,
+                              const struct sim_lease *lease, uint32_t process);
+/* Remove the leases whose `removal` time has come. */
 void sim_leases_due(struct sim_state *state);
-/* `process` has ended. If clients remove leases, its leases without
- * keys end. */
+/*
+ * Remove the leases of the ended `process` that have no keys, unless the store
+ * expires leases by itself.
+ */
 void sim_leases_orphaned(struct sim_state *state, uint32_t process);
 /* Insert a copy of a lease, without its keys; for restores. */
 struct sim_lease *sim_lease_insert(struct sim_state *state,
                                    const struct sim_lease *lease);
 
-/* Execute and answer a transaction of `process` (sim/txn.c). */
+/* Execute a transaction of `process`, and fill in its answer (txn.c). */
 void sim_txn(struct sim_state *state, uint32_t process,
              struct hf_store_request *request);
 

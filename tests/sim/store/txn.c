@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The transactions of the simulated store: conditions, then reads, then writes.
+ */
 #include "tests/sim/store/state.h"
 
 #include <stdlib.h>
@@ -33,10 +36,13 @@ static bool condition_holds(const struct sim_state *state,
     return false;
 }
 
-/* A lapsed lease that has a key which `condition` names. */
-static struct sim_lease *in_the_way(const struct sim_state *state,
-                                    uint32_t process,
-                                    const struct hf_condition *condition)
+/*
+ * Return a lease that `process` may remove, and that owns a key to which
+ * `condition` refers; or NULL.
+ */
+static struct sim_lease *
+find_removable_lease(const struct sim_state *state, uint32_t process,
+                     const struct hf_condition *condition)
 {
     size_t place;
 
@@ -44,7 +50,7 @@ static struct sim_lease *in_the_way(const struct sim_state *state,
         const struct sim_key *key = sim_key_find(state, condition->key);
 
         if (key && key->lease &&
-            sim_lease_is_takers(state, key->lease, process))
+            sim_lease_may_be_removed(state, key->lease, process))
             return key->lease;
         return NULL;
     }
@@ -52,19 +58,20 @@ static struct sim_lease *in_the_way(const struct sim_state *state,
          begins_at(state, place, condition->key); place++) {
         struct sim_lease *lease = state->keys[place]->lease;
 
-        if (lease && sim_lease_is_takers(state, lease, process))
+        if (lease && sim_lease_may_be_removed(state, lease, process))
             return lease;
     }
     return NULL;
 }
 
-static void clear_the_way(struct sim_state *state, uint32_t process,
-                          const struct hf_branch *branch)
+static void remove_ended_leases(struct sim_state *state, uint32_t process,
+                                const struct hf_branch *branch)
 {
     for (size_t i = 0; i < branch->condition_count; i++) {
         struct sim_lease *lease;
 
-        while ((lease = in_the_way(state, process, &branch->conditions[i])))
+        while ((lease = find_removable_lease(state, process,
+                                             &branch->conditions[i])))
             sim_lease_end(state, lease);
     }
 }
@@ -238,10 +245,12 @@ static bool read_branch(struct sim_state *state,
 
 /* ---- writes ---- */
 
-/* The revision of the transaction, taken when it first changes something. */
+/*
+ * The writes of one transaction. Its revision is allocated at the first change.
+ */
 struct writing {
     struct sim_state *state;
-    uint64_t revision; /* 0: nothing changed yet */
+    uint64_t revision; /* 0 while nothing has changed. */
 };
 
 static uint64_t revision_of(struct writing *writing)
@@ -304,7 +313,7 @@ void sim_txn(struct sim_state *state, uint32_t process,
 
     if (!state->options.expires_by_itself && hf_store_txn_writes(request)) {
         for (size_t i = 0; i < request->branch_count; i++)
-            clear_the_way(state, process, &branches[i]);
+            remove_ended_leases(state, process, &branches[i]);
     }
     for (size_t i = 0; i < request->branch_count; i++)
         branches[i].held = branch_holds(state, &branches[i]);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The watches of the simulated store; see world.h. */
 #include "tests/sim/store/world.h"
 
 #include <stdlib.h>
@@ -24,7 +25,9 @@ void sim_watch_unlink(struct hf_sim_world *world, struct sim_op *op)
         op->watch_behind->watch_before = op->watch_before;
 }
 
-/* The number of the first entry for watches above `revision`. */
+/*
+ * Return the number of the first log entry above `revision` that watches see.
+ */
 static uint64_t entry_above(const struct sim_log *log, uint64_t revision)
 {
     uint64_t low = log->watch;
@@ -62,9 +65,12 @@ static void answer_memory(struct hf_store_request *request)
     hf_error_set(&request->error, HF_ERR_NOMEM, "simulated store");
 }
 
-/* Does this watch get the entry? The fault is drawn once for each entry. */
-static bool is_told(struct sim_state *state, struct sim_op *op,
-                    const struct sim_entry *entry)
+/*
+ * Is this entry reported to the watch? Call this only once for each entry,
+ * because it draws the fault `watch_lost` at random.
+ */
+static bool is_reported(struct sim_state *state, struct sim_op *op,
+                        const struct sim_entry *entry)
 {
     return entry->change.revision > op->request->after &&
            sim_has_prefix(entry->change.record.key, op->request->prefix) &&
@@ -72,7 +78,8 @@ static bool is_told(struct sim_state *state, struct sim_op *op,
                                state->options.faults.watch_lost);
 }
 
-/* Collect new changes for a watch; returns whether there were any. */
+/* Copy the new changes that match a watch into its answer. Returns whether
+ * there were any. */
 static bool watch_collect(struct sim_state *state, struct sim_op *op)
 {
     struct hf_store_request *request = op->request;
@@ -83,21 +90,25 @@ static bool watch_collect(struct sim_state *state, struct sim_op *op)
 
     op->cursor = end;
     while (number < end &&
-           !is_told(state, op, sim_log_entry(&state->log, number)))
+           !is_reported(state, op, sim_log_entry(&state->log, number)))
         number++;
     if (number == end)
         return false;
     request->outcome = HF_OUTCOME_COMMITTED;
-    sim_sign(state, request);
+    sim_stamp_answer(state, request);
     changes = hf_store_alloc(request, (end - number) * sizeof(*changes));
     if (!changes) {
         answer_memory(request);
         return true;
     }
-    do { /* the first entry is known to be reported: do not draw again */
+    /*
+     * The first entry has already passed is_reported, so it is not tested
+     * again.
+     */
+    do {
         const struct sim_entry *entry = sim_log_entry(&state->log, number);
 
-        if (!count || is_told(state, op, entry)) {
+        if (!count || is_reported(state, op, entry)) {
             if (!copy_change(request, &entry->change, &changes[count++])) {
                 answer_memory(request);
                 return true;
@@ -122,7 +133,7 @@ static void watch_refuse(struct hf_sim_world *world, struct sim_op *op,
     op->request->outcome = HF_OUTCOME_REFUSED;
     op->request->refusal = HF_REFUSED_COMPACTED;
     op->request->compacted = compacted;
-    sim_sign(&world->state, op->request);
+    sim_stamp_answer(&world->state, op->request);
     watch_answer(world, op);
 }
 
@@ -147,7 +158,6 @@ void sim_watch_start(struct hf_sim_world *world, struct sim_op *op)
         watch_link(world, op);
 }
 
-/* Something was committed: answer those who watch it. */
 void sim_watches_wake(struct hf_sim_world *world)
 {
     uint64_t end = world->state.log.first + world->state.log.count;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The simulated world and its handles, for the files of the simulated store.
- * Private to tests/sim/store.
+ * The definitions of a simulated store (the world) and of its handles, and the
+ * functions that its source files share. Private to tests/sim/store.
  */
 #ifndef HF_SIM_STORE_WORLD_H
 #define HF_SIM_STORE_WORLD_H
@@ -13,49 +13,59 @@ struct hf_sim_world {
     struct sim_heap heap;
     struct sim_op *watching;
     struct sim_op *spare;
-    uint64_t watched; /* number of the first log entry that no watch has read */
+    /*
+     * The number of the first log entry that the watches have not been offered.
+     */
+    uint64_t watched;
     size_t handle_count;
 };
 
 struct sim_handle {
-    struct hf_store store; /* the first member of every store */
+    struct hf_store store; /* Must be the first member. */
     struct hf_sim_world *world;
     uint32_t process;
     bool killed;
     struct hf_sim_clock clock;
-    struct sim_op *ops; /* all outstanding requests, answered or not */
+    /* All requests that the caller has submitted and not yet collected. */
+    struct sim_op *ops;
     struct sim_op *ready;
     struct sim_op **ready_end;
 };
 
-/* A random time from 0 to delay_max. */
+/* Return a random delay from 0 to faults.delay_max. */
 struct hf_span sim_random_delay(struct sim_state *state);
-/* Answer at op->answer_at, which may be the present. */
+/* Deliver the answer at the time op->answer_at, or at once if that has come. */
 void sim_answer_later(struct hf_sim_world *world, struct sim_op *op);
 
-/* ---- sim/carry.c ---- */
+/* ---- execute.c ---- */
 
-/* Set revision and identity of an answer. */
-void sim_sign(const struct sim_state *state, struct hf_store_request *request);
-/* Is the store the one that `expect` names? */
+/* Fill in the store's current revision and identity in the request's answer. */
+void sim_stamp_answer(const struct sim_state *state,
+                      struct hf_store_request *request);
+/* Does the store have the identity in request->expect, if that is set? */
 bool sim_is_expected(const struct sim_state *state,
                      const struct hf_store_request *request);
+/* Answer the request with FAILED, and with this error. */
 void sim_fail(struct hf_store_request *request, enum hf_err code,
               const char *why);
-/* Execute and answer a request immediately. Of a watch only the checks that may
- * refuse it. */
-void sim_carry_out(struct hf_sim_world *world, uint32_t process,
-                   struct hf_store_request *request);
+/*
+ * Execute a request now, and fill in its answer. For a watch, this performs
+ * only the checks that may refuse it.
+ */
+void sim_execute(struct hf_sim_world *world, uint32_t process,
+                 struct hf_store_request *request);
 
-/* ---- sim/watch.c ---- */
+/* ---- watch.c ---- */
 
 /* Answer a watch, or let it wait for changes. */
 void sim_watch_start(struct hf_sim_world *world, struct sim_op *op);
-/* Forget a waiting watch. */
+/* Remove a watch from the list of those that wait for changes. */
 void sim_watch_unlink(struct hf_sim_world *world, struct sim_op *op);
-/* If anything was committed, answer those who watch it. */
+/*
+ * Answer the waiting watches that match a change committed since the last call.
+ */
 void sim_watches_wake(struct hf_sim_world *world);
-/* The state was replaced: refuse all waiting watches. */
+/* Refuse all waiting watches, because a snapshot has been restored. */
 void sim_watches_restored(struct hf_sim_world *world);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/sim/fleet/judge.h"
+/* Checks the guarantees of locks while the fleet runs; see checker.h. */
+#include "tests/sim/fleet/checker.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,28 +13,41 @@
 #include "tests/sim/fleet/verdict.h"
 
 #define TICK (100 * MS)
-/* Besides its TTL, an abandoned lease may last for an election, for the
- * arbiters to find another member, and for them to notice that its timekeeper
- * is dead. */
+/*
+ * How long an abandoned lease may outlive its TTL. This allows for an election
+ * in etcd, for the arbiters to switch to another member, and for them to notice
+ * that the arbiter which was timing the lease (its timekeeper) is dead.
+ */
 #define LEASE_SLACK (20 * SECOND)
-/* An arbiter waits 2 s for a client to connect again, and waiters poll. */
+/*
+ * How long a dead waiter may block the key. An arbiter gives a disconnected
+ * client 2 s to reconnect, and the other waiters notice its removal by polling.
+ */
 #define DEAD_WAITER_LIMIT (7 * SECOND)
-/* A waiter has this long to notice that its arbiter is useless, and to get a
- * free key from another one. */
+/*
+ * How long a waiter may take to notice that its arbiter cannot serve it, and to
+ * get a free key from another arbiter.
+ */
 #define WAIT_LIMIT (12 * SECOND)
-/* While there is no fault at all. */
-#define WAIT_LIMIT_FLAWLESS (3 * SECOND)
-/* Until an arbiter sees that a client has died, if the network has no flaw. */
+/* The stricter limit on a wait that applies while there is no fault at all. */
+#define WAIT_LIMIT_FAULT_FREE (3 * SECOND)
+/*
+ * How long an arbiter takes to see that a client has died, on a good network.
+ */
 #define HANG_UP (10 * MS)
-/* To pass a key on may take this long, over the slowest links that count as
- * healthy. */
+/*
+ * How long it may take to pass a key to the next waiter, over the slowest links
+ * that count as healthy.
+ */
 #define HAND_OVER (3 * SECOND)
 
 struct line lines[LINES_MAX];
 
-/* ---- who may have a key -------------------------------------------------- */
+/* ---- until when a key may be taken ---- */
 
-/* From now on a lease that nobody renews may have the key. */
+/*
+ * Record that from now on a lease that nobody renews may hold the line's key.
+ */
 static void abandon(struct line *line)
 {
     line->abandoned_until = world.now + line->plan->ttl + LEASE_SLACK;
@@ -51,20 +65,23 @@ static bool has_asking_run(const struct line *line)
     return false;
 }
 
-/* Does this run set a duplicate window, and must it respect that of others? */
+/* Does this run set a duplicate window, and respect those of other hosts? */
 static bool uses_window(const struct run *run)
 {
     return run->line->plan->class == CLASS_BATCH && !run->wait &&
            !run->is_shared;
 }
 
-static int64_t kept_until(const struct line *line)
+static int64_t min_hold_until(const struct line *line)
 {
-    return line->kept_until ? line->kept_until + LEASE_SLACK : 0;
+    return line->min_hold_until ? line->min_hold_until + LEASE_SLACK : 0;
 }
 
-/* The last moment at which something other than a client that is asking, or a
- * minimum hold, may have kept everybody from the key. */
+/*
+ * Return the last time at which the key may have been unavailable to everybody:
+ * held, frozen, or blocked by an abandoned lease or a dead waiter. Minimum
+ * holds and requests in flight are not considered.
+ */
 static int64_t taken_until(const struct line *line)
 {
     int64_t dead_until =
@@ -74,28 +91,31 @@ static int64_t taken_until(const struct line *line)
                MAX(line->frozen_until, dead_until));
 }
 
-/* The same, with a minimum hold that binds this run. */
+/*
+ * Like taken_until, but also consider a minimum hold or a duplicate window that
+ * applies to this run.
+ */
 static int64_t blocked_until(const struct run *run)
 {
     const struct line *line = run->line;
-    bool is_bound = line->plan->class == CLASS_KEPT ||
-                    (uses_window(run) && line->kept_for != run->host);
+    bool is_bound = line->plan->class == CLASS_MIN_HOLD ||
+                    (uses_window(run) && line->window_owner != run->host);
 
-    return MAX(taken_until(line), is_bound ? kept_until(line) : 0);
+    return MAX(taken_until(line), is_bound ? min_hold_until(line) : 0);
 }
 
-void judge_disturbance(void)
+void checker_disturbance(void)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         struct line *line = &lines[i];
 
-        if (!TAILQ_EMPTY(&line->runs) || line->has_strays ||
-            MAX(taken_until(line), kept_until(line)) + SECOND >= world.now)
+        if (!TAILQ_EMPTY(&line->runs) || line->has_stray_requests ||
+            MAX(taken_until(line), min_hold_until(line)) + SECOND >= world.now)
             abandon(line);
     }
 }
 
-void judge_clean_stop(void)
+void checker_clean_stop(void)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         struct line *line = &lines[i];
@@ -106,14 +126,14 @@ void judge_clean_stop(void)
     }
 }
 
-void judge_stray_request(struct line *line, bool may_take_key)
+void checker_stray_request(struct line *line, bool may_take_key)
 {
-    line->has_strays = true;
+    line->has_stray_requests = true;
     if (may_take_key)
         abandon(line);
 }
 
-void judge_grant_sent(const char *path)
+void checker_grant_sent(const char *path)
 {
     const char *name = strrchr(path, '/');
 
@@ -131,35 +151,38 @@ void judge_grant_sent(const char *path)
     }
 }
 
-/* Will its arbiter see this client die before it has sent it the key? */
-static bool dies_in_plain_sight(const struct run *run)
+/*
+ * If this waiting client is killed now, will its arbiter notice that before it
+ * grants the key to the client?
+ */
+static bool is_death_noticed_in_time(const struct run *run)
 {
     const struct line *line = run->line;
 
     return run->stage == RUN_ASKING &&
-           paths_flawless_since() <= run->asked_at &&
+           paths_fault_free_since() <= run->asked_at &&
            !(line->grants_under_way &&
              world.now <= line->granted_at + HAND_OVER);
 }
 
-void judge_killed(struct run *run)
+void checker_killed(struct run *run)
 {
-    if (dies_in_plain_sight(run))
+    if (is_death_noticed_in_time(run))
         run->line->waiter_died_at = world.now;
     else
         abandon(run->line);
 }
 
-/* ---- asking -------------------------------------------------------------- */
+/* ---- requesting the key ---- */
 
-void judge_asks(struct run *run)
+void checker_key_requested(struct run *run)
 {
     run->stage = RUN_ASKING;
     run->asked_at = world.now;
     TAILQ_INSERT_TAIL(&run->line->runs, run, entry);
 }
 
-void judge_busy(const struct run *run)
+void checker_key_busy(const struct run *run)
 {
     const struct line *line = run->line;
     bool is_alone = TAILQ_FIRST(&line->runs) == run && !TAILQ_NEXT(run, entry);
@@ -171,7 +194,7 @@ void judge_busy(const struct run *run)
             run->name, seconds(world.now - blocked_until(run)));
 }
 
-void judge_refused(const struct run *run, const struct hf_error *error)
+void checker_refused(const struct run *run, const struct hf_error *error)
 {
     if (run->line->frozen_until < run->asked_at &&
         run->line->may_stop_until < run->asked_at &&
@@ -182,26 +205,29 @@ void judge_refused(const struct run *run, const struct hf_error *error)
 
 static int64_t wait_limit(const struct run *run)
 {
-    return paths_flawless_since() <= run->asked_at ? WAIT_LIMIT_FLAWLESS
-                                                   : WAIT_LIMIT;
+    return paths_fault_free_since() <= run->asked_at ? WAIT_LIMIT_FAULT_FREE
+                                                     : WAIT_LIMIT;
 }
 
-/* The times in which the key is free add up, so that others cannot hide the
- * fault by taking the key now and then. */
+/*
+ * Fail if the run has waited too long for a free key. The periods in which the
+ * key is free are added up, so that other clients cannot hide a stuck waiter by
+ * taking the key from time to time.
+ */
 static void check_wait(struct run *run)
 {
     int64_t since = MAX(MAX(run->asked_at, blocked_until(run)),
                         paths_promised_since(run->host, MAY_REFUSE));
 
     if (run->line->abandoned_until > world.now)
-        run->waited_in_vain = 0;
+        run->waited_while_free = 0;
     if (since < world.now - HAND_OVER)
-        run->waited_in_vain += TICK;
-    if (run->waited_in_vain > wait_limit(run) && !run->is_curl)
+        run->waited_while_free += TICK;
+    if (run->waited_while_free > wait_limit(run) && !run->is_curl)
         verdict_fail("wait",
                      "%s has a healthy path, and has waited for %.1f s for a "
                      "key that nobody can have",
-                     run->name, seconds(run->waited_in_vain));
+                     run->name, seconds(run->waited_while_free));
 }
 
 static void check_line(struct line *line)
@@ -212,9 +238,12 @@ static void check_line(struct line *line)
     {
         if (run->stage != RUN_ASKING)
             line->held_at = world.now;
+        /*
+         * The key may have been granted without the answer reaching the client.
+         */
         if (paths_promised_since(run->host, MAY_REFUSE) > world.now &&
             run->stage == RUN_ASKING && world.now > run->asked_at + SECOND)
-            abandon(line); /* it may have the key, and not know */
+            abandon(line);
     }
     TAILQ_FOREACH(run, &line->runs, entry)
     {
@@ -227,13 +256,13 @@ static void tick(struct event *event)
 {
     paths_sample();
     if (!paths_has_working_server())
-        judge_disturbance();
+        checker_disturbance();
     for (size_t i = 0; i < fleet.plan.line_count; i++)
         check_line(&lines[i]);
     event_set(event, world.now + TICK);
 }
 
-void judge_begin(void)
+void checker_begin(void)
 {
     static struct event ticker = {.run = tick};
 
@@ -249,11 +278,14 @@ void judge_begin(void)
     event_set(&ticker, world.now);
 }
 
-/* ---- working ------------------------------------------------------------- */
+/* ---- running jobs ---- */
 
-/* A job that is suspended beyond its deadline is killed as soon as it wakes up.
- * Only a fence can stop what it writes in that moment. */
-static bool is_at_work(const struct run *run)
+/*
+ * Does the job count as running? A job on a host that is suspended past the
+ * deadline does not: it is killed as soon as the host resumes, and only a fence
+ * can reject what it writes in that instant.
+ */
+static bool is_job_running(const struct run *run)
 {
     bool is_suspended = run->host->machine->paused_until + MS > world.now;
 
@@ -276,7 +308,7 @@ static void check_overlap(const struct run *run)
 
     TAILQ_FOREACH(other, &run->line->runs, entry)
     {
-        if (other != run && is_at_work(other) &&
+        if (other != run && is_job_running(other) &&
             !(run->is_shared && other->is_shared) && !may_overlap(run) &&
             !may_overlap(other))
             verdict_fail("overlap", "%s starts while %s is at work", run->name,
@@ -284,14 +316,14 @@ static void check_overlap(const struct run *run)
     }
 }
 
-void judge_advanced(const struct cluster *cluster, uint32_t epoch)
+void checker_advanced(const struct cluster *cluster, uint32_t epoch)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         const struct run *run;
 
         TAILQ_FOREACH(run, &lines[i].runs, entry)
         {
-            if (is_at_work(run) && !may_overlap(run) &&
+            if (is_job_running(run) && !may_overlap(run) &&
                 hf_token_epoch(run->token) < epoch &&
                 (fleet.plan.cluster_count == 1 ||
                  hf_map_owns(&fleet.map, cluster->name, run->key)))
@@ -303,28 +335,35 @@ void judge_advanced(const struct cluster *cluster, uint32_t epoch)
     }
 }
 
-/* The minimum hold has begun after its client began to ask. */
+/*
+ * Fail if the job starts within the minimum hold or duplicate window of the
+ * previous run, and record the new one. The period is measured from when the
+ * previous client requested the key, because it cannot have begun earlier.
+ */
 static void check_min_hold(const struct run *run)
 {
     struct line *line = run->line;
     bool is_window = line->plan->class == CLASS_BATCH;
 
-    if (!(is_window && line->kept_for == run->host) &&
-        line->kept_since > line->may_stop_until &&
+    if (!(is_window && line->window_owner == run->host) &&
+        line->min_hold_since > line->may_stop_until &&
         run->asked_at > line->may_stop_until &&
-        world.now < line->kept_since + HOLD_MIN * 99 / 100)
+        world.now < line->min_hold_since + HOLD_MIN * 99 / 100)
         verdict_fail(
             is_window ? "duplicate" : "min-hold",
             "%s starts %.1f s after the run before it has begun to ask",
-            run->name, seconds(world.now - line->kept_since));
-    line->kept_since = run->asked_at;
-    line->kept_until = world.now + HOLD_MIN;
-    line->kept_for = run->host;
+            run->name, seconds(world.now - line->min_hold_since));
+    line->min_hold_since = run->asked_at;
+    line->min_hold_until = world.now + HOLD_MIN;
+    line->window_owner = run->host;
 }
 
-/* Such a run keeps nothing. But if its host may have had a window before, that
- * has begun again. */
-void judge_not_started(struct run *run)
+/*
+ * A run whose job did not start sets no minimum hold and no duplicate window.
+ * But if its host may already have owned a window, the grant has restarted that
+ * window.
+ */
+void checker_job_not_started(struct run *run)
 {
     struct line *line = run->line;
 
@@ -333,12 +372,12 @@ void judge_not_started(struct run *run)
         line->grants_under_way--;
     if (uses_window(run) && line->abandoned_until >= run->asked_at)
         abandon(line);
-    if (uses_window(run) && line->kept_for == run->host &&
-        kept_until(line) >= run->asked_at)
-        line->kept_until = world.now + HOLD_MIN;
+    if (uses_window(run) && line->window_owner == run->host &&
+        min_hold_until(line) >= run->asked_at)
+        line->min_hold_until = world.now + HOLD_MIN;
 }
 
-/* The job claims the fence, and then reads the counter. */
+/* Simulate a fenced job that presents its token and then reads the counter. */
 static void claim(struct run *run)
 {
     struct line *line = run->line;
@@ -352,7 +391,7 @@ static void claim(struct run *run)
     run->counter_read = line->counter;
 }
 
-void judge_starts(struct run *run)
+void checker_job_starts(struct run *run)
 {
     enum class_kind class = run->line->plan->class;
 
@@ -366,13 +405,13 @@ void judge_starts(struct run *run)
         run->line->epoch = hf_token_epoch(run->token);
         run->line->epoch_since = world.now;
     }
-    if (class == CLASS_KEPT || uses_window(run))
+    if (class == CLASS_MIN_HOLD || uses_window(run))
         check_min_hold(run);
     if (class == CLASS_FENCED)
         claim(run);
 }
 
-void judge_writes(struct run *run)
+void checker_job_writes(struct run *run)
 {
     struct line *line = run->line;
 
@@ -384,7 +423,7 @@ void judge_writes(struct run *run)
     run->counter_read = ++line->counter;
 }
 
-void judge_unlocked(struct run *run, const struct hf_error *why)
+void checker_job_unlocked(struct run *run, const struct hf_error *why)
 {
     int64_t asking_since = run->stage == RUN_WORKING
                                ? world.now - run->line->plan->ttl
@@ -398,7 +437,7 @@ void judge_unlocked(struct run *run, const struct hf_error *why)
     run->is_unlocked = true;
 }
 
-void judge_renewed(const struct run *run, int64_t sent_at)
+void checker_renewed(const struct run *run, int64_t sent_at)
 {
     const struct line *line = run->line;
 
@@ -409,7 +448,7 @@ void judge_renewed(const struct run *run, int64_t sent_at)
                      run->name, hf_token_epoch(run->token), line->epoch);
 }
 
-void judge_stopped(const struct run *run, const struct hf_error *why)
+void checker_job_stopped(const struct run *run, const struct hf_error *why)
 {
     if (run->asked_at > run->line->may_stop_until &&
         paths_promised_since(run->host, MAY_STOP_JOBS) <=
@@ -418,18 +457,18 @@ void judge_stopped(const struct run *run, const struct hf_error *why)
                      run->name, why->text);
 }
 
-void judge_job_ends(struct run *run)
+void checker_job_ends(struct run *run)
 {
     auditor_job_ends(run);
     run->stage = RUN_FINISHING;
 }
 
-void judge_exits(struct run *run, bool is_clean)
+void checker_client_exits(struct run *run, bool is_clean)
 {
     auditor_client_exits(run, is_clean);
     TAILQ_REMOVE(&run->line->runs, run, entry);
     run->line->held_at = world.now;
-    run->line->has_strays |= !is_clean && run->stage == RUN_ASKING;
+    run->line->has_stray_requests |= !is_clean && run->stage == RUN_ASKING;
     if (!is_clean)
         abandon(run->line);
 }

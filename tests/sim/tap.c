@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/sim/door.h"
+/* The store wrapper that counts and prints requests; see tap.h. */
+#include "tests/sim/tap.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -7,11 +8,11 @@
 
 enum { LINE_BYTES = 4096, NAMES_MAX = 64 };
 
-struct door {
-    struct hf_store store; /* first */
+struct tap {
+    struct hf_store store; /* Must be the first member. */
     struct hf_store *inner;
     struct sim_run *run;
-    uint32_t left; /* requests that still pass; SIM_DOOR_OPEN: any number */
+    uint32_t left; /* How many more requests pass, or SIM_TAP_UNLIMITED. */
     char who[32];
     const struct hf_store_request *names[NAMES_MAX];
     unsigned name_at;
@@ -74,8 +75,8 @@ static void add_actions(struct line *line, const char *word,
     }
 }
 
-static void add_question(struct line *line,
-                         const struct hf_store_request *request)
+static void add_request(struct line *line,
+                        const struct hf_store_request *request)
 {
     static const char *const names[] = {"txn",  "grant", "renew", "revoke",
                                         "show", "phase", "watch"};
@@ -139,115 +140,116 @@ static void add_answer(struct line *line,
     }
 }
 
-static struct door *own(struct hf_store *store)
+static struct tap *own(struct hf_store *store)
 {
-    return (struct door *)store;
+    return (struct tap *)store;
 }
 
-/* A short number for a request of the store, which is the same in every run. */
-static unsigned name_of(struct door *door,
-                        const struct hf_store_request *request)
+/*
+ * Return a small number that identifies the request in the printed history.
+ * Unlike the request's address, the number is the same in every replay.
+ */
+static unsigned name_of(struct tap *tap, const struct hf_store_request *request)
 {
     for (unsigned i = 0; i < NAMES_MAX; i++) {
-        if (door->names[i] == request)
+        if (tap->names[i] == request)
             return i;
     }
-    door->names[door->name_at % NAMES_MAX] = request;
-    return door->name_at++ % NAMES_MAX;
+    tap->names[tap->name_at % NAMES_MAX] = request;
+    return tap->name_at++ % NAMES_MAX;
 }
 
-static void tell_question(struct door *door,
+static void print_request(struct tap *tap,
                           const struct hf_store_request *request)
 {
     struct line line = {.size = 0};
 
-    if (!door->run->verbose)
+    if (!tap->run->verbose)
         return;
-    add_question(&line, request);
-    sim_say(door->run, "  %s -> #%u %s", door->who, name_of(door, request),
-            line.text);
+    add_request(&line, request);
+    sim_print(tap->run, "  %s -> #%u %s", tap->who, name_of(tap, request),
+              line.text);
 }
 
-static void door_submit(struct hf_store *store,
-                        struct hf_store_request *request, struct hf_time now)
+static void tap_submit(struct hf_store *store, struct hf_store_request *request,
+                       struct hf_time now)
 {
-    struct door *door = own(store);
+    struct tap *tap = own(store);
 
-    if (!door->left)
+    if (!tap->left)
         return;
-    if (door->left != SIM_DOOR_OPEN)
-        door->left--;
-    tell_question(door, request);
-    hf_store_submit(door->inner, request, now);
+    if (tap->left != SIM_TAP_UNLIMITED)
+        tap->left--;
+    print_request(tap, request);
+    hf_store_submit(tap->inner, request, now);
 }
 
-static void door_cancel(struct hf_store *store,
-                        struct hf_store_request *request)
+static void tap_cancel(struct hf_store *store, struct hf_store_request *request)
 {
-    struct door *door = own(store);
+    struct tap *tap = own(store);
 
-    if (door->run->verbose)
-        sim_say(door->run, "  %s -> #%u cancel", door->who,
-                name_of(door, request));
-    door->inner->ops->cancel(door->inner, request);
+    if (tap->run->verbose)
+        sim_print(tap->run, "  %s -> #%u cancel", tap->who,
+                  name_of(tap, request));
+    tap->inner->ops->cancel(tap->inner, request);
 }
 
-static struct hf_store_request *door_next(struct hf_store *store,
-                                          struct hf_time now)
+static struct hf_store_request *tap_next(struct hf_store *store,
+                                         struct hf_time now)
 {
-    struct door *door = own(store);
+    struct tap *tap = own(store);
     struct hf_store_request *request;
     struct line line = {.size = 0};
 
-    if (!door->left)
+    if (!tap->left)
         return NULL;
-    request = hf_store_next(door->inner, now);
-    if (!request || !door->run->verbose)
+    request = hf_store_next(tap->inner, now);
+    if (!request || !tap->run->verbose)
         return request;
     add_answer(&line, request);
-    sim_say(door->run, "  %s <- #%u %s", door->who, name_of(door, request),
-            line.text);
+    sim_print(tap->run, "  %s <- #%u %s", tap->who, name_of(tap, request),
+              line.text);
     return request;
 }
 
-static int door_fd(struct hf_store *store)
+static int tap_fd(struct hf_store *store)
 {
     return own(store)->inner->ops->fd(own(store)->inner);
 }
 
-static struct hf_time door_wake_at(struct hf_store *store)
+static struct hf_time tap_wake_at(struct hf_store *store)
 {
     return own(store)->inner->ops->wake_at(own(store)->inner);
 }
 
-static void door_close(struct hf_store *store)
+static void tap_close(struct hf_store *store)
 {
     own(store)->inner->ops->close(own(store)->inner);
     free(store);
 }
 
-bool sim_door_is_closed(const struct hf_store *door)
+bool sim_tap_is_cut_off(const struct hf_store *tap)
 {
-    return ((const struct door *)door)->left == 0;
+    return ((const struct tap *)tap)->left == 0;
 }
 
-struct hf_store *sim_door_new(struct sim_run *run, struct hf_store *inner,
-                              const char *who, uint32_t closes_after)
+struct hf_store *sim_tap_new(struct sim_run *run, struct hf_store *inner,
+                             const char *who, uint32_t limit)
 {
-    static const struct hf_store_ops ops = {.submit = door_submit,
-                                            .cancel = door_cancel,
-                                            .next = door_next,
-                                            .fd = door_fd,
-                                            .wake_at = door_wake_at,
-                                            .close = door_close};
-    struct door *door = calloc(1, sizeof(*door));
+    static const struct hf_store_ops ops = {.submit = tap_submit,
+                                            .cancel = tap_cancel,
+                                            .next = tap_next,
+                                            .fd = tap_fd,
+                                            .wake_at = tap_wake_at,
+                                            .close = tap_close};
+    struct tap *tap = calloc(1, sizeof(*tap));
 
-    hf_assert(door);
-    door->store.ops = &ops;
-    door->store.traits = inner->traits;
-    door->inner = inner;
-    door->run = run;
-    door->left = closes_after;
-    snprintf(door->who, sizeof(door->who), "%s", who);
-    return &door->store;
+    hf_assert(tap);
+    tap->store.ops = &ops;
+    tap->store.traits = inner->traits;
+    tap->inner = inner;
+    tap->run = run;
+    tap->left = limit;
+    snprintf(tap->who, sizeof(tap->who), "%s", who);
+    return &tap->store;
 }

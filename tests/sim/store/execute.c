@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Executes a request that has reached the simulated store; see world.h. */
 #include "tests/sim/store/world.h"
 
 #include <string.h>
 
-void sim_sign(const struct sim_state *state, struct hf_store_request *request)
+void sim_stamp_answer(const struct sim_state *state,
+                      struct hf_store_request *request)
 {
     request->revision = state->revision;
     request->identity = state->identity;
@@ -141,8 +143,8 @@ static void do_revoke(struct sim_state *state, struct hf_store_request *request)
         refuse_lease(request);
 }
 
-void sim_carry_out(struct hf_sim_world *world, uint32_t process,
-                   struct hf_store_request *request)
+void sim_execute(struct hf_sim_world *world, uint32_t process,
+                 struct hf_store_request *request)
 {
     struct sim_state *state = &world->state;
 
@@ -177,6 +179,6 @@ void sim_carry_out(struct hf_sim_world *world, uint32_t process,
         }
     }
     if (request->outcome != HF_OUTCOME_FAILED)
-        sim_sign(state, request);
+        sim_stamp_answer(state, request);
     sim_watches_wake(world);
 }

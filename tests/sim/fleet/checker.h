@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The checker tests the guarantees of locks while the fleet runs. It checks
+ * only what users can observe, and never reads a record of the store. The
+ * simulated clients report to it what they do, and the faults and operators
+ * report what they have caused. A violation ends the simulation through
+ * verdict_fail.
+ *
+ * A "line" is one command line that several hosts run under the same key
+ * (plan.h). A host has a "healthy path" if it can reach an arbiter that can
+ * reach a quorum of etcd (paths.h).
+ *
+ * The names of the checks, and when each fails:
+ *   overlap: two jobs of one line run at the same time.
+ *   unlocked: a job runs without a lock, although its host has a healthy path.
+ *   stopped: a job loses its lock, although its host has a healthy path.
+ *   renewed: a renewal succeeds after a job of a later epoch has started.
+ *   advanced: an epoch advance without --now finishes while a job of an earlier
+ *     epoch is running.
+ *   min-hold: a job starts before the previous job's minimum hold has ended.
+ *   duplicate: a job starts within the duplicate window of another host.
+ *   refused: a client gets an error, although its host has a healthy path.
+ *   busy: a key is reported as taken, although nobody can be holding it.
+ *   wait: a client keeps waiting, although nobody can be holding the key.
+ *   fence: a fenced counter loses an increment, or refuses the newest holder.
+ *
+ * auditor.h lists the checks of the recorded history.
+ */
+#ifndef TESTS_SIM_FLEET_CHECKER_H
+#define TESTS_SIM_FLEET_CHECKER_H
+
+#include <sys/queue.h>
+
+#include "tests/sim/fleet/fleet.h"
+
+/* One attempt of one host to run a command line under its lock. */
+struct run {
+    TAILQ_ENTRY(run) entry;
+    struct line *line;
+    struct host *host;
+    struct task *task;
+    char name[48]; /* Identifies the run in log messages. */
+    struct hf_sim_random random;
+    /* How long the client waits for the key. With 0 it tries only once. */
+    int64_t wait;
+    bool is_shared;
+    bool is_curl;
+    bool has_sigterm;
+    char key[HF_KEY_SIZE]; /* The key that the client has requested. */
+
+    /* The client sets `token` and `deadline` while it holds the key. */
+    uint64_t token;
+    int64_t deadline;
+    /* The result of the job, which the client is going to report. */
+    struct hf_result result;
+    /* Private to the auditor: 1 + the index of this run's record, or 0. */
+    size_t job_record;
+
+    /* The remaining members are maintained by the checker. */
+    enum { RUN_ASKING, RUN_WORKING, RUN_FINISHING } stage;
+    int64_t asked_at;
+    /* How long the client has waited while the key was certainly free. */
+    int64_t waited_while_free;
+    bool is_unlocked;
+    int64_t counter_read;
+};
+
+/* What the checker knows about one line and its key. */
+struct line {
+    const struct line_plan *plan;
+    /*
+     * The key. In CLASS_NAMED it is the command's path, from which the key is
+     * made.
+     */
+    char key[32];
+    TAILQ_HEAD(, run) runs;
+
+    /*
+     * The next three times record what operators have done to the line. Each is
+     * NEVER while the operator's action is in progress or its outcome is
+     * unknown, and afterwards the time at which the action ended.
+     */
+    int64_t frozen_until;
+    /* Runs that began before this time may be stopped. */
+    int64_t may_stop_until;
+    /* Runs that began before this time may overlap until one TTL after it. */
+    int64_t may_overlap_until;
+
+    /* The remaining members are maintained by the checker. */
+    int64_t held_at; /* The last time at which a client was using the key. */
+    /* Until this time, a lease that nobody renews may still hold the key. */
+    int64_t abandoned_until;
+    /* A request may be in flight whose answer no client is waiting for. */
+    bool has_stray_requests;
+    int64_t waiter_died_at;
+    /* When an arbiter last sent a grant of the key to a client. */
+    int64_t granted_at;
+    /* How many recent grants have not yet reached their clients. */
+    int grants_under_way;
+    /* When the latest minimum hold or duplicate window ends. */
+    int64_t min_hold_until;
+    /* When the run that set this minimum hold or window requested the key. */
+    int64_t min_hold_since;
+    /* The host that owns the duplicate window. */
+    const struct host *window_owner;
+    uint32_t epoch; /* The latest epoch in which a job has started. */
+    int64_t epoch_since;
+    uint64_t mark; /* The highest token that the simulated fence has seen. */
+    /* The resource that the fence protects. Each job increments it. */
+    int64_t counter;
+};
+
+/* The first fleet.plan.line_count elements are in use. */
+extern struct line lines[LINES_MAX];
+
+/* Initialize `lines` from the plan, and start the periodic checks. */
+void checker_begin(void);
+
+/*
+ * Report an event that may restart the timers of leases, or may leave a request
+ * in flight without its client. A key that was in use may then stay taken for
+ * longer. Every start or end of a fault is such an event, except for those that
+ * the next two functions report.
+ */
+void checker_disturbance(void);
+/*
+ * Report that an arbiter shuts down cleanly. This may leave requests in flight
+ * without their clients, but it prolongs no lease.
+ */
+void checker_clean_stop(void);
+/*
+ * Report that a duplicate of a request for the key of `line` arrives, and that
+ * no client waits for its answer. `may_take_key` is true if the arbiters cannot
+ * recognize the duplicate, and so may grant it the key.
+ */
+void checker_stray_request(struct line *line, bool may_take_key);
+/* Report that an arbiter answers a request for the URL `path` with a grant. */
+void checker_grant_sent(const char *path);
+/*
+ * Report that an advance without --now has begun `epoch` in `cluster`. Such an
+ * advance must have waited for all holders of earlier epochs.
+ */
+void checker_advanced(const struct cluster *cluster, uint32_t epoch);
+/* Report that the client of `run` is about to be killed. */
+void checker_killed(struct run *run);
+
+/*
+ * Report that the client begins to request its key. Unless it gives up or is
+ * killed, it then reports the outcome with one of the next four functions.
+ */
+void checker_key_requested(struct run *run);
+/* The arbiter has answered that the key is taken. */
+void checker_key_busy(const struct run *run);
+/* The request for the key has failed with `error`. */
+void checker_refused(const struct run *run, const struct hf_error *error);
+/* The client has got the key, but could not start its job. */
+void checker_job_not_started(struct run *run);
+/* The job starts. */
+void checker_job_starts(struct run *run);
+/* Report that the job starts or continues without a lock, because of `why`. */
+void checker_job_unlocked(struct run *run, const struct hf_error *why);
+/*
+ * Report that the job writes to the fenced counter. Its host may have been
+ * suspended for any length of time before the write.
+ */
+void checker_job_writes(struct run *run);
+/* Report that a renewal has succeeded, which was sent at the time `sent_at`. */
+void checker_renewed(const struct run *run, int64_t sent_at);
+/* Report that the client tells its job to stop, because of `why`. */
+void checker_job_stopped(const struct run *run, const struct hf_error *why);
+/* Report that the job has ended, or that the client no longer wants the key. */
+void checker_job_ends(struct run *run);
+/*
+ * Report that the client exits. `is_clean` means that the client knows that it
+ * has left nothing behind in the store.
+ */
+void checker_client_exits(struct run *run, bool is_clean);
+
+#endif
