@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A user of libholdfast for library.bats. usage: library SCENE [ARBITER-PID] */
+/*
+ * A program that uses libholdfast, for library.bats. Each scene is one test,
+ * and fails by an assertion.
+ *
+ * usage: library SCENE [ARBITER-PID]
+ */
 #include <assert.h>
 #include <holdfast.h>
 #include <poll.h>
@@ -32,7 +37,10 @@ static struct holdfast_session *opened(int64_t ttl_ms)
     return session;
 }
 
-/* As a poll loop learns it: only when the descriptor says so. */
+/*
+ * Wait until the key's status differs from `before`, and return it. Like a poll
+ * loop, read the status only when the session's descriptor is readable.
+ */
 static enum holdfast_status after(struct holdfast_session *session,
                                   enum holdfast_status before)
 {
@@ -127,7 +135,7 @@ static void *wait_in_vain(void *session)
     return NULL;
 }
 
-/* A wait that another thread ends must not look like a grant. */
+/* A wait that another thread cancels must not be reported as a grant. */
 static void interrupted(void)
 {
     struct holdfast_session *holder = opened(0), *waiter = opened(0);
@@ -179,8 +187,11 @@ static void stopped(void)
     holdfast_close(session);
 }
 
-/* Print the token, wait until operators have forced the lock, and say why it is
- * lost: once when that is noticed, and once after the release. */
+/*
+ * Print the token, and wait until operators force the release of the lock. Then
+ * print the reason for the loss twice: when it is noticed, and after the
+ * release.
+ */
 static void forced(void)
 {
     const struct holdfast_options options = {
@@ -200,7 +211,10 @@ static void forced(void)
     holdfast_close(session);
 }
 
-/* Whatever a child calls, in an atexit handler for one, the parent holds on. */
+/*
+ * The parent must keep its lock whatever a forked child calls, for example from
+ * an atexit handler.
+ */
 static void forked(void)
 {
     struct holdfast_session *session = opened(0), *other = opened(0);

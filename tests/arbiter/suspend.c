@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For LD_PRELOAD. When the file SHIM_RESUMED appears, the machine seems to have
- * been suspended for an hour. As in the kernel, CLOCK_BOOTTIME jumps and its
- * timers expire, while the time limit of ppoll(2) does not notice anything.
+ * A library for LD_PRELOAD that simulates a suspension of the machine for an
+ * hour, at the moment when the file $SHIM_RESUMED appears. As after a real
+ * suspension, CLOCK_BOOTTIME jumps and its timers expire, but the timeout of
+ * ppoll(2) is unaffected.
  */
 #define _GNU_SOURCE
 #undef _FORTIFY_SOURCE
@@ -21,7 +22,8 @@ static bool has_resumed(void)
     return access(getenv("SHIM_RESUMED"), F_OK) == 0;
 }
 
-static bool has_jumped; /* for whoever has read the clock last */
+/* The program has already read the clock with the added hour. */
+static bool has_jumped;
 
 int clock_gettime(clockid_t clock, struct timespec *time)
 {

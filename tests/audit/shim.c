@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For LD_PRELOAD. The wall clock is SHIM_AHEAD seconds ahead; if SHIM_WHILE
- * names a file, only while that exists. Writes to the
- * file SHIM_FULL and its journal fail for lack of space while SHIM_FULL.full
- * exists, and hang while SHIM_FULL.hung does.
+ * A library for LD_PRELOAD that simulates a wrong clock and a bad disk.
+ *
+ * The wall clock is $SHIM_AHEAD seconds ahead. If $SHIM_WHILE names a file,
+ * this applies only while that file exists.
+ *
+ * Writes to the file $SHIM_FULL and to its journal fail for lack of space while
+ * $SHIM_FULL.full exists, and hang while $SHIM_FULL.hung exists.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -38,7 +41,10 @@ int clock_gettime(clockid_t clock, struct timespec *time)
     return result;
 }
 
-/* The kernel compares this deadline with the true wall clock. */
+/*
+ * The program computes this deadline from the shifted clock, but the kernel
+ * compares it with the true clock. So shift it back.
+ */
 int pthread_timedjoin_np(pthread_t thread, void **result,
                          const struct timespec *deadline)
 {

@@ -38,7 +38,8 @@ struct scene {
     int jobs;
     bool at_once;
     bool one_key;
-    int rounds_share; /* its rounds are so slow that each counts as this many */
+    /* One round counts as this many, so that a slow scene runs fewer rounds. */
+    int rounds_share;
 };
 
 static const struct scene scenes[] = {
@@ -81,7 +82,10 @@ static double cpu_of(const struct rusage *usage)
                1e6;
 }
 
-/* The command line of job `n`. `text` has space for arguments. */
+/*
+ * Build the command line of job number `n` in `words`. `text` provides the
+ * storage for its arguments.
+ */
 static void command(const struct bench *bench, const struct tool *tool,
                     const struct scene *scene, int n, char text[3][512],
                     const char *words[WORDS_MAX])
@@ -160,8 +164,7 @@ static struct sample run_round(const struct bench *bench,
     return sample;
 }
 
-/* ---- figures --------------------------------------------------------------
- */
+/* ---- statistics ---- */
 
 static int compare_doubles(const void *a, const void *b)
 {
@@ -181,8 +184,11 @@ static double median(const double *values, int count)
                      : (sorted[count / 2 - 1] + sorted[count / 2]) / 2;
 }
 
-/* Percentile bootstrap of the median (Efron 1979), seeded: same input, same
- * interval. xorshift64* (Vigna 2014). */
+/*
+ * Compute a 95 % confidence interval of the median with the percentile
+ * bootstrap (Efron 1979). The generator is xorshift64* (Vigna 2014) with a
+ * fixed seed, so the same values always give the same interval.
+ */
 static void interval(const double *values, int count, double *low, double *high)
 {
     enum { DRAWS = 2000 };
@@ -270,7 +276,8 @@ static void play(const struct bench *bench, const struct scene *scene)
     if (rounds < 3)
         rounds = 3;
     for (t = 0; t < bench->tool_count; t++)
-        (void)run_round(bench, &bench->tools[t], scene); /* warm-up */
+        /* This round only warms the caches, and is not counted. */
+        (void)run_round(bench, &bench->tools[t], scene);
     for (r = 0; r < rounds; r++) {
         for (t = 0; t < bench->tool_count; t++) {
             size_t turn = (t + (size_t)r) % bench->tool_count;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the core costs while very many clients hold or wait for keys: processor
- * time inside of it, and its memory. The store is simulated, and not counted.
- * Prints a table. usage: core
+ * Measures the processor time and the memory that the core needs while very
+ * many clients hold or wait for keys, and prints a table. The store is
+ * simulated, and its cost is not counted.
+ *
+ * usage: core
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +18,7 @@ struct scene {
     const char *text;
     size_t holds;
     size_t waiters;
-    size_t keys; /* that they wait for */
+    size_t keys; /* The number of keys for which the waiters wait. */
 };
 
 static const struct scene scenes[] = {
@@ -44,7 +46,9 @@ static double median_us(int64_t *ns)
     return (double)ns[ROUNDS / 2] / 1000;
 }
 
-/* Somebody gets a free key and releases it. */
+/*
+ * Return the median time, in microseconds, to acquire and release a free key.
+ */
 static double measure_grant(struct load *load)
 {
     static int64_t ns[ROUNDS];
@@ -70,7 +74,10 @@ static void acquire_key(struct load *load, struct load_client *client,
     load_acquire(load, client, key, wait_ms);
 }
 
-/* `empty` is what an idle core weighs, or 0 if this scene is to tell. */
+/*
+ * Measure one scene, print its row, and return the core's memory in bytes.
+ * `empty` is that of an idle core, or 0 for the first scene, which measures it.
+ */
 static size_t play(const struct scene *scene, size_t empty)
 {
     size_t count = scene->holds + scene->keys + scene->waiters;

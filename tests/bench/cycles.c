@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Clients that take a key of their own and release it, as fast as they can:
- * through an arbiter, with the outcome of a job; or with the least that etcd
- * needs for it ("if absent: put", then "delete"). Prints grants per second, and
- * p50 and p99 of the time for a grant in ms. tests/bench/cluster runs it.
+ * A throughput benchmark, run by tests/bench/cluster. Each client acquires and
+ * releases a key of its own as fast as it can. With a SOCKET it goes through an
+ * arbiter, and reports a job's outcome with each release. With an ETCD-URL it
+ * sends etcd the minimum that a lock needs: "if absent, put" and then "delete".
+ * The program prints the grants per second, and the median and 99th percentile
+ * of the time for a grant in milliseconds.
  *
  * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS
  */
@@ -23,7 +25,7 @@
 enum { CLIENTS_MAX = 64, GRANTS_MAX = 1000000 };
 
 static struct client {
-    struct hf_rpc call; /* first */
+    struct hf_rpc call; /* Must be the first member. */
     char key[40];
     bool holds;
     struct hf_time asked_at;
@@ -31,7 +33,8 @@ static struct client {
 } clients[CLIENTS_MAX];
 
 static struct pollfd sockets[CLIENTS_MAX];
-static struct hf_grpc *grpc; /* NULL: through the arbiter */
+/* The connection to etcd, or NULL if the clients use an arbiter. */
+static struct hf_grpc *grpc;
 static struct hf_sys sys;
 static int64_t times[GRANTS_MAX];
 static size_t wanted, asked, granted, released;
@@ -56,7 +59,10 @@ static void ask_etcd(struct client *client)
     hf_grpc_start(grpc, &client->call, sys.steady(&sys));
 }
 
-/* What follows `text` in the last answer. */
+/*
+ * Return what follows `text` in the client's last answer. Exits if the answer
+ * does not contain `text`.
+ */
 static const char *after(const struct client *client, const char *text)
 {
     const char *found = strstr(client->answer, text);
@@ -116,7 +122,10 @@ static void hear_etcd(void)
     }
 }
 
-/* The arbiter writes these short answers in one piece. */
+/*
+ * Read the arbiter's answers. They are short and written in one piece, so one
+ * read(2) gets a whole answer.
+ */
 static void hear_arbiter(size_t count)
 {
     (void)poll(sockets, count, -1);

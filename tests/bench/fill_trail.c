@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Writes a trail with many runs, through the real writer. They are spread over
- * the last 20 hours and the keys bench/job/N, and one in a hundred has failed.
- * An arbiter on a new etcd cluster continues the file, as it would after its
- * store was replaced. tests/bench/history runs this.
+ * Fills an arbiter's trail (its history file) with many runs for
+ * tests/bench/history, using the real writer. The runs are spread over the last
+ * 20 hours and over the keys bench/job/N, and one in a hundred has failed. An
+ * arbiter on a new etcd cluster can continue the file, as it would after its
+ * store was replaced.
  *
  * usage: fill_trail FILE RUNS KEYS
  */

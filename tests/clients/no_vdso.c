@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For LD_PRELOAD: clocks are read by system calls, which shifted_clock sees. */
+/*
+ * A library for LD_PRELOAD that reads the clocks with a real system call
+ * instead of the vDSO, so that shifted_clock can intercept the call.
+ */
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs a program whose CLOCK_BOOTTIME is an hour ahead once FILE exists, as
- * after a suspension. Its other clocks and its timers do not notice. The system
- * call is answered here, since a Go program cannot be preloaded, and a time
- * namespace cannot be shifted while it has processes.
+ * Runs a program whose CLOCK_BOOTTIME jumps ahead by an hour once FILE exists,
+ * as after a suspension. Its other clocks and its timers are unaffected. The
+ * system call is intercepted with seccomp, because LD_PRELOAD does not work for
+ * a Go program, and a time namespace cannot be shifted while it has processes.
+ * This program runs until it is killed.
  *
- * usage: shifted_clock FILE PROGRAM [ARGUMENT...]     It runs until it is
- * killed.
+ * usage: shifted_clock FILE PROGRAM [ARGUMENT...]
  */
 #include <err.h>
 #include <linux/filter.h>
@@ -23,7 +23,10 @@
 #define LOAD(member)                                                           \
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
 
-/* Returns the descriptor on which the calls arrive. */
+/*
+ * Install a seccomp filter for clock_gettime(CLOCK_BOOTTIME). Returns the
+ * descriptor on which the intercepted calls arrive, or -1.
+ */
 static int intercept_boottime(void)
 {
     struct sock_filter filter[] = {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For LD_PRELOAD. Each connection to etcd has 100 stream ids left, as if it had
- * made a billion calls.
+ * A library for LD_PRELOAD that makes each connection to etcd start with only
+ * 100 HTTP/2 stream ids left, as if it had already made a billion calls.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Many concurrent writers with different tokens for one key, for
- * pg_writers.bats. Each transaction calls the guard, increments a register, and
- * adds its number and its token to a history. The row lock of the register
- * determines the order, whatever the guard does. This program counts the
- * results; the test checks the history in SQL.
+ * Runs many concurrent writers with different tokens for one key against the
+ * PostgreSQL fence, for pg_writers.bats. Each transaction calls the guard,
+ * increments a register, and adds the register's value and its own token to a
+ * history table. The register's row lock orders the transactions independently
+ * of the guard. This program only counts the outcomes; the test checks the
+ * history in SQL.
  *
  * usage: pg_writers SECONDS WRITERS LEVEL
- * The PG* variables select the database, which has the tables register (n,
- * token) and history (n, token). The last line of the output is
- * "accepted N, refused N, again N, lost N, strange N".
+ *
+ * The PG* variables select the database, which must have the tables register
+ * (n, token) and history (n, token). The last line of the output is "accepted
+ * N, refused N, again N, lost N, strange N".
  */
 #include <libpq-fe.h>
 #include <stdatomic.h>
@@ -23,11 +25,15 @@
 
 /* Shared by all writers. */
 struct shared {
-    _Atomic long newest; /* the highest token so far */
+    _Atomic long newest; /* The highest token so far. */
     _Atomic long accepted;
     _Atomic long refused;
-    _Atomic long again; /* 40001, 40P01 */
-    _Atomic long lost;  /* connection lost: the result is unknown */
+    /* Serialization failures (SQLSTATE 40001) and deadlocks (40P01). */
+    _Atomic long again;
+    /*
+     * Transactions whose outcome is unknown, because the connection was lost.
+     */
+    _Atomic long lost;
     _Atomic long strange;
 };
 
@@ -47,7 +53,9 @@ static unsigned int next_random(struct writer *writer)
     return writer->seed >> 16;
 }
 
-/* Usually the newest holder, often an older one, sometimes a new one. */
+/*
+ * Choose a token: usually the newest, often an older one, sometimes a new one.
+ */
 static long choose_token(struct writer *writer)
 {
     unsigned int dice = next_random(writer) % 100;
@@ -61,7 +69,7 @@ static long choose_token(struct writer *writer)
     return older;
 }
 
-static enum answer judge(struct writer *writer, PGresult *result)
+static enum answer classify_result(struct writer *writer, PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     ExecStatusType status = PQresultStatus(result);
@@ -84,7 +92,7 @@ static enum answer judge(struct writer *writer, PGresult *result)
 
 static enum answer run(struct writer *writer, const char *sql)
 {
-    return judge(writer, PQexec(writer->conn, sql));
+    return classify_result(writer, PQexec(writer->conn, sql));
 }
 
 static enum answer write_once(struct writer *writer, long token)

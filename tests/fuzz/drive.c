@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs a fuzz target without a fuzzer: with each file of its corpus, and then
- * with random changes of these files. It does not measure coverage, so it finds
- * less than a fuzzer, but the same on every machine.
+ * Runs a fuzz target without a fuzzer: first with each file of its corpus, and
+ * then with random mutations of those files. It is not guided by coverage, so
+ * it finds less than a real fuzzer, but its inputs are the same on every
+ * machine.
  *
  * usage: fuzz_X [-n CHANGED | -t SECONDS] [-s SEED] [-o NUMBER] FILE...
  *   -n CHANGED  number of changed inputs (default 20000)
@@ -29,29 +30,33 @@ struct input {
     size_t size;
 };
 
-/* The number of the current input, for the signal handler. */
+/* The number of the input that is being tested, for the signal handler. */
 static volatile sig_atomic_t running;
 
-static void say_which(int number)
+static void print_input_number(int number)
 {
     char text[64];
     int size =
         snprintf(text, sizeof(text), "drive: died at input %d\n", (int)running);
 
     (void)!write(STDERR_FILENO, text, (size_t)size);
-    /* The handler was reset, so this ends the process. */
+    /*
+     * SA_RESETHAND has restored the default action, so this ends the process.
+     */
     (void)raise(number);
 }
 
 static void watch(int number)
 {
-    struct sigaction action = {.sa_handler = say_which,
+    struct sigaction action = {.sa_handler = print_input_number,
                                .sa_flags = SA_RESETHAND};
 
     (void)sigaction(number, &action, NULL);
 }
 
-/* xorshift64* by Vigna gives the same numbers on every machine. */
+/*
+ * Vigna's xorshift64* generator, which gives the same numbers on every machine.
+ */
 static uint64_t next_random(uint64_t *seed)
 {
     *seed ^= *seed >> 12;
@@ -98,7 +103,7 @@ static void cut(struct input *input, size_t at, size_t size)
     input->size -= size;
 }
 
-/* Fragments of the formats under test. */
+/* Fragments of the tested formats, which the mutations insert into an input. */
 static const char *const words[] = {"\n",
                                     " ",
                                     "  ",
@@ -239,7 +244,7 @@ static void parse(int argc, char **argv, struct options *options)
         exit(64);
 }
 
-/* Returns whether to run the nth changed input. */
+/* Return whether the nth changed input is still within the options' limits. */
 static bool goes_on(const struct options *options, unsigned long n, time_t end)
 {
     struct timespec now;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Helpers that the fuzz targets share; see fuzz.h. */
 #include "tests/fuzz/fuzz.h"
 
 #include <stdio.h>
@@ -13,7 +14,7 @@ void fuzz_broken(const char *file, int line, const char *condition)
     abort();
 }
 
-bool fuzz_is_told(const struct hf_error *error, enum hf_err code)
+bool fuzz_is_valid_error(const struct hf_error *error, enum hf_err code)
 {
     size_t size = strnlen(error->text, sizeof(error->text));
     size_t at = 0;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A fuzz target is one function that checks one input and aborts if something
- * is wrong. drive.c calls it with the files of a corpus and with changes of
- * them. For a coverage-guided fuzzer, link that instead of drive.c
- * (tests/fuzz/guided).
+ * The interface and the helpers of the fuzz targets. A target is one function
+ * that tests one input, and aborts if it finds a fault. drive.c calls it with
+ * the files of a corpus and with mutations of them. tests/fuzz/guided links a
+ * coverage-guided fuzzer in place of drive.c.
  */
 #ifndef HF_TESTS_FUZZ_H
 #define HF_TESTS_FUZZ_H
@@ -14,7 +14,7 @@
 
 #include "base/err.h"
 
-/* libFuzzer and similar tools expect this name. Returns 0. */
+/* The target, under the name that libFuzzer expects. It always returns 0. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Check a condition. If it is false, print it and abort. */
@@ -23,21 +23,24 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 void fuzz_broken(const char *file, int line, const char *condition)
     __attribute__((noreturn));
 
-/* Returns whether this is an error with that code and one printable line. */
-bool fuzz_is_told(const struct hf_error *error, enum hf_err code);
+/* Return whether `error` has this code, and a message of one printable line. */
+bool fuzz_is_valid_error(const struct hf_error *error, enum hf_err code);
 
-/* The rest of an input, which is used from its front. */
+/* The part of an input that has not been consumed yet. */
 struct fuzz_input {
     const uint8_t *data;
     size_t size;
 };
 
-/* The next byte; 0 after the end. */
+/* Consume and return the next byte. Returns 0 once the input is exhausted. */
 uint8_t fuzz_byte(struct fuzz_input *input);
-/* Fill `to` from the input, with zeros after its end. */
+/* Consume `size` bytes into `to`. If the input runs out, the rest is zeroed. */
 void fuzz_fill(struct fuzz_input *input, void *to, size_t size);
-/* The next `size` bytes, or what is left, as text on the heap. It ends at the
- * first NUL, and a sanitizer notices reads beyond its end. */
+/*
+ * Consume up to `size` bytes, and return them as a string that the caller
+ * frees. The string ends at the first NUL. It is allocated with its exact size,
+ * so that a sanitizer detects reads beyond its end.
+ */
 char *fuzz_text(struct fuzz_input *input, size_t size);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Parses any arguments (one per line) with the option tables of each tool. If
- * they are refused, the error must be one printable line. If they are accepted,
- * the operands must be arguments of the line, the values must be within their
- * limits, and the same options in their long form must give the same result.
+ * Fuzzes the option parser with the tables of each tool. Each line of the input
+ * is one argument. If the arguments are refused, the error must be one
+ * printable line. If they are accepted, each operand must be one of the
+ * arguments, each value must be within its limits, and the same options in
+ * their long form must give the same result.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -62,7 +63,9 @@ static const void *member_of(const union filled *filled,
     return (const char *)filled + row->offset;
 }
 
-/* Returns whether this option, or one with the same member, was given. */
+/*
+ * Return whether this option, or another that sets the same member, was given.
+ */
 static bool is_given(const union filled *filled, const struct hf_opt *row)
 {
     const void *member = member_of(filled, row);
@@ -194,7 +197,10 @@ static bool is_same(const union filled *a, const union filled *b,
     return pairs->count == ((const struct hf_opt_pairs *)other)->count;
 }
 
-/* Returns whether a row above has the same member, which is already written. */
+/*
+ * Return whether an earlier row sets the same member, in which case the option
+ * has already been written.
+ */
 static bool is_repeated(const struct hf_opt *rows, const struct hf_opt *row)
 {
     for (const struct hf_opt *above = rows; above < row; above++) {
@@ -233,7 +239,10 @@ static void reads_back(const struct hf_tool *tool, const union filled *filled,
             if (!is_given(filled, row) || is_repeated(tables[i], row))
                 continue;
             is_within(filled, row);
-            /* The default of a choice may not be allowed with other options. */
+            /*
+             * Omit a choice that has its default value, because giving it
+             * explicitly may conflict with other options.
+             */
             if (row->kind == HF_OPT_KIND_CHOICE && row->value == 0)
                 continue;
             add_option(&line, filled, row);
@@ -242,7 +251,8 @@ static void reads_back(const struct hf_tool *tool, const union filled *filled,
     add_word(&line, "--");
     for (int i = 0; i < opts->operand_count && line.count < WORDS_MAX; i++)
         add_word(&line, "%s", opts->operands[i]);
-    own = line; /* the parser may reorder the arguments */
+    /* Parse a copy, because the parser may reorder the arguments. */
+    own = line;
     memset(&again, 0, sizeof(again));
     must(!hf_opts_parse(tool, own.count, own.words, &again, &others, &error));
     must(others.action == HF_OPTS_RUN && others.command == opts->command);
@@ -268,8 +278,8 @@ static void answers(const struct hf_tool *tool, const struct hf_opts *opts)
     hf_buf_clear(&out);
 }
 
-static void judge(const struct hf_tool *tool, const struct line *line,
-                  int words)
+static void check_tool(const struct hf_tool *tool, const struct line *line,
+                       int words)
 {
     struct line own = {.count = words};
     struct hf_error error = {.code = HF_ERR_OK};
@@ -282,7 +292,7 @@ static void judge(const struct hf_tool *tool, const struct line *line,
     memset(&filled, 0, sizeof(filled));
     err = hf_opts_parse(tool, own.count, own.words, &filled, &opts, &error);
     if (err) {
-        must(err == HF_ERR_USAGE && fuzz_is_told(&error, err));
+        must(err == HF_ERR_USAGE && fuzz_is_valid_error(&error, err));
         return;
     }
     if (opts.action != HF_OPTS_RUN) {
@@ -299,8 +309,10 @@ static void judge(const struct hf_tool *tool, const struct line *line,
     reads_back(tool, &filled, &opts);
 }
 
-/* Further checks for lockrun: the key must be valid, and there must be a
- * command. */
+/*
+ * Further checks of lockrun's options: if they are accepted, there must be a
+ * command, and the key must be valid.
+ */
 static void run(const struct line *line)
 {
     struct lockrun_options options;
@@ -309,7 +321,7 @@ static void run(const struct line *line)
     struct line own = *line;
 
     if (options_read(own.count, own.words, &options, &opts, &error)) {
-        must(fuzz_is_told(&error, HF_ERR_USAGE));
+        must(fuzz_is_valid_error(&error, HF_ERR_USAGE));
     } else if (opts.action == HF_OPTS_RUN && !options.explained.is_given) {
         must(options.command && options.command[0]);
         must(!options.key || !hf_key_check(options.whole_key, NULL));
@@ -331,10 +343,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         line.words[++line.count] = NULL;
         (void)fuzz_byte(&input);
     }
-    judge(&lockrun_tool, &line, line.count);
-    judge(&lockctl_tool, &line, line.count);
-    judge(&lockfence_tool, &line, line.count);
-    judge(&lockrun_tool, &line, 0);
+    check_tool(&lockrun_tool, &line, line.count);
+    check_tool(&lockctl_tool, &line, line.count);
+    check_tool(&lockfence_tool, &line, line.count);
+    check_tool(&lockrun_tool, &line, 0);
     run(&line);
     line_clear(&line);
     return 0;

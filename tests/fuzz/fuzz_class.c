@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Parses any bytes as a class file. If it is refused, the error must have the
- * file name, and the class must be unchanged. If it is accepted, all values
- * must be within their limits, and writing and reading the class must give the
- * same class.
+ * Fuzzes the parser of class files. If the input is refused, the error must
+ * name the file, and the class must be unchanged. If it is accepted, all values
+ * must be within their limits, and the class must survive being written and
+ * read again.
  */
 #include <string.h>
 
@@ -29,8 +29,10 @@ static void is_sound(const struct hf_class *class)
     must(hf_class_is_risk(class) == (hf_waiver_end(&class->waiver) != 0));
 }
 
-/* Write all fields in the format of a class file. Fields of a group must be
- * together. */
+/*
+ * Write all fields in the format of a class file, in which the fields of one
+ * group must be adjacent.
+ */
 static void write_file(const struct hf_class *class, struct hf_buf *to)
 {
     const struct hf_class_field *field;
@@ -40,8 +42,10 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
         const char *leaf = strchr(field->path, '.');
         struct hf_buf value;
 
-        /* The texts of a waiver would need escapes. Without them, the purpose
-         * may not be valid. */
+        /*
+         * Skip the free texts of a waiver, which would need escaping. Skip the
+         * purpose too, because it may be invalid without that waiver.
+         */
         if (field->kind == HF_CLASS_FIELD_LATER ||
             field->kind == HF_CLASS_FIELD_TEXT ||
             strcmp(field->path, "purpose") == 0)
@@ -96,7 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         reads_back(&class);
         return 0;
     }
-    must(err == HF_ERR_CONFIG && fuzz_is_told(&error, err));
+    must(err == HF_ERR_CONFIG && fuzz_is_valid_error(&error, err));
     must(strncmp(error.text, FILE_NAME ":", sizeof(FILE_NAME)) == 0);
     must(memcmp(&class, &untouched, sizeof(class)) == 0);
     return 0;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads any bytes as HTTP messages, as responses if they begin like one. The
- * result must not depend on how the bytes are split. A request that was
- * accepted is written again, and must then be read as the same one.
+ * Fuzzes the HTTP reader. The input is read as responses if it begins with
+ * "HTTP/", and otherwise as requests. The result must not depend on how the
+ * bytes are split into pieces. An accepted request must survive being written
+ * and read again.
  */
 #include <string.h>
 
@@ -12,7 +13,9 @@
 static const struct hf_http_limits limits = {.head_bytes_max = 1000,
                                              .body_bytes_max = 500};
 
-/* All messages in the input as one text; its end says what is wrong. */
+/*
+ * Append a description of the message to `to`, so that results can be compared.
+ */
 static void describe(const struct hf_http_message *message, struct hf_buf *to)
 {
     const char *pairs[] = {message->query, message->headers};
@@ -36,7 +39,7 @@ static bool has_control(const char *text)
     return false;
 }
 
-/* Write what was read, and read that. */
+/* Write an accepted request, and check that it is read back as the same. */
 static void write_again(const struct hf_http_message *message)
 {
     const struct hf_http_message *same;
@@ -82,7 +85,11 @@ static void write_again(const struct hf_http_message *message)
     hf_buf_clear(&to);
 }
 
-/* Read the bytes in pieces of `step`. Returns the status of the end, or 0. */
+/*
+ * Feed the input to a reader in pieces of `step` bytes, and describe its
+ * messages in `to`. Returns the HTTP status with which the reader has rejected
+ * the input, or 0.
+ */
 static int read_all(const uint8_t *data, size_t size, size_t step,
                     struct hf_buf *to)
 {
@@ -134,7 +141,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         hf_buf_init(&split, 100000);
         must(read_all(data, size, steps[i], &split) == status);
-        /* Of a chunked body that is invalid, more or less was seen. */
+        /*
+         * The descriptions may differ in length only for an invalid response:
+         * how much of a chunked body is delivered before the error depends on
+         * the pieces.
+         */
         must(split.size == whole.size
                  ? !whole.size || !memcmp(split.data, whole.data, whole.size)
                  : status == 400 && size >= 5 && !memcmp(data, "HTTP/", 5));

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Uses any text as a key, as a template, and as a value in a template. A key
- * must be accepted exactly if another implementation of the grammar accepts it,
- * and must never be changed. The result of a template must always be a valid
- * key.
+ * Fuzzes keys and key templates. The input is used as a key, as a template, and
+ * as a value in a template. A key must be accepted if and only if an
+ * independent implementation of the grammar accepts it, and must never be
+ * altered. Expanding a template must always give a valid key.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 #include "api/key.h"
 #include "tests/fuzz/fuzz.h"
 
-/* Another implementation of the grammar in api/key.h. */
+/* An independent implementation of the grammar in api/key.h. */
 static bool is_key(const char *text)
 {
     static const char bytes[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -44,7 +44,7 @@ static void check(const char *text)
     enum hf_err err = hf_key_check(text, &error);
 
     must(!err == is_key(text));
-    must(!err || (err == HF_ERR_USAGE && fuzz_is_told(&error, err)));
+    must(!err || (err == HF_ERR_USAGE && fuzz_is_valid_error(&error, err)));
     must(!err || strncmp(error.text, "key: ", 5) == 0);
     must(hf_key_check(text, NULL) == err);
 }
@@ -60,7 +60,7 @@ static void complete(const char *text)
              strchr(text, '/') ? "" : HF_KEY_DEFAULT_HOME "/",
              HF_KEY_BYTES_MAX + 1, text);
     if (err) {
-        must(err == HF_ERR_USAGE && fuzz_is_told(&error, err));
+        must(err == HF_ERR_USAGE && fuzz_is_valid_error(&error, err));
         must(strcmp(key, "untouched") == 0);
         must(!is_key(whole));
         return;
@@ -69,7 +69,10 @@ static void complete(const char *text)
     must(is_key(key));
 }
 
-/* Decode a filled segment. Returns false if it was truncated. */
+/*
+ * Undo the percent-encoding of a segment. Returns false if an escape is cut
+ * off.
+ */
 static bool decode(const char *from, size_t size, char *to)
 {
     size_t used = 0;
@@ -88,8 +91,10 @@ static bool decode(const char *from, size_t size, char *to)
     return true;
 }
 
-/* A value that fits can be decoded from the key again, so two different values
- * never give the same key. */
+/*
+ * Check that a value which fits into a segment can be decoded from the key
+ * again. This implies that two different values never give the same key.
+ */
 static void fill(const char *word)
 {
     const struct hf_key_words words = {.command_path = "/c", .user = word};
@@ -113,7 +118,7 @@ static void expand(const char *template, const struct hf_key_words *words)
     enum hf_err err = hf_key_expand(template, words, key, &error);
 
     if (err) {
-        must(err == HF_ERR_USAGE && fuzz_is_told(&error, err));
+        must(err == HF_ERR_USAGE && fuzz_is_valid_error(&error, err));
         must(strcmp(key, "untouched") == 0);
         return;
     }
@@ -142,7 +147,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *first;
     char *second;
 
-    /* One line, and everything after it. */
+    /* Split the input into its first line and the rest. */
     first = fuzz_text(&input, end ? (size_t)(end - data) : size);
     (void)fuzz_byte(&input);
     second = fuzz_text(&input, input.size);

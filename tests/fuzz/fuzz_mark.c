@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads any bytes as the mark of a fenced file. If a mark is found, a new one
- * must be readable after it is written, and if that write is interrupted at any
- * byte, the old one must be found. The result must never be lower than an
- * intact mark in the file. Each input is used unchanged, and again with
+ * Fuzzes the mark of a fenced file, which records the highest token in two
+ * copies with checksums. If the input contains a mark, then a new mark must be
+ * readable after it is written, and the old mark must still be found if that
+ * write is interrupted at any byte. The token that is read must never be lower
+ * than that of an intact copy. Each input is used unchanged, and again with
  * corrected checksums.
  */
 #include <stdio.h>
@@ -79,7 +80,7 @@ static void read_one(const void *bytes, size_t size, size_t at)
     fuzz_memory_init(&memory, bytes, size);
     err = hf_fence_mark_peek(&place, &memory.sys, &mark, &error);
     if (err) {
-        must(err == HF_ERR_DAMAGED && fuzz_is_told(&error, err));
+        must(err == HF_ERR_DAMAGED && fuzz_is_valid_error(&error, err));
         must(mark.turn == 0);
     } else if (mark.turn < INT64_MAX) {
         struct hf_fence_file_mark next = mark;
@@ -92,7 +93,7 @@ static void read_one(const void *bytes, size_t size, size_t at)
 }
 
 /* Correct the checksum of one copy of the mark. */
-static void mend(uint8_t place_bytes[PLACE_SIZE])
+static void fix_checksum(uint8_t place_bytes[PLACE_SIZE])
 {
     size_t size = PLACE_SIZE;
     char sum[SUM_SIZE + 1];
@@ -115,7 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < size; i++)
         at = at * 31 + data[i];
     read_one(size ? (const void *)data : "", size, at);
-    /* Each half of the input becomes one copy of the mark. */
+    /* Use each of the first two lines of the input as one copy of the mark. */
     memset(bytes, ' ', sizeof(bytes));
     for (size_t i = 0; i < 2; i++) {
         uint8_t *to = bytes + i * PLACE_SIZE;
@@ -128,7 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         fuzz_fill(&input, to + JSON_AT, taken);
         (void)fuzz_byte(&input);
-        mend(to);
+        fix_checksum(to);
         read_one(bytes, (i + 1) * PLACE_SIZE, at);
     }
     return 0;

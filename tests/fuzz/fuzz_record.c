@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads any bytes as a record of the store, and writes records with any
- * contents. If a record can be read, writing and reading it again must give the
- * same. Any record that was written must be readable, whatever its texts
- * contain.
+ * Fuzzes the encoding of the store's records. If the input can be decoded as a
+ * record, that record must survive being encoded and decoded again. The input
+ * also fills the fields of records, each of which must be decodable after it
+ * was encoded, whatever its texts contain.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -46,7 +46,10 @@ static void ends_well(const struct hf_holder *holder)
     must(holder->mode == HF_EXCLUSIVE || holder->mode == HF_SHARED);
 }
 
-/* After the first round, every round must give the same result. */
+/*
+ * Check that a holder which has been decoded once no longer changes when it is
+ * encoded and decoded again.
+ */
 static void holder_is_settled(const struct hf_holder *holder)
 {
     struct hf_error error = {.code = HF_ERR_OK};
@@ -72,12 +75,12 @@ static void read_holder(struct hf_bytes value)
     enum hf_err err = hf_record_decode_holder(value, &holder, &error);
 
     if (err)
-        must(err == HF_ERR_DAMAGED && fuzz_is_told(&error, err));
+        must(err == HF_ERR_DAMAGED && fuzz_is_valid_error(&error, err));
     else
         holder_is_settled(&holder);
 }
 
-/* Fill a buffer with any text, and with garbage after its end. */
+/* Fill a string buffer from the input. Garbage may follow the first NUL. */
 static void fill_text(struct fuzz_input *input, char *text, size_t size)
 {
     fuzz_fill(input, text, size);
@@ -142,7 +145,7 @@ static void read_epoch(struct hf_bytes value)
     enum hf_err err = hf_record_decode_epoch(value, &epoch, &error);
 
     if (err)
-        must(err == HF_ERR_DAMAGED && fuzz_is_told(&error, err));
+        must(err == HF_ERR_DAMAGED && fuzz_is_valid_error(&error, err));
     else
         epoch_is_settled(&epoch);
 }
@@ -173,7 +176,9 @@ static void write_epoch(struct fuzz_input *input)
 /* ---- a whole row -----------------------------------------------------------
  */
 
-/* If a row is recognised, its key must be that of a row of this kind and name.
+/*
+ * If the row is accepted, its key must be the path that its kind and its lock's
+ * name lead to.
  */
 static void read_row(struct hf_bytes key, struct hf_bytes value)
 {
@@ -187,7 +192,7 @@ static void read_row(struct hf_bytes key, struct hf_bytes value)
     enum hf_err err = hf_record_info(&record, &info, &error);
 
     if (err) {
-        must(err == HF_ERR_DAMAGED && fuzz_is_told(&error, err));
+        must(err == HF_ERR_DAMAGED && fuzz_is_valid_error(&error, err));
         return;
     }
     must(!hf_key_check(info.key, NULL));

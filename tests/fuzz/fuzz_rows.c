@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The lock service with a store that contains rows from somebody else: any keys
- * under its own root, with any values. Every request must be answered. A key
- * may only be granted if it is free according to the names of the rows,
- * whatever they contain; and whoever gets a key must be able to release it.
+ * Fuzzes the lock service with a store into which somebody else has written
+ * arbitrary keys and values. Every request must still be answered. A lock may
+ * be granted only if it is free according to the keys of the rows, whatever
+ * their values are. Whoever gets a lock must be able to release it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,13 +43,16 @@ static void ask(struct bed *bed, struct hf_request *request)
     }
     must(got == request);
     must(request->answer != HF_ANSWER_FAILED ||
-         fuzz_is_told(&request->error, request->error.code));
+         fuzz_is_valid_error(&request->error, request->error.code));
 }
 
 /* ---- the rows --------------------------------------------------------------
  */
 
-/* Create a value: any bytes, or a valid record with any texts. */
+/*
+ * Create a value from the input: either arbitrary bytes, or a valid record with
+ * arbitrary texts. Returns its size.
+ */
 static size_t make_value(struct fuzz_input *input, char value[HF_RECORD_SIZE])
 {
     struct hf_holder holder = {.version = 1, .epoch = 1};
@@ -100,7 +103,10 @@ static size_t make_key(struct fuzz_input *input, char key[1100])
     size_t more = fuzz_byte(input);
 
     memcpy(key, root, used);
-    /* Few names are long, and many are exactly the wanted one. */
+    /*
+     * Often add nothing, so that the key is exactly one that the service uses.
+     * Only seldom add a long suffix.
+     */
     more = more < 64 ? 0 : more < 192 ? more - 64 : (more - 191) * 16;
     if (used + more > HF_STORE_KEY_BYTES_MAX)
         more = HF_STORE_KEY_BYTES_MAX - used;
@@ -234,7 +240,9 @@ static void watch(struct bed *bed)
     hf_request_clear(&request);
 }
 
-/* An advance by the operator must repair any contents of the epoch record. */
+/*
+ * Advance the epoch, which must repair the epoch record whatever it contains.
+ */
 static void advance(struct bed *bed)
 {
     struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW};

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The store's part of a session file: the lease, and the cache with its keys.
- * The input is used as the whole file; as a cache with a correct checksum; and
- * as a record, which must be read back whole or, after damage, not at all.
+ * Fuzzes the part of a session file that the SQLite store reads: the lease, and
+ * the cache of its keys. The input is used in three ways: as the whole file, as
+ * a cache with a correct checksum, and as a record. The record must be read
+ * back either completely or, after damage, not at all.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static void bed_clear(struct bed *bed)
     free(bed->sq);
 }
 
-/* Create the file of a lease, like the store. */
+/* Write the session file of a lease as the store does, and read it back. */
 static void make(struct bed *bed)
 {
     struct hf_sqlite_session session;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads any bytes as the file LOCK_STATE. If it is accepted, writing the result
- * must give the same bytes. Each input is used unchanged, and again with a
- * corrected checksum, so that the code after that check is reached.
+ * Fuzzes the reader of the state file that $LOCK_STATE names. If the input is
+ * accepted, writing the result must reproduce the same bytes. Each input is
+ * used unchanged, and again with a corrected checksum, to reach the code behind
+ * the checksum test.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,19 +27,20 @@ static void read_one(const void *bytes, size_t size)
     fuzz_memory_init(&memory, bytes, size);
     err = hf_state_file_read(&memory.sys, FUZZ_MEMORY_FD, &state, &error);
     if (err) {
-        must(err == HF_ERR_DAMAGED && fuzz_is_told(&error, err));
+        must(err == HF_ERR_DAMAGED && fuzz_is_valid_error(&error, err));
         must(memcmp(&state, &untouched, sizeof(state)) == 0);
     } else {
         must(size >= STATE_BYTES);
         must(state.token <= INT64_MAX && state.deadline.ns >= 0);
-        memset(memory.bytes, 0, STATE_BYTES); /* so that it is written again */
+        /* Erase the file, so that the comparison shows what is written now. */
+        memset(memory.bytes, 0, STATE_BYTES);
         must(!hf_state_file_write(&memory.sys, FUZZ_MEMORY_FD, &state, NULL));
         must(memcmp(memory.bytes, bytes, STATE_BYTES) == 0);
     }
     fuzz_memory_clear(&memory);
 }
 
-/* Whatever is written must be read as the same. */
+/* Write a state that is made from the input, and check that it is read back. */
 static void write_one(struct fuzz_input *input)
 {
     struct hf_state_file state = {.state = HF_STATE_HELD};
@@ -60,8 +62,10 @@ static void write_one(struct fuzz_input *input)
     fuzz_memory_clear(&memory);
 }
 
-/* The checksum as in docs/internals/state-file.md: 64-bit FNV-1a of all lines
- * before it. */
+/*
+ * Compute the checksum that docs/internals/state-file.md specifies: the 64-bit
+ * FNV-1a hash of all lines before the checksum.
+ */
 static uint64_t check_of(const uint8_t *bytes, size_t size)
 {
     uint64_t hash = UINT64_C(0xcbf29ce484222325);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads any bytes as a request to the arbiter ("METHOD TARGET", newline, body),
- * or as its answer to every kind of request ("STATUS", newline, body). A
- * request must survive being written and read again. An answer must never pass
- * for a grant or a renewal without what those need.
+ * Fuzzes the wire format between clients and arbiters. The input is read as a
+ * request ("METHOD TARGET", newline, body), and as an answer to every kind of
+ * request ("STATUS", newline, body). An accepted request must survive being
+ * written and read again. An answer must never be taken for a grant or a
+ * renewal if it lacks a field that those require.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,7 @@
 
 enum { BYTES_MAX = 1 << 20 };
 
-/* False: it is refused. */
+/* Decode a request as the arbiter does. Returns false if it is refused. */
 static bool read_request(const char *line, const char *body, size_t size,
                          struct hf_request *call)
 {
@@ -34,10 +35,10 @@ static bool read_request(const char *line, const char *body, size_t size,
     must(!hf_http_reader_add(&reader, text.data, text.size));
     if (hf_http_read(&reader, &message) == HF_HTTP_WHOLE) {
         found = hf_wire_read_request(message, call, &error);
-        must(found != HF_WIRE_BAD || fuzz_is_told(&error, HF_ERR_USAGE));
+        must(found != HF_WIRE_BAD || fuzz_is_valid_error(&error, HF_ERR_USAGE));
         must(found != HF_WIRE_REQUEST || hf_wire_kind(message) == call->kind);
     }
-    /* Only the arbiter says who is asking. */
+    /* A client must not be able to set its own identity through the request. */
     must(!call->caller.identity && !call->caller.names && !call->caller.uid);
     hf_http_reader_clear(&reader);
     hf_buf_clear(&text);
@@ -109,7 +110,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (int kind = 0; kind < HF_REQUEST_COUNT; kind++)
             read_answer((enum hf_request_kind)kind, (int)status,
                         (const char *)input.data, input.size);
-    /* Clients write only keys that are valid. */
+    /* Skip the round trip for an invalid key, which no client would send. */
     if (read_request(line, (const char *)input.data, input.size, &call) &&
         (!call.key[0] || !hf_key_check(call.key, &error)))
         write_again(&call);

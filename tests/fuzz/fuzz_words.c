@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Parses tokens, time spans and times. If a text is accepted, printing it must
- * give the same text or value, and whatever is printed must be accepted.
+ * Fuzzes the parsers and printers of tokens, durations and times. An accepted
+ * text must print as the same text or value, and every printed text must be
+ * accepted.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -43,7 +44,9 @@ static void parts_of_token(uint32_t epoch, uint64_t revision)
     must(hf_token_revision(value) == revision);
 }
 
-/* A printed span must be parsed as the same value, and printed in the same way.
+/*
+ * Check that a printed duration is parsed back to the same value. A negative or
+ * infinite duration must be refused instead.
  */
 static void span_prints(struct hf_span span)
 {
@@ -68,7 +71,7 @@ static void span_reads(const char *text)
     enum hf_err err = hf_duration_parse(text, &span, &error);
 
     if (err) {
-        must(err == HF_ERR_USAGE && fuzz_is_told(&error, err));
+        must(err == HF_ERR_USAGE && fuzz_is_valid_error(&error, err));
         must(span.ns == 4711);
         return;
     }
@@ -76,7 +79,7 @@ static void span_reads(const char *text)
     span_prints(span);
 }
 
-/* Compare with the calendar functions of the C library. */
+/* Check a printed time against the calendar functions of the C library. */
 static void moment(int64_t ns, unsigned int digits)
 {
     struct hf_utc_text text = hf_utc_print((struct hf_wall){ns}, digits);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A file in memory for the fuzz targets; see memory.h. */
 #include "tests/fuzz/memory.h"
 
 #include <errno.h>
@@ -66,7 +67,7 @@ static ssize_t pread_file(struct hf_sys *sys, int fd, void *to, size_t bytes,
     return (ssize_t)there;
 }
 
-/* Make room for `size` bytes. Those after the end of the file are zero. */
+/* Make sure that the buffer of the file has room for `size` bytes. */
 static void grow(struct fuzz_memory *memory, size_t size)
 {
     size_t capacity = 2 * size + 64;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A struct hf_sys with one file in memory, for fuzz targets that read files.
- * Every name opens that file. The clock stands still, and nothing fails. All
- * other calls reach the kernel.
+ * A struct hf_sys with a single file in memory, for fuzz targets that read
+ * files. Every path opens that file. The clock does not advance, and no
+ * operation on the file fails. All other calls go to the kernel.
  */
 #ifndef HF_TESTS_FUZZ_MEMORY_H
 #define HF_TESTS_FUZZ_MEMORY_H
@@ -12,14 +12,16 @@
 enum { FUZZ_MEMORY_MAX = 2 * 1024 * 1024, FUZZ_MEMORY_FD = 1000 };
 
 struct fuzz_memory {
-    struct hf_sys sys; /* first */
+    struct hf_sys sys; /* Must be the first member. */
     uint8_t *bytes;
     size_t size;
     size_t capacity;
     bool exists;
 };
 
-/* Create the file with these bytes, or no file if `bytes` is NULL. */
+/*
+ * Initialize the file with these bytes. If `bytes` is NULL, it does not exist.
+ */
 void fuzz_memory_init(struct fuzz_memory *memory, const void *bytes,
                       size_t size);
 void fuzz_memory_clear(struct fuzz_memory *memory);

@@ -30,7 +30,10 @@
 #include <unistd.h>
 
 enum { ENDED_BEFORE = 200, FAILED = 201, CHILDREN_MAX = 64 };
-/* The number of forks between lockrun and each process. */
+/*
+ * The processes that WHOSE can select. Each value is the number of forks
+ * between lockrun and that process.
+ */
 enum { LOCKRUN, GUARDIAN, COMMAND };
 
 static void check(bool is_good, const char *what)
@@ -41,7 +44,7 @@ static void check(bool is_good, const char *what)
     exit(FAILED);
 }
 
-/* Returns 0 if the text does not begin with a number. */
+/* Parse a decimal number. Returns 0 if the text does not begin with one. */
 static long number_of(const char *text)
 {
     char *end;
@@ -75,7 +78,10 @@ static void make_file(const char *path, const char *suffix)
     close(fd);
 }
 
-/* Starts the command, which waits until `gate` is closed. */
+/*
+ * Fork the process for the command. It waits before its exec until the caller
+ * closes the descriptor *gate.
+ */
 static pid_t begin(char **command, int *gate)
 {
     int ends[2];
@@ -124,8 +130,11 @@ static pid_t take_child(pid_t pid, int forks)
     return (pid_t)child;
 }
 
-/* Returns false if the process has ended before that call, or has become the
- * job's command; *status is its wait status. */
+/*
+ * Trace the selected process until it has finished its nth system call. Returns
+ * false if it has ended before that, or has executed the job's command. *status
+ * is its last wait status.
+ */
 static bool stop_at(pid_t *traced, int whose, long nth, int *status)
 {
     int forks = whose;
@@ -203,7 +212,9 @@ static void stop_others(pid_t lockrun, const char *with)
 {
     int round;
 
-    /* The second round stops a process that was just being created. */
+    /*
+     * A second round catches a process that was being forked during the first.
+     */
     for (round = 0; round < 2; round++) {
         if (strcmp(with, "one"))
             (void)kill(-lockrun, SIGSTOP);
@@ -234,7 +245,11 @@ int main(int argc, char **argv)
             check(waitpid(lockrun, &status, 0) > 0, "waitpid");
         return status_of(status) ? status_of(status) : ENDED_BEFORE;
     }
-    /* The guardian would resume a stopped child that is not the command yet. */
+    /*
+     * Stop the traced process first, unless it is the future command. The
+     * guardian would resume that child, so the others must be stopped before
+     * it.
+     */
     if (whose != COMMAND)
         let_go_stopped(traced);
     stop_others(lockrun, argv[3]);

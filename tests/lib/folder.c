@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Temporary directories for tests; see folder.h. */
 #include "tests/lib/folder.h"
 
 #include <dirent.h>
@@ -19,7 +20,10 @@ char *folder_new(void)
     struct timespec now;
     char *path;
 
-    /* One process cannot create two directories in the same nanosecond. */
+    /*
+     * The pid and the time make the name unique, since one process cannot
+     * create two directories in the same nanosecond.
+     */
     clock_gettime(CLOCK_MONOTONIC, &now);
     if (asprintf(&path, "%s/hf-test-%d-%lld%09ld",
                  base && *base ? base : "/tmp", (int)getpid(),

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Drives a core with very many clients; see load.h. */
 #include "tests/lib/load.h"
 
 #include <malloc.h>
@@ -81,7 +82,7 @@ static void step(struct load *load, struct hf_input *event)
         continue;
 }
 
-/* Handle everything that is due now. */
+/* Feed the core all store answers and timer events that are due now. */
 static void settle(struct load *load)
 {
     struct hf_input event = {.kind = HF_INPUT_ANSWER};

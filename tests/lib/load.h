@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A core with very many clients, over the simulated store. It counts what the
- * core does, and measures only the time inside of it. For test_core_load and
- * the benchmark.
+ * Drives one core with very many clients, over the simulated store. It counts
+ * the core's steps and store requests, and measures the processor time spent
+ * inside the core only. Used by test_core_load and tests/bench/core.c.
  */
 #ifndef HF_TESTS_LOAD_H
 #define HF_TESTS_LOAD_H
@@ -13,13 +13,14 @@
 struct load_client {
     struct hf_request open;
     struct hf_request acquire;
-    struct hf_hold_ref hold; /* once it has the key */
+    struct hf_hold_ref hold; /* Valid once the client has the key. */
 };
 
 struct load_counts {
-    uint64_t steps;    /* of the core */
-    uint64_t requests; /* to the store */
-    int64_t ns;        /* of processor time, in the steps */
+    uint64_t steps; /* The number of events that the core has processed. */
+    /* The number of requests that the core has sent to the store. */
+    uint64_t requests;
+    int64_t ns; /* The processor time spent in those steps. */
 };
 
 struct load {
@@ -37,16 +38,23 @@ void load_open(struct load *load);
 void load_close(struct load *load);
 /* Close the store, free the core, and return how many bytes that freed. */
 size_t load_weigh(struct load *load);
-/* Let time pass; everything that is due happens at its time. */
+/*
+ * Advance the simulated time by `span`, and handle each event when it is due.
+ */
 void load_pass(struct load *load, struct hf_span span);
 
-/* Open a session, request the key, and let the core do what it can at once. */
+/*
+ * Open a session for `client` and request `key`. Returns when the core has done
+ * all that it can without time passing.
+ */
 void load_acquire(struct load *load, struct load_client *client,
                   const char *key, int64_t wait_ms);
 bool load_has_key(const struct load_client *client);
 void load_release(struct load *load, struct load_client *client);
-/* The client of a waiting acquire has gone. This is one step; load_pass does
- * the rest. */
+/*
+ * Tell the core that a waiting client has disconnected. This performs only one
+ * step of the core; call load_pass to complete the work.
+ */
 void load_leave(struct load *load, struct load_client *client);
 void load_clear(struct load_client *client);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* An HTTP server and its clients in one process, for tests; see net_lab.h. */
 #include "tests/lib/net_lab.h"
 
 #include <arpa/inet.h>
@@ -112,7 +113,7 @@ struct hf_exchange *net_lab_next(struct net_lab *lab)
 {
     struct pollfd ready = {.fd = hf_server_fd(lab->server), .events = POLLIN};
 
-    /* Like the loop of a program that never has to wait. */
+    /* Run the server as an event loop would, until it would have to wait. */
     for (int turn = 0; turn < 1000; turn++) {
         struct hf_exchange *exchange = hf_server_next(lab->server, lab->now);
 
@@ -163,7 +164,7 @@ void net_lab_answer(struct net_lab *lab, struct hf_exchange *exchange,
     hf_exchange_answer(exchange, 200, NULL, body, strlen(body), lab->now);
 }
 
-/* Append what the reader has, as text. */
+/* Append the answers in `reader` to `to`, in the format of net_lab_received. */
 static void describe(struct hf_http_reader *reader, struct hf_buf *to)
 {
     const struct hf_http_message *message;
@@ -197,7 +198,9 @@ const char *net_lab_received(int fd, char to[NET_LAB_TEXT])
         assert_int_equal(hf_http_reader_add(&reader, bytes, (size_t)done), 0);
     }
     describe(&reader, &text);
-    /* RESET: the server had not read everything that was sent. */
+    /*
+     * ECONNRESET means that the server closed before it had read all our data.
+     */
     if (done == 0 || errno == ECONNRESET)
         (void)hf_buf_add_str(&text, text.size ? "|end" : "end");
     else

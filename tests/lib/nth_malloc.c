@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Wrappers of malloc, calloc and realloc that can fail; see nth_malloc.h. */
 #include "tests/lib/nth_malloc.h"
 
 #include <stddef.h>

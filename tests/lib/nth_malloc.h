@@ -19,12 +19,17 @@
 
 #include <stdbool.h>
 
-/* Start to count, and make the nth allocation fail: 1 is the next, 0 none. */
+/*
+ * Start counting allocations, and make the nth one fail. 1 is the next
+ * allocation; with 0, none fails.
+ */
 void nth_malloc_fail(unsigned int n);
-/* Stop that. Returns whether an allocation was made to fail. */
+/* Stop failing allocations. Returns whether one was made to fail. */
 bool nth_malloc_end(void);
-/* Between these calls, the test itself can allocate: that always works and does
- * not count. */
+/*
+ * While paused, allocations always succeed and are not counted. This lets the
+ * test allocate memory for itself.
+ */
 void nth_malloc_pause(bool is_paused);
 /* The number of malloc, calloc and realloc calls since nth_malloc_fail. */
 unsigned int nth_malloc_count(void);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the option tables of a tool. */
+/* Checks the option tables of a tool for mistakes; see opts_check.h. */
 #include "tests/lib/opts_check.h"
 #include "cli/opts_row.h"
 
@@ -7,7 +7,8 @@
 
 struct check {
     const struct hf_tool *tool;
-    const char *command_name; /* name of the command, or "" */
+    /* The name of the command being checked, or "". */
+    const char *command_name;
     struct hf_error *error;
 };
 
@@ -135,14 +136,17 @@ static bool has_name(const struct hf_opt *row, struct hf_opt_name wanted)
     return false;
 }
 
-/* Does `row` share a name or a letter with `other`, or with itself? */
+/*
+ * Does `row` share a name or a letter with `other`? If both are the same row:
+ * does the row repeat a name or a letter?
+ */
 static bool shares_name(const struct hf_opt *row, const struct hf_opt *other)
 {
     const char *rest = hf_opt_is_option(row) ? row->names : NULL;
     struct hf_opt_name name;
 
     while (hf_opt_next_name(&rest, &name)) {
-        /* Compare a row with the rest of its own names. */
+        /* To compare a row with itself, use the names that follow this name. */
         struct hf_opt behind = {.names = rest};
 
         if (has_name(row == other ? &behind : other, name))
@@ -167,7 +171,10 @@ static bool is_excluded_by(const struct hf_opt *row, const struct hf_opt *rows)
     return false;
 }
 
-/* Check a table, and compare it with `others`, which is used with it. */
+/*
+ * Check the table `rows`, and check that it does not clash with `others`, the
+ * table that is in effect together with it.
+ */
 static enum hf_err check_rows(const struct check *check,
                               const struct hf_opt *rows,
                               const struct hf_opt *others)

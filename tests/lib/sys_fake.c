@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A struct hf_sys with simulated clocks and injected failures; see sys_fake.h.
+ */
 #include "tests/lib/sys_fake.h"
 
 #include <errno.h>
@@ -68,7 +71,9 @@ static int fake_random(struct hf_sys *sys, void *to, size_t bytes)
     if (err)
         return err;
     for (size_t i = 0; i < bytes; i++) {
-        /* splitmix64; one byte of each number is enough for tests. */
+        /*
+         * The generator is SplitMix64. Tests need only one byte of each number.
+         */
         uint64_t mixed = fake->seed += UINT64_C(0x9e3779b97f4a7c15);
 
         mixed = (mixed ^ mixed >> 30) * UINT64_C(0xbf58476d1ce4e5b9);

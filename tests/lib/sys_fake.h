@@ -25,7 +25,7 @@
 
 /* The calls that can fail. Reading the clocks always works. */
 enum fake_call {
-    FAKE_ANY, /* for sys_fake_fail and _die: any call */
+    FAKE_ANY, /* Stands for any call in sys_fake_fail and sys_fake_die. */
     FAKE_BOOT_ID,
     FAKE_RANDOM,
     FAKE_OPEN,
@@ -53,13 +53,17 @@ struct sys_fake {
     struct hf_sys sys;
     struct hf_sys real;
 
-    /* Set by the test. Initially 1000 s after boot, on 2026-06-01, trusted. */
+    /*
+     * The test may set these. Initially the machine has been up for 1000 s, the
+     * date is 2026-06-01, and the wall clock is trusted.
+     */
     struct hf_time steady;
     struct hf_wall wall;
-    struct hf_span tick; /* both clocks advance by this at each reading */
+    /* Both clocks advance by this much each time that either is read. */
+    struct hf_span tick;
     bool wall_is_trusted;
     uint8_t boot_id[HF_BOOT_ID_SIZE];
-    uint64_t seed; /* of the random bytes; changes with each use */
+    uint64_t seed; /* The state of the generator of random bytes. */
     /* If not 0, fs_type returns this instead of the real type. */
     uint64_t fs_type;
     /* The number of bytes that can still be written; below 0: no limit. A write
@@ -67,12 +71,16 @@ struct sys_fake {
      * a file with truncate needs no space, as on a real disk. */
     int64_t space;
 
-    /* Calls since init, sys_fake_fail or _die. [FAKE_ANY] is their sum. */
+    /*
+     * The number of calls of each kind since sys_fake_init, sys_fake_fail or
+     * sys_fake_die. count[FAKE_ANY] is their sum.
+     */
     unsigned int count[FAKE_CALLS];
 
     /* ---- private ---- */
     enum fake_call fails;
-    unsigned int fails_at; /* 0: none */
+    /* The number of the call that fails, or 0 if none does. */
+    unsigned int fails_at;
     bool is_death;
     bool has_failed;
     int errnum;
@@ -84,18 +92,20 @@ void sys_fake_init(struct sys_fake *fake);
 void sys_fake_pass(struct sys_fake *fake, struct hf_span span);
 
 /*
- * Count from 0. The nth call of this kind from now on fails with `errnum` and
- * has no effect; all others work. (A close that fails does close the
- * descriptor.)
+ * Reset the counts, and make the nth call of the kind `call` fail with
+ * `errnum`. That call has no effect, except that a failing close still closes
+ * its descriptor. All other calls succeed.
  */
 void sys_fake_fail(struct sys_fake *fake, enum fake_call call, unsigned int nth,
                    int errnum);
 /*
- * The same, but after the nth call of this kind nothing works any more. Only
- * close still frees the descriptor.
+ * Like sys_fake_fail, but every later call of any kind fails too, as if the
+ * process had died. A close still frees its descriptor.
  */
 void sys_fake_die(struct sys_fake *fake, enum fake_call call, unsigned int nth);
-/* Stop that, but keep the counts. Returns whether a call was made to fail. */
+/*
+ * Stop failing calls, but keep the counts. Returns whether a call was failed.
+ */
 bool sys_fake_end(struct sys_fake *fake);
 
 #endif

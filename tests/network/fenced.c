@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Holds the key in argv[1]. Only its fence callback ends it. */
+/*
+ * Acquires the key in argv[1] with libholdfast, and holds it until the fence
+ * callback reports that the deadline has come. Then it exits.
+ */
 #include <holdfast.h>
 #include <stdio.h>
 #include <unistd.h>

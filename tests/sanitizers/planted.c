@@ -1,21 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Faults that show that the sanitizers are heard (planted.bats). This file is
- * linked into a copy of the arbiter, which commits the fault named in the
- * environment variable HF_PLANTED_FAULT when it exits.
+ * Deliberate faults, with which planted.bats shows that a sanitizer's report
+ * fails the suite. This file is linked into a copy of the arbiter. When that
+ * arbiter exits, it commits the fault that $HF_PLANTED_FAULT names.
  */
 #include <limits.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* These are volatile so that the compiler leaves the faults in. */
+/* These are volatile so that the compiler does not optimize the faults away. */
 static char *volatile block;
 static volatile int number = INT_MAX;
 
 static void leak(void)
 {
-    /* More than one, because a stale register may still point to the last. */
+    /*
+     * Leak several blocks, because a stale register may still point to the last
+     * one and hide it from the leak check.
+     */
     for (int i = 0; i < 10; i++)
         block = malloc(16);
 }
@@ -40,7 +43,10 @@ static void race(void)
 
     if (pthread_create(&thread, NULL, write_number, NULL) != 0)
         abort();
-    /* Waiting for a plain variable does not order the two threads. */
+    /*
+     * Spinning on a plain variable does not synchronize the threads, so
+     * ThreadSanitizer sees the next write as a race.
+     */
     while (number != 0)
         sched_yield();
     number = 1;
@@ -63,7 +69,10 @@ static void commit_fault(void)
         race();
 }
 
-/* Handlers run in reverse order, so this one runs before the leak check. */
+/*
+ * atexit handlers run in reverse order of their registration, so this one runs
+ * before the leak check.
+ */
 __attribute__((constructor)) static void plant(void)
 {
     if (atexit(commit_fault) != 0)

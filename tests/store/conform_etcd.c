@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs the conformance tests with a real etcd cluster, whose members are in
- * HF_ETCD; tests/etcd/conform starts them. HF_ETCD_CA, HF_ETCD_CERTIFICATE and
- * HF_ETCD_KEY name the files for https; HF_ETCD_GROUPED adds group commit. Each
- * store is a prefix of its own in that cluster. The time of the handles is the
- * test's, so that a lease lapses in milliseconds. etcd's clock only says
- * how old a heartbeat is; see end_heartbeats.
+ * Runs the conformance tests on a real etcd cluster, which tests/etcd/conform
+ * starts. HF_ETCD lists its members. HF_ETCD_CA, HF_ETCD_CERTIFICATE and
+ * HF_ETCD_KEY name the files for https, and HF_ETCD_GROUPED turns on group
+ * commit.
+ *
+ * Each test's store has a key prefix of its own in the cluster. The handles
+ * read a simulated clock, so a lease can expire within milliseconds of real
+ * time. etcd's real clock matters only for heartbeats; see end_heartbeats.
  */
 #include <poll.h>
 #include <signal.h>
@@ -25,8 +27,10 @@ struct handle {
     struct hf_store store;
     struct bench *bench;
     struct hf_store *real;
-    struct hf_etcd *etcd;                  /* the same, or what it wraps */
-    struct hf_store_request *answered[64]; /* the oldest first */
+    /* The etcd store itself: `real`, or the store that `real` wraps. */
+    struct hf_etcd *etcd;
+    /* Answered requests that the test has not collected, oldest first. */
+    struct hf_store_request *answered[64];
     size_t count;
 };
 
@@ -35,11 +39,12 @@ struct bench {
     struct hf_time now;
     char prefix[40];
     struct handle *handles[HANDLES_MAX];
-    uint64_t closed[64]; /* the names of handles whose heartbeat still counts */
+    /* The names of closed handles whose heartbeat has not been revoked yet. */
+    uint64_t closed[64];
     size_t closed_count;
 };
 
-/* ---- a handle that goes on while the test does something else ------------ */
+/* ---- a handle that keeps working while the test uses another one --------- */
 
 static struct handle *handle_of(struct hf_store *store)
 {
@@ -103,7 +108,10 @@ static bool is_busy(const struct handle *handle);
 
 static struct hf_time wake_at(struct hf_store *store)
 {
-    /* The clock of the test must not jump because etcd is slow. */
+    /*
+     * While etcd is still working, ask to be woken at once. Otherwise the test
+     * would advance its simulated clock merely because etcd is slow.
+     */
     if (is_busy(handle_of(store)))
         return handle_of(store)->bench->now;
     return handle_of(store)->real->ops->wake_at(handle_of(store)->real);
@@ -197,8 +205,11 @@ static bool is_busy(const struct handle *handle)
     return !etcd->is_ready || etcd->calls || etcd->waiting.first;
 }
 
-/* The clock of the test runs much faster than etcd's, in which the last
- * heartbeat of a closed handle would stay fresh. So revoke its lease. */
+/*
+ * Revoke the heartbeat leases of closed handles. The simulated clock runs much
+ * faster than etcd's, so to the other handles a closed handle would otherwise
+ * still seem to be alive.
+ */
 static void end_heartbeats(struct handle *by)
 {
     struct bench *bench = by->bench;
@@ -211,7 +222,7 @@ static void end_heartbeats(struct handle *by)
     }
 }
 
-/* Let all handles go on until etcd has answered everything. */
+/* Run all handles until etcd has answered all their calls. */
 static void pump(struct bench *bench)
 {
     for (size_t i = 0; i < HANDLES_MAX; i++) {
@@ -247,7 +258,9 @@ static void pass(struct bench *bench, struct hf_span span)
 static void die(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes);
 
-/* A lapse is seen by the next look at the records, and takes two more answers.
+/*
+ * `removal_max` allows for the next periodic read of the lease records, which
+ * notices the expiry, and for two more round trips.
  */
 static const struct adapter etcd = {.name = "etcd",
                                     .removal_max = {2500 * INT64_C(1000000)},
@@ -259,7 +272,10 @@ static const struct adapter etcd = {.name = "etcd",
                                     .pass = pass,
                                     .die = die};
 
-/* The death of an arbiter: etcd keeps what it has, and the others go on. */
+/*
+ * Simulate the death of an arbiter by closing its handle. Its records stay in
+ * etcd, and the other handles continue to work.
+ */
 static void die(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs the conformance tests with an arbiter's own store. Only one process can
- * have it open, and has one handle. So the handles of the tests are clients of
- * that handle, as the sessions of an arbiter are.
+ * Runs the conformance tests on the store that an arbiter keeps in a file of
+ * its own. That store allows only one handle, in one process. So each handle of
+ * a test is a client that forwards its requests to the one real handle, as the
+ * sessions of an arbiter do.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 struct client {
     struct hf_store store;
     struct bench *bench;
-    struct hf_store_request *ready; /* answered, the oldest first */
+    struct hf_store_request *ready; /* The answered requests, oldest first. */
     struct client *behind;
 };
 
@@ -26,14 +27,15 @@ struct bench {
     char *folder;
     struct hf_store *owner;
     struct client *clients;
-    /* Whose outstanding request is it? */
+    /* Maps each outstanding request to the client that has submitted it. */
     struct asked {
         struct hf_store_request *request;
         struct client *client;
     } asked[ASKED_MAX];
 };
 
-static uint64_t benches; /* each has its own random bytes */
+/* Counts the benches, to give each one a different random seed. */
+static uint64_t benches;
 
 static struct bench *make(void)
 {
@@ -67,10 +69,12 @@ static struct asked *find_asked(struct bench *bench,
         if (bench->asked[i].request == request)
             return &bench->asked[i];
     }
-    abort(); /* too many requests, or an unknown one */
+    abort(); /* The table is full, or the request is unknown. */
 }
 
-/* One turn of the arbiter's loop. */
+/*
+ * Hand each answer of the real store to its client, as an arbiter's loop does.
+ */
 static void turn(struct bench *bench)
 {
     struct hf_store_request *request;
@@ -186,8 +190,10 @@ static struct hf_wall wall(struct bench *bench)
     return bench->fake.wall;
 }
 
-/* The arbiter's loop runs all the time; otherwise the store would think that
- * the process was stopped. */
+/*
+ * Advance the clock in small steps, and run the loop after each. After a large
+ * jump the store would conclude that its process had been suspended.
+ */
 static void pass(struct bench *bench, struct hf_span span)
 {
     const int64_t step = 200 * INT64_C(1000000);
@@ -215,7 +221,7 @@ static const struct adapter owner = {.name = "an arbiter's own store",
                                      .pass = pass,
                                      .die = die};
 
-/* The death of a client: the arbiter hears nothing more. */
+/* Simulate the death of a client, which simply sends no more requests. */
 static void die(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes)
 {

@@ -11,7 +11,8 @@ struct bench {
     struct hf_time now;
 };
 
-static uint64_t worlds; /* each bench has its own seed */
+/* Counts the benches, to give each one a different random seed. */
+static uint64_t worlds;
 
 static struct bench *make(const struct hf_sim_options *like)
 {

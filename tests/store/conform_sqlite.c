@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the conformance tests with the embedded store: real files, but simulated
- * clocks. */
+/*
+ * Runs the conformance tests on the embedded SQLite store, with real files but
+ * simulated clocks.
+ */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +22,8 @@ struct bench {
     char path[256];
 };
 
-static uint64_t benches; /* each has its own random bytes */
+/* Counts the benches, to give each one a different random seed. */
+static uint64_t benches;
 
 static struct bench *make(void)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The helpers of the conformance tests for stores; see kit.h. */
 #include "tests/store/kit.h"
 
 #include <poll.h>
@@ -6,10 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Rounds of waiting before a test fails, or concludes that nothing comes. */
+/*
+ * How often to poll before a test fails for lack of an answer (ROUNDS_MAX), and
+ * before kit_silent concludes that no answer is coming (SILENT_ROUNDS).
+ */
 enum { ROUNDS_MAX = 500, SILENT_ROUNDS = 6, POLL_MS = 10 };
 
-/* The adapter that kit_setup uses, because cmocka's tests have no argument. */
+/* The adapter for kit_setup. It is static because cmocka passes no argument. */
 static const struct adapter *current;
 
 int kit_setup(void **state)
@@ -62,7 +66,10 @@ void kit_submit(struct kit *kit, struct hf_store *store,
     hf_store_submit(store, request, kit->adapter->now(kit->bench));
 }
 
-/* Wait until fd or wake_at says that an answer may be ready. */
+/*
+ * Wait until the store may have an answer: poll its descriptor briefly, and
+ * otherwise advance the simulated clock to its wake_at.
+ */
 static void wait_for_store(const struct adapter *adapter, struct bench *bench,
                            struct hf_store *store)
 {
@@ -114,7 +121,11 @@ void kit_run_on_bench(const struct adapter *adapter, struct bench *bench,
 {
     hf_store_submit(store, request, adapter->now(bench));
     if (next_on_bench(adapter, bench, store, ROUNDS_MAX) != request)
-        abort(); /* also works in a child process, unlike an assert */
+        /*
+         * This may run in a child process, where cmocka's assertions do not
+         * work.
+         */
+        abort();
 }
 
 void kit_run(struct kit *kit, struct hf_store *store,
@@ -122,7 +133,7 @@ void kit_run(struct kit *kit, struct hf_store *store,
 {
     kit_submit(kit, store, request);
     assert_ptr_equal(kit_next(kit, store), request);
-    /* There are no faults here, so no outcome can be unknown. */
+    /* These tests inject no faults, so the outcome must never be UNKNOWN. */
     assert_int_not_equal(request->outcome, HF_OUTCOME_UNKNOWN);
 }
 

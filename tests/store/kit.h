@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The tools of the conformance tests: an adapter for each store, and short
- * functions that submit a request and check its answer. Nothing here depends on
- * the store; where store.h leaves a choice, the adapter describes it.
+ * Helpers for the conformance tests, which check that a store keeps the
+ * contract of store/store.h. Each kind of store supplies a struct adapter. The
+ * other functions submit a request and check its answer, and fail the current
+ * test if the answer is not the expected one. Where store.h leaves a choice to
+ * the store, the adapter says what its store does.
  */
 #ifndef HF_TESTS_STORE_KIT_H
 #define HF_TESTS_STORE_KIT_H
@@ -10,25 +12,37 @@
 #include "store/store.h"
 #include "tests/lib/cmocka_all.h"
 
-/* A store that no other test uses, and its clock. */
+/*
+ * One store that belongs to a single test, and its clock. Each adapter defines
+ * this struct for itself.
+ */
 struct bench;
 
 struct adapter;
-/* What a process does before it is killed. It must not use cmocka. */
+/*
+ * The actions of a process that is killed afterwards. The function may run in a
+ * child process, so it must not use cmocka's assertions.
+ */
 typedef void victim_fn(const struct adapter *adapter, struct bench *bench,
                        struct hf_store *store, void *shared);
 
 struct adapter {
     const char *name;
-    /* Clients remove lapsed leases; otherwise the store does so by itself. */
+    /*
+     * True if an expired lease is removed by a client that wants one of its
+     * keys; false if the store removes it by itself.
+     */
     bool takers_remove;
-    /* How long after its TTL the store may remove a lease. */
+    /* The longest time after its TTL that the store takes to remove a lease. */
     struct hf_span removal_max;
-    /* How long a request may take. */
+    /* The longest time that a request takes. */
     struct hf_span delay_max;
-    /* Renewing a lease with keys raises the revision. */
+    /* Renewing a lease that has keys raises the revision. */
     bool renewals_write;
-    /* The store does not keep all changes forever. */
+    /*
+     * The store discards old changes, so a watch cannot start arbitrarily
+     * early.
+     */
     bool compacts;
     /* Create a new, empty store. */
     struct bench *(*make)(void);
@@ -36,19 +50,22 @@ struct adapter {
     /* Open another handle, as another process would. */
     struct hf_store *(*open)(struct bench *bench);
     struct hf_time (*now)(struct bench *bench);
-    /* The wall clock that its changes have their time from; NULL: none. */
+    /*
+     * Read the wall clock with which the store stamps its changes. NULL if the
+     * store records no times.
+     */
     struct hf_wall (*wall)(struct bench *bench);
     void (*pass)(struct bench *bench, struct hf_span span);
     /*
      * Run `script` in another process with its own handle, and kill that
-     * process when it returns. Copies back what it has written to `shared`,
-     * which has the size `bytes`.
+     * process when the script returns. The `bytes` bytes at `shared` are copied
+     * back from that process.
      */
     void (*die)(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes);
 };
 
-/* Each test has a new store and two handles of it. */
+/* The fixture of each test: a new store, and two handles on that store. */
 struct kit {
     const struct adapter *adapter;
     struct bench *bench;
@@ -58,24 +75,30 @@ struct kit {
 
 int kit_setup(void **state);
 int kit_teardown(void **state);
-/* Run all suites with one store. Returns the number of failed tests. */
+/* Run all suites on the adapter's store. Returns the number of failed tests. */
 int kit_main(const struct adapter *adapter);
 
 /* ---- time ---- */
 
 void kit_pass_ms(struct kit *kit, int64_t ms);
-/* Let enough time pass that the store has removed a lease of `ttl_ms`. */
+/*
+ * Advance the clock until a lease of `ttl_ms` has expired, and the store has
+ * had time to remove it.
+ */
 void kit_pass_lapse(struct kit *kit, int64_t ttl_ms);
 
 /* ---- requests ---- */
 
 void kit_submit(struct kit *kit, struct hf_store *store,
                 struct hf_store_request *request);
-/* Wait for the next answered request of a handle, for a limited time. */
+/* Return the next answered request of a handle. The wait is limited. */
 struct hf_store_request *kit_next(struct kit *kit, struct hf_store *store);
-/* Wait for a while, and check that there is no answer. */
+/* Wait for a while, and check that the handle delivers no answer. */
 void kit_silent(struct kit *kit, struct hf_store *store);
-/* Submit a request and wait for it. No other request may be outstanding. */
+/*
+ * Submit a request and wait for its answer. No other request of the handle may
+ * be outstanding.
+ */
 void kit_run(struct kit *kit, struct hf_store *store,
              struct hf_store_request *request);
 void kit_run_on_bench(const struct adapter *adapter, struct bench *bench,
@@ -85,7 +108,7 @@ void kit_run_on_bench(const struct adapter *adapter, struct bench *bench,
 
 enum { TXN_CONDITIONS = 20, TXN_ACTIONS = 20, TXN_BRANCHES = 8 };
 
-/* A transaction of a few branches, which are built one after the other. */
+/* A builder for a transaction. The functions below add to its last branch. */
 struct txn {
     struct hf_store_request request;
     struct hf_branch branches[TXN_BRANCHES];
@@ -95,14 +118,20 @@ struct txn {
 };
 
 struct hf_bytes bytes_of(const char *text);
-/* Start with one empty branch. The request must be new or cleared. */
+/*
+ * Begin a transaction with one empty branch. `txn` must be new, or have been
+ * ended with txn_end.
+ */
 void txn_begin(struct txn *txn);
 /* Start the next branch. */
 void txn_branch(struct txn *txn);
 void txn_if_absent(struct txn *txn, const char *key);
 void txn_if_unchanged(struct txn *txn, const char *key, uint64_t revision);
 void txn_if_prefix_absent(struct txn *txn, const char *prefix);
-/* Add to `then` of the current branch; the _else functions to `otherwise`. */
+/*
+ * Add an action to the `then` list of the current branch. The functions whose
+ * names end in _else add to its `otherwise` list.
+ */
 void txn_put(struct txn *txn, const char *key, const char *value,
              hf_lease_id lease);
 void txn_put_else(struct txn *txn, const char *key, const char *value,
@@ -116,24 +145,30 @@ void txn_range(struct txn *txn, const char *prefix, const char *after,
                uint32_t limit);
 void txn_count(struct txn *txn, const char *prefix);
 void txn_list(struct txn *txn, const char *prefix, uint32_t limit);
-/* Run it and check that it is COMMITTED. Returns its revision. */
+/* Run the transaction, check that it is COMMITTED, and return its revision. */
 uint64_t txn_commit(struct kit *kit, struct hf_store *store, struct txn *txn);
-/* Run it and check that it is FAILED (bad input) or REFUSED (bad lease). */
+/*
+ * Run the transaction and check that it is FAILED, as for invalid input
+ * (txn_fail), or REFUSED, as for an unknown lease (txn_refuse).
+ */
 void txn_fail(struct kit *kit, struct hf_store *store, struct txn *txn);
 void txn_refuse(struct kit *kit, struct hf_store *store, struct txn *txn);
-/* The record that read number `place` of branch 0 has found, or NULL. */
+/*
+ * Return the record that action number `place` of the first branch has read, or
+ * NULL if it found none.
+ */
 const struct hf_record *txn_record(const struct txn *txn, size_t place);
 void txn_end(struct txn *txn);
 
 /* ---- requests with one step ---- */
 
-/* Put one key. Returns its revision. */
+/* Put one key, and return the revision of the commit. */
 uint64_t put(struct kit *kit, struct hf_store *store, const char *key,
              const char *value, hf_lease_id lease);
 uint64_t delete_key(struct kit *kit, struct hf_store *store, const char *key);
 uint64_t revision_now(struct kit *kit);
 
-/* The result of a GET, copied into plain members. */
+/* The result of a GET, copied so that it outlives the request. */
 struct seen {
     bool exists;
     char value[64];
@@ -143,12 +178,15 @@ struct seen {
 };
 struct seen get(struct kit *kit, struct hf_store *store, const char *key);
 bool exists(struct kit *kit, struct hf_store *store, const char *key);
-/* Put `key` if it is absent. Returns whether it was. */
+/* Put `key` if it does not exist yet, and return whether it was put. */
 bool take(struct kit *kit, struct hf_store *store, const char *key,
           hf_lease_id lease);
 
 hf_lease_id grant(struct kit *kit, struct hf_store *store, int64_t ttl_ms);
-/* Returns false if the lease is REFUSED. Any other failure fails the test. */
+/*
+ * Renew or revoke a lease. Returns false if the request is REFUSED because the
+ * lease does not exist. Any other failure fails the test.
+ */
 bool renew(struct kit *kit, struct hf_store *store, hf_lease_id lease);
 bool revoke_lease(struct kit *kit, struct hf_store *store, hf_lease_id lease);
 
@@ -156,7 +194,9 @@ bool revoke_lease(struct kit *kit, struct hf_store *store, hf_lease_id lease);
 
 void watch_begin(struct hf_store_request *request, const char *prefix,
                  uint64_t after);
-/* Check change number `index` of an answered watch. */
+/*
+ * Check that change number `index` in the answer of a watch has these values.
+ */
 void expect_change(const struct hf_store_request *watch, size_t index,
                    const char *key, bool is_delete, bool by_lease,
                    uint64_t revision);

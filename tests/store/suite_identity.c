@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Conformance tests for a store's revision, its identity, and its epoch_min. */
 #include <string.h>
 
 #include "tests/store/kit.h"

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conformance tests for leases that expire, or whose process has died: when
+ * their keys disappear, and who removes them.
+ */
 #include <string.h>
 
 #include "tests/store/kit.h"
 
-/* NEARLY_MS is before the lapse, by more than the time that these tests take.
+/*
+ * NEARLY_MS is shortly before the expiry. The margin is larger than the time
+ * that the requests of a test take.
  */
 enum { TTL_MS = 20000, NEARLY_MS = TTL_MS - 3000 };
 
@@ -67,7 +73,8 @@ static void keys_of_a_lapsed_lease_are_deleted_in_one_revision(void **state)
     assert_false(exists(kit, kit->b, "k/2"));
     watch_begin(&watch, "", before);
     kit_run(kit, kit->b, &watch);
-    if (watch.change_count == 2) { /* the new key is in the next answer */
+    /* The put of the new key comes in the watch's next answer. */
+    if (watch.change_count == 2) {
         watch.after = watch.revision;
         assert_true(watch.changes[1].by_lease);
         kit_run(kit, kit->b, &watch);
@@ -87,7 +94,7 @@ static void keys_of_a_lapsed_lease_are_deleted_in_one_revision(void **state)
     hf_store_request_clear(&watch);
 }
 
-static void a_watch_hears_of_a_lapse(void **state)
+static void a_watch_reports_the_expiry_of_a_lease(void **state)
 {
     struct kit *kit = *state;
     hf_lease_id lease = grant(kit, kit->a, TTL_MS);
@@ -168,14 +175,15 @@ static void reading_removes_no_lapsed_lease_and_renewing_saves_it(void **state)
     assert_int_equal(request.outcome, HF_OUTCOME_COMMITTED);
     assert_true(request.remaining_ms < 0);
     hf_store_request_clear(&request);
-    txn_begin(&txn); /* conditions, but nothing to write on either side */
+    /* This transaction has a condition, but neither of its sides writes. */
+    txn_begin(&txn);
     txn_if_absent(&txn, "k");
     txn_get_else(&txn, "k");
     txn_commit(kit, kit->b, &txn);
     assert_false(txn.branches[0].held);
     txn_end(&txn);
     put(kit, kit->b, "other", "v",
-        0); /* a write that does not involve the key */
+        0); /* This write does not involve the key of the expired lease. */
     assert_int_equal(get(kit, kit->b, "k").changed, at);
     assert_true(renew(kit, kit->a, lease));
     assert_false(take(kit, kit->b, "k", 0));
@@ -215,7 +223,7 @@ static void a_write_keeps_lapsed_leases_of_other_keys(void **state)
     assert_true(exists(kit, kit->b, "k/1"));
 }
 
-static void a_closed_handles_keys_stand_until_they_are_taken(void **state)
+static void a_closed_handles_keys_remain_until_they_are_taken(void **state)
 {
     struct kit *kit = *state;
     hf_lease_id lease = grant(kit, kit->a, TTL_MS);
@@ -274,7 +282,8 @@ static void a_dead_process_that_had_started_nothing_is_freed(void **state)
     struct victim victim = {.phase = HF_PHASE_NOTHING_STARTED};
 
     die_holding(kit, &victim);
-    if (!kit->b->traits.local) { /* only the clock counts */
+    /* A remote store cannot know of the death, and waits for the TTL. */
+    if (!kit->b->traits.local) {
         assert_false(take(kit, kit->b, "k", 0));
         kit_pass_lapse(kit, TTL_MS);
     }
@@ -327,7 +336,7 @@ const struct CMUnitTest suite_lapse[] = {
     KIT_TEST(the_ttl_counts_from_the_last_renewal),
     KIT_TEST(a_write_with_a_lease_is_no_renewal),
     KIT_TEST(keys_of_a_lapsed_lease_are_deleted_in_one_revision),
-    KIT_TEST(a_watch_hears_of_a_lapse),
+    KIT_TEST(a_watch_reports_the_expiry_of_a_lease),
     KIT_TEST(every_kind_of_condition_removes_a_lapsed_lease),
     KIT_TEST(a_write_removes_all_lapsed_leases_in_its_way),
     KIT_TEST(a_dead_process_that_had_started_nothing_is_freed),
@@ -341,7 +350,7 @@ const struct CMUnitTest suite_takers[] = {
     KIT_TEST(reading_removes_no_lapsed_lease_and_renewing_saves_it),
     KIT_TEST(a_transaction_never_removes_its_own_handles_lease),
     KIT_TEST(a_write_keeps_lapsed_leases_of_other_keys),
-    KIT_TEST(a_closed_handles_keys_stand_until_they_are_taken),
+    KIT_TEST(a_closed_handles_keys_remain_until_they_are_taken),
 };
 const size_t suite_takers_count =
     sizeof(suite_takers) / sizeof(suite_takers[0]);

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conformance tests for granting, renewing, showing and revoking leases, and
+ * for the keys that are attached to them.
+ */
 #include <string.h>
 
 #include "tests/store/kit.h"
@@ -50,7 +54,7 @@ static void a_ttl_out_of_range_fails(void **state)
         assert_int_not_equal(grant(kit, kit->a, good[i]), 0);
 }
 
-static void a_key_tells_its_lease_to_everybody(void **state)
+static void every_handle_sees_the_lease_of_a_key(void **state)
 {
     struct kit *kit = *state;
     hf_lease_id lease = grant(kit, kit->a, TTL_MS);
@@ -129,7 +133,7 @@ static void a_lease_request_without_a_lease_fails(void **state)
     }
 }
 
-static void show_tells_what_is_left(void **state)
+static void show_returns_the_remaining_time(void **state)
 {
     struct kit *kit = *state;
     hf_lease_id lease = grant(kit, kit->a, TTL_MS);
@@ -145,8 +149,8 @@ static void show_tells_what_is_left(void **state)
     hf_store_request_clear(&request);
     kit_pass_ms(kit, 5000);
     show(kit, kit->b, lease, &request);
-    if (request
-            .is_upper_bound) { /* then the handle that keeps the time knows */
+    /* Only the handle that times the lease knows the exact remaining time. */
+    if (request.is_upper_bound) {
         assert_int_equal(request.remaining_ms, TTL_MS);
         hf_store_request_clear(&request);
         show(kit, kit->a, lease, &request);
@@ -182,7 +186,10 @@ static void a_version_does_not_outlast_a_disturbance_or_its_guard(void **state)
     struct txn txn;
 
     put(kit, kit->a, "k", "v", lease);
-    /* Each handle disturbs it while each one renews it. */
+    /*
+     * Try each handle as the one that disturbs the lease (see `disturbs` in
+     * store.h), with each handle as the one that renews it.
+     */
     for (int i = 0; i < 4; i++) {
         struct hf_store *renewer = i / 2 ? kit->b : kit->a;
 
@@ -206,7 +213,10 @@ static void only_an_undisturbed_lease_has_version_1(void **state)
     uint64_t guard = put(kit, kit->a, "guard", "v", 0);
     struct txn txn;
 
-    /* By each handle, with its last key or not; and then each one renews. */
+    /*
+     * The bits of `i` choose which handle disturbs the lease, whether it sets
+     * `is_last`, and which handle then renews the lease.
+     */
     for (int i = 0; i < 8; i++) {
         hf_lease_id lease = grant(kit, kit->a, TTL_MS);
 
@@ -223,7 +233,7 @@ static void only_an_undisturbed_lease_has_version_1(void **state)
     }
 }
 
-static void a_renewal_tells_the_ttl(void **state)
+static void a_renewal_returns_the_ttl(void **state)
 {
     struct kit *kit = *state;
     struct hf_store_request request = {.kind = HF_STORE_LEASE_RENEW};
@@ -356,13 +366,13 @@ static void only_a_local_store_proves_anything(void **state)
 const struct CMUnitTest suite_lease[] = {
     KIT_TEST(every_grant_is_a_lease_of_its_own),
     KIT_TEST(a_ttl_out_of_range_fails),
-    KIT_TEST(a_key_tells_its_lease_to_everybody),
+    KIT_TEST(every_handle_sees_the_lease_of_a_key),
     KIT_TEST(revoking_ends_lease_and_keys_in_one_revision),
     KIT_TEST(a_lease_that_is_not_there_is_refused),
     KIT_TEST(a_lease_request_without_a_lease_fails),
-    KIT_TEST(show_tells_what_is_left),
+    KIT_TEST(show_returns_the_remaining_time),
     KIT_TEST(only_an_undisturbed_lease_has_version_1),
-    KIT_TEST(a_renewal_tells_the_ttl),
+    KIT_TEST(a_renewal_returns_the_ttl),
     KIT_TEST(a_version_does_not_outlast_a_disturbance_or_its_guard),
     KIT_TEST(a_put_replaces_the_former_attachment),
     KIT_TEST(a_deleted_key_put_again_has_no_lease),

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conformance tests for reading many keys: the order, limits and counts of LIST
+ * and RANGE.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -26,7 +30,7 @@ static void list(struct kit *kit, struct txn *txn, const char *prefix,
     txn_commit(kit, kit->b, txn);
 }
 
-static void a_list_tells_the_oldest_creation_first(void **state)
+static void a_list_returns_the_oldest_key_first(void **state)
 {
     struct kit *kit = *state;
     const char *const order[] = {"q/z", "q/a", "q/m"};
@@ -134,7 +138,7 @@ static void a_prefix_ends_where_its_bytes_end(void **state)
     txn_end(&txn);
 }
 
-static void a_list_tells_whole_records(void **state)
+static void a_list_returns_whole_records(void **state)
 {
     struct kit *kit = *state;
     hf_lease_id lease = grant(kit, kit->a, 60000);
@@ -153,7 +157,7 @@ static void a_list_tells_whole_records(void **state)
     txn_end(&txn);
 }
 
-/* Put more keys than one LIST may ask for, each in its own branch. */
+/* Put `count` keys, in as few transactions as possible. */
 static void put_many(struct kit *kit, size_t count)
 {
     static char keys[HF_STORE_LIST_MAX + 16][32];
@@ -171,7 +175,7 @@ static void put_many(struct kit *kit, size_t count)
     }
 }
 
-static void the_largest_list_is_told_whole(void **state)
+static void the_largest_list_is_returned_whole(void **state)
 {
     struct kit *kit = *state;
     const struct hf_action_result *result;
@@ -191,7 +195,10 @@ static void the_largest_list_is_told_whole(void **state)
     txn_end(&txn);
 }
 
-/* A store may have an index for prefixes that end with "//". */
+/*
+ * The keys of a wait queue have a prefix that ends with "//". A store may keep
+ * a special index for such prefixes, which must give the same results.
+ */
 static void a_queue_is_listed_like_any_prefix(void **state)
 {
     struct kit *kit = *state;
@@ -248,13 +255,13 @@ static void a_range_goes_on_after_a_key_in_byte_order(void **state)
 const struct CMUnitTest suite_list[] = {
     KIT_TEST(a_range_goes_on_after_a_key_in_byte_order),
     KIT_TEST(a_queue_is_listed_like_any_prefix),
-    KIT_TEST(a_list_tells_the_oldest_creation_first),
+    KIT_TEST(a_list_returns_the_oldest_key_first),
     KIT_TEST(overwriting_keeps_a_keys_place_and_deleting_loses_it),
     KIT_TEST(keys_of_one_revision_come_in_the_order_of_their_bytes),
     KIT_TEST(the_limit_cuts_the_records_and_not_the_count),
     KIT_TEST(a_list_of_nothing_is_empty),
     KIT_TEST(a_prefix_ends_where_its_bytes_end),
-    KIT_TEST(a_list_tells_whole_records),
-    KIT_TEST(the_largest_list_is_told_whole),
+    KIT_TEST(a_list_returns_whole_records),
+    KIT_TEST(the_largest_list_is_returned_whole),
 };
 const size_t suite_list_count = sizeof(suite_list) / sizeof(suite_list[0]);

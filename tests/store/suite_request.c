@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conformance tests for requests as such: cancellation, ownership of their
+ * memory, limits, and invalid input.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +23,8 @@ static void a_cancelled_watch_is_never_returned(void **state)
     kit_silent(kit, kit->b);
     kit->b->ops->cancel(kit->b, watch);
     hf_store_request_clear(watch);
-    free(watch); /* from now on the store must not use it */
+    /* The store must not touch the request after it was cancelled. */
+    free(watch);
     free(prefix);
     put(kit, kit->a, "k", "v", 0);
     kit_silent(kit, kit->b);
@@ -35,7 +40,8 @@ static void an_answered_request_can_be_cancelled_too(void **state)
     assert_non_null(watch);
     watch_begin(watch, "k", before - 1);
     kit_submit(kit, kit->b, watch);
-    kit_pass_ms(kit, 2000); /* by now it has been answered, in any case */
+    /* After this long, every store has the answer ready. */
+    kit_pass_ms(kit, 2000);
     watch_begin(&second, "k", before - 1);
     kit_submit(kit, kit->b, &second);
     kit->b->ops->cancel(kit->b, watch);
@@ -207,7 +213,7 @@ static void the_stores_own_fields_are_zero_after_clear(void **state)
     assert_null(txn.request.memory);
     assert_null(txn.request.link);
     assert_int_equal(txn.request.tag, 0);
-    txn_end(&txn); /* calling it twice is no error */
+    txn_end(&txn); /* Clearing a request twice is allowed. */
     txn_commit(kit, kit->a, &txn);
     txn_end(&txn);
 }
@@ -342,7 +348,7 @@ static void the_largest_transaction_is_taken(void **state)
     hf_store_request_clear(&request);
 }
 
-/* The number of invalid requests below. */
+/* The number of different invalid requests that build_bad can build. */
 enum { BAD_WAYS = 15 };
 
 static void build_bad(struct txn *txn, int way)

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Transactions that are outstanding together end as if they had come one after
- * the other. Group commit has to work for that. */
+/*
+ * Conformance tests for transactions that are outstanding at the same time. The
+ * results must be as if they had been executed one after the other, also if the
+ * store combines them in a group commit.
+ */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conformance tests for transactions: puts, deletes, conditions and branches.
+ */
 #include <string.h>
 
 #include "tests/store/kit.h"

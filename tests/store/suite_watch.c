@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Conformance tests for watches, including those that start at a revision that
+ * was compacted.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/store/kit.h"
 
-static void a_watch_tells_what_was_already_changed(void **state)
+static void a_watch_reports_past_changes(void **state)
 {
     struct kit *kit = *state;
     uint64_t before = put(kit, kit->a, "k", "0", 0);
@@ -104,7 +108,7 @@ static void a_watch_without_changes_stays_outstanding(void **state)
     hf_store_request_clear(&watch);
 }
 
-static void a_watch_hears_its_own_handle_too(void **state)
+static void a_watch_reports_changes_by_its_own_handle(void **state)
 {
     struct kit *kit = *state;
     struct hf_store_request watch;
@@ -119,7 +123,9 @@ static void a_watch_hears_its_own_handle_too(void **state)
     watch.after = watch.revision;
     kit_submit(kit, kit->a, &watch);
     kit_silent(kit, kit->a);
-    /* The transaction and the watch are answered in any order. */
+    /*
+     * The answers to the transaction and to the watch may come in either order.
+     */
     {
         struct txn txn;
         struct hf_store_request *first;
@@ -169,7 +175,7 @@ static void the_changes_of_one_revision_come_together(void **state)
     hf_store_request_clear(&watch);
 }
 
-static void a_prefix_delete_tells_each_key(void **state)
+static void a_prefix_delete_reports_each_key(void **state)
 {
     struct kit *kit = *state;
     struct hf_store_request watch;
@@ -212,9 +218,11 @@ static void requests_without_changes_are_not_reported(void **state)
     hf_store_request_clear(&watch);
 }
 
-/* Writes and reads alternately, and checks that each change is reported once,
- * in order and with its revision. */
-static void resuming_tells_every_change_once_and_in_order(void **state)
+/*
+ * Alternate between writing keys and resuming the watch, and check that each
+ * change is reported once, in order, and with its revision.
+ */
+static void resuming_reports_every_change_once_and_in_order(void **state)
 {
     struct kit *kit = *state;
     enum { CHANGES = 60 };
@@ -270,7 +278,7 @@ static void a_future_start_is_waited_for(void **state)
     hf_store_request_clear(&watch);
 }
 
-static void each_of_many_watches_is_told(void **state)
+static void each_of_many_watches_is_answered(void **state)
 {
     struct kit *kit = *state;
     enum { WATCHES = 12 };
@@ -310,14 +318,19 @@ static void each_of_many_watches_is_told(void **state)
 
 enum { HISTORY_MAX = 200000 };
 
-/* If nothing is compacted, fewer changes show the same. */
+/*
+ * How many changes a test makes. A store that never compacts needs fewer, since
+ * no limit has to be exceeded.
+ */
 static size_t history_max(const struct kit *kit)
 {
     return kit->adapter->compacts ? HISTORY_MAX : HISTORY_MAX / 10;
 }
 
-/* Make as many changes as the largest transaction can. Its check compares all
- * pairs of keys, which takes the slow builds minutes, so they use smaller ones.
+/*
+ * Commit the largest possible transaction, and add the number of its changes to
+ * *changes. Validating it compares all pairs of keys, which takes minutes under
+ * sanitizers, so those builds use a smaller transaction.
  */
 static uint64_t change_many(struct kit *kit, size_t *changes)
 {
@@ -372,10 +385,13 @@ static void a_start_that_was_compacted_is_refused(void **state)
     assert_true(watch.compacted <= last);
     assert_int_equal(watch.change_count, 0);
     assert_true(watch.revision >= last);
-    watch.after = watch.compacted - 1; /* one revision too early */
+    watch.after = watch.compacted - 1; /* This is one revision too early. */
     kit_run(kit, kit->b, &watch);
     assert_int_equal(watch.outcome, HF_OUTCOME_REFUSED);
-    watch.after = revision_now(kit); /* as store.h advises after the refusal */
+    /*
+     * Restart from the current revision, as store.h advises after this refusal.
+     */
+    watch.after = revision_now(kit);
     kit_submit(kit, kit->b, &watch);
     kit_silent(kit, kit->b);
     last = put(kit, kit->a, "k", "v", 0);
@@ -395,8 +411,8 @@ static void a_watch_that_keeps_up_is_never_refused(void **state)
 
     watch_begin(&watch, "k/", revision_now(kit));
     watch_begin(&idle, "quiet", watch.after);
-    kit_submit(kit, kit->b,
-               &idle); /* outstanding all the time, without changes */
+    /* This watch stays outstanding throughout, and none of its keys changes. */
+    kit_submit(kit, kit->b, &idle);
     while (changes < history_max(kit) / 2) {
         change_many(kit, &changes);
         kit_submit(kit, kit->b, &watch);
@@ -418,17 +434,17 @@ static void a_watch_that_keeps_up_is_never_refused(void **state)
 }
 
 const struct CMUnitTest suite_watch[] = {
-    KIT_TEST(a_watch_tells_what_was_already_changed),
+    KIT_TEST(a_watch_reports_past_changes),
     KIT_TEST(a_change_has_the_new_record_and_a_delete_the_old_one),
     KIT_TEST(a_change_has_the_time_of_its_commit),
     KIT_TEST(a_watch_without_changes_stays_outstanding),
-    KIT_TEST(a_watch_hears_its_own_handle_too),
+    KIT_TEST(a_watch_reports_changes_by_its_own_handle),
     KIT_TEST(the_changes_of_one_revision_come_together),
-    KIT_TEST(a_prefix_delete_tells_each_key),
+    KIT_TEST(a_prefix_delete_reports_each_key),
     KIT_TEST(requests_without_changes_are_not_reported),
-    KIT_TEST(resuming_tells_every_change_once_and_in_order),
+    KIT_TEST(resuming_reports_every_change_once_and_in_order),
     KIT_TEST(a_future_start_is_waited_for),
-    KIT_TEST(each_of_many_watches_is_told),
+    KIT_TEST(each_of_many_watches_is_answered),
     KIT_TEST(a_start_that_was_compacted_is_refused),
     KIT_TEST(a_watch_that_keeps_up_is_never_refused),
 };

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rules of the timekeeper, with three handles on the real etcd at HF_ETCD.
- * The clock moves only when a test says so, and a handle that is not asked for
- * answers is like an arbiter that is paused. tests/etcd/timekeeper.bats also
- * runs this with each rule left out.
+ * Tests how the etcd store expires leases. The handle that last wrote a lease's
+ * record is its timekeeper: it alone runs the lease's timer, and deletes the
+ * record when the timer fires.
+ *
+ * The tests use three handles on the real etcd at HF_ETCD. The clock advances
+ * only when a test says so, and a handle that the test does not run behaves
+ * like a paused arbiter. tests/etcd/timekeeper.bats also runs this program with
+ * each rule of the timekeeper removed, to show that a test then fails.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -19,7 +23,7 @@
 #include "store/etcd/txn/txn.h"
 #include "tests/lib/cmocka_all.h"
 
-enum { TTL_MS = 1000, HALF_MS = 600 /* two of them end a lease */ };
+enum { TTL_MS = 1000, HALF_MS = 600 /* Two such steps end a lease. */ };
 
 static struct hf_sys sys;
 static struct hf_time now = {1000000000};
@@ -37,7 +41,10 @@ static void pass(int64_t ms)
     now = hf_time_add(now, hf_span_ms(ms));
 }
 
-/* Let the handle work until it has answered `request`, or is idle. */
+/*
+ * Run the handle until it has answered `request`. If `request` is NULL, run it
+ * until it is idle.
+ */
 static void run(struct hf_store *store, const struct hf_store_request *request)
 {
     const struct hf_etcd *etcd = (struct hf_etcd *)store;
@@ -72,7 +79,7 @@ static bool has_record(struct hf_store *store)
                                                  .lease = lease});
 }
 
-/* Once this handle has done what its timers ask for. */
+/* Let the handle act on its timers, and return whether the key still exists. */
 static bool has_key_after(struct hf_store *store)
 {
     struct hf_condition absent = {HF_IF_ABSENT, {"k", 1}, 0};
@@ -84,7 +91,7 @@ static bool has_key_after(struct hf_store *store)
     return !branch.held;
 }
 
-/* `a` is the timekeeper of a lease with a key, and `b` has seen it. */
+/* Create a lease with one key. `a` is its timekeeper, and `b` has read it. */
 static int set_up(void **state)
 {
     static int count;
@@ -170,7 +177,7 @@ static void a_lease_that_ended_elsewhere_is_not_renewed(void **state)
     assert_false(renews(a));
 }
 
-/* Send what is due, without a look at answers. */
+/* Let the handle send the calls that are due, but not read any answer. */
 static void send_only(struct hf_store *store)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)store;
@@ -179,7 +186,10 @@ static void send_only(struct hf_store *store)
     (void)hf_etcd_timers_tend(etcd);
 }
 
-/* A read could overtake the delete, so only a write can answer "yes". */
+/*
+ * Once the delete of a lease's record was sent, a read might overtake it and
+ * still find the record. So only a write may confirm a renewal then.
+ */
 static void no_read_renews_a_lease_whose_end_was_sent(void **state)
 {
     const struct hf_etcd_renewals *reads = ((struct hf_etcd *)a)->renewals;
@@ -195,14 +205,17 @@ static void no_read_renews_a_lease_whose_end_was_sent(void **state)
 static void a_write_brings_no_record_back(void **state)
 {
     (void)state;
-    /* The record goes, but the backing lease is not revoked yet. */
+    /*
+     * Let `a` delete the lease's record, but not revoke the backing etcd lease.
+     */
     pass(2 * HALF_MS);
     send_only(a);
     while (has_record(reader)) {
         struct hf_rpc *call = hf_grpc_next(((struct hf_etcd *)a)->grpc, now);
 
         if (call && call->end != HF_RPC_OPEN)
-            hf_task_free((struct hf_task *)call); /* its answer is lost */
+            /* Drop the answer, as if it had been lost. */
+            hf_task_free((struct hf_task *)call);
     }
     assert_false(renews(b));
 }
@@ -213,7 +226,8 @@ static void the_timer_starts_with_the_answer(void **state)
                                      .lease = lease};
 
     (void)state;
-    hf_store_submit(b, &renew, now); /* it is slow on its way */
+    /* This renewal is answered only after the one through `a` below. */
+    hf_store_submit(b, &renew, now);
     pass(HALF_MS);
     assert_true(renews(a));
     run(b, &renew);
@@ -236,7 +250,7 @@ static void revocations_by_clients_hold_up_no_expiry(void **state)
     assert_false(has_key_after(a));
 }
 
-/* As when an identity closes all its sessions, and they have no holds. */
+/* This happens when one identity closes many sessions that hold no keys. */
 static void many_unused_leases_are_revoked_one_by_one(void **state)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)a;
@@ -250,7 +264,10 @@ static void many_unused_leases_are_revoked_one_by_one(void **state)
     assert_int_equal(etcd->backing_count, 4096);
 }
 
-/* Whatever the reason, etcd never gets so many that renewals wait for long. */
+/*
+ * Revocations are sent in limited numbers, so that they cannot delay renewals
+ * in etcd for long.
+ */
 static void revocations_beyond_a_page_wait_for_their_turn(void **state)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)a;
@@ -263,7 +280,10 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
     assert_null(etcd->revoke_queues[0].waiting.first);
 }
 
-/* While the keys are read again, each lease may have 500 of them. */
+/*
+ * While the cache of keys is being refilled, the store does not know how many
+ * keys a lease has, and must assume 500.
+ */
 static void few_leases_of_unknown_size_are_revoked_at_once(void **state)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)a;
@@ -295,7 +315,10 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
     assert_false(has_key_after(a));
 }
 
-/* Each minimum hold has such a lease, and an identity may have 100,000. */
+/*
+ * Each minimum hold has a fixed lease, and one identity may have 100,000 of
+ * them. Their expiry must not delay that of a session.
+ */
 static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)a;
@@ -314,7 +337,10 @@ static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
     assert_false(has_key_after(a));
 }
 
-/* Anybody may ask for that, as often as they like. */
+/*
+ * Any client may send this request, as often as it likes, so it must not keep
+ * the sweep from finishing.
+ */
 static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 {
     struct hf_etcd_sweep *sweep = &((struct hf_etcd *)b)->sweep;
@@ -331,7 +357,10 @@ static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
     assert_int_equal(sweep->number, before + 1);
 }
 
-/* It may be committed before a seal, and answered after it. */
+/*
+ * A write whose answer is outstanding may have been committed before the seal.
+ * So its lease must count towards the longest TTL, for which an advance waits.
+ */
 static void an_advance_waits_for_a_grant_without_an_answer(void **state)
 {
     struct hf_store_request grant = {.kind = HF_STORE_LEASE_GRANT,

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the clients of a story do and hear. */
+/*
+ * Executes the lines of a story that begin with a client's name, and compares
+ * the answers with what the line expects. story.c describes the language.
+ */
 #include "tests/story/story.h"
 
 #include <stdio.h>
@@ -66,7 +69,11 @@ static void do_open(struct story *story, struct client *client)
     hf_request_clear(&request);
 }
 
-/* Print "busy c2 place 3". The pid of a holder is the number of its client. */
+/*
+ * Compare the answer to an acquire with the line's expectation, in a form such
+ * as "busy c2 place 3". Each client uses its number as its pid, which
+ * identifies the holder.
+ */
 static void acquired(struct story *story, struct client *client)
 {
     struct hf_request *request = &client->acquire;
@@ -143,12 +150,12 @@ static void do_acquire(struct story *story, struct client *client, int number)
     client->answered = false;
     story_expected(story, want);
     if (strcmp(want, "waiting") == 0) {
-        story_look_after(story);
+        story_run_services(story);
         if (client->answered)
             story_wrong(story, want, "an answer");
         return;
     }
-    story_look_after(story);
+    story_run_services(story);
     for (i = 0; i < 6000 && !client->answered; i++)
         story_pass(story, 10);
     if (client->answered)
@@ -159,7 +166,7 @@ static void do_acquire(struct story *story, struct client *client, int number)
 
 static void do_hears(struct story *story, struct client *client)
 {
-    story_look_after(story);
+    story_run_services(story);
     if (client->answered)
         acquired(story, client);
     else
@@ -331,7 +338,7 @@ static void do_sees(struct story *story, struct client *client)
     char want[LINE_MAX_] = "";
     size_t i;
 
-    story_look_after(story);
+    story_run_services(story);
     for (i = 2; i < story->count; i++)
         snprintf(want + strlen(want), sizeof(want) - strlen(want), "%s%s",
                  want[0] ? " " : "", story->words[i]);
@@ -375,8 +382,10 @@ static void do_act_as(struct story *story, struct client *client)
     memcpy(client->grant, from->grant, sizeof(client->grant));
 }
 
-/* Its service ends, as that of an arbiter that is killed, and a new one takes
- * its place. The client keeps what it knows. */
+/*
+ * Replace the client's service with a new one, as if its arbiter had been
+ * killed and restarted. The client keeps its session and its hold.
+ */
 static void do_forget(struct story *story, struct client *client)
 {
     struct client kept = *client;
@@ -414,7 +423,7 @@ void story_do_client(struct story *story, struct client *client, int number)
         hf_service_cancel(client->service, &client->acquire, story->now,
                           story_wall);
         client->waiting = false;
-        story_look_after(story);
+        story_run_services(story);
     } else if (strcmp(verb, "ends-min-hold") == 0) {
         do_end_min_hold(story, client);
     } else if (strcmp(verb, "on-machine") == 0) {

@@ -1,39 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs stories and compares them with what happens: the real service over the
- * simulated store, with requests and answers in a simple language.
+ * Runs stories, which are test scripts for the lock service. The real service
+ * runs on the simulated store. Each line of a story is one action, and the text
+ * after "->" is the answer that it must get. c1, c2, ... are clients, and T1,
+ * T2, ... are names for tokens. The lines are:
  *
  *   store local|server|shared the kind of store (first line of a chapter);
  *                             shared: a server, and one service for clients
  *                             with different identities
- *   one service               the clients of this chapter share one
- *   c1 open [TTL] -> done     a client; each has its own service
+ *   one service               all clients of this chapter share one service
+ *   c1 open [TTL] -> done     opens a session; by default each client has a
+ *                             service of its own
  *   c1 acquire KEY [shared] [wait TIME] -> granted T1 | busy c2 [place N] |
  *                                          lost | failed WORD | waiting
  *   c1 hears -> granted T1    the answer to a waiting acquire, or "silence"
- *   c1 freezes|thaws -> done  all keys of the story
+ *   c1 freezes|thaws -> done  freezes or thaws all keys of the story
  *   c1 renew -> stands | gone | lost | failed WORD
  *   c1 release [T1] [last] -> done | not-held | failed WORD
- *                             T1 or its newest grant; last: ends its session
+ *                             releases T1, or else the client's newest grant;
+ *                             "last" also ends the session
  *   c1 acquire KEY keep TIME ...  with a minimum hold
  *   c1 acquire KEY batch ...  with a class that has a duplicate window; the
  *                             answer may be "duplicate"
- *   c1 on-machine N           has the owner id N from now on; 0: none
+ *   c1 on-machine N           sets the owner id of c1 to N, or with 0 to none
  *   c1 ends-min-hold [T1] -> done | not-held | failed WORD
  *                             as the owner of T1, or because its job has not
  *                             started
  *   c1 acquire KEY two-slots ...  with a class that has two slots
- *   c1 acquire KEY again ...  repeats it with the same grant id
- *   c1 forgets                its service ends while it waits
+ *   c1 acquire KEY again ...  repeats the acquire with the same grant id
+ *   c1 forgets                c1's service is restarted while c1 waits
  *   c1 steals[-hold] c2       uses c2's session and hold, or only its hold
- *   c1 acts-as c2             has its identity, and the grant id of its acquire
+ *   c1 acts-as c2             takes c2's identity and c2's last grant id
  *   c1 invents-session        uses a session id that nobody gave out
  *   c1 leaves -> done         cancels its acquire, without an answer
  *   c1 forces c2 [by-session] -> done
  *                             asks that the hold of c2 be ended
- *   c1 approves c2 -> done    what c2 has asked for
+ *   c1 approves c2 -> done    approves the forced release that c2 requested
  *   c1 close -> done
- *   c1 dies [alone]           with its job, or without
+ *   c1 dies [alone]           with "alone", c1's job survives
  *   c1 job started|gone -> done
  *   c1 advance [now] -> epoch N | failed WORD
  *   why TEXT                  the trace since the last request has this text
@@ -47,11 +51,13 @@
  *   key KEY held by c1|nobody [waiting N]
  *   c1 watches [KEY]          from now on; all keys, or one
  *   c1 sees queued c2 granted c1 | missed | nothing
- *                             events since it began, or since the last such
- * line
+ *                             the watch's events since the last such line
  *
- * Usage: story FILE...; prints each line with another result, and what the core
- * decided and why. A chapter begins with "chapter NAME" and counts as one test.
+ * usage: story FILE...
+ *
+ * A chapter begins with "chapter NAME", and counts as one test. For each line
+ * that gets an unexpected answer, the program prints that answer and the
+ * decisions of the core that led to it.
  */
 #include "tests/story/story.h"
 
@@ -91,7 +97,6 @@ bool story_has(const struct story *story, const char *text)
     return false;
 }
 
-/* The words after "->", as one text. */
 void story_expected(const struct story *story, char to[LINE_MAX_])
 {
     size_t i = 0;
@@ -117,7 +122,7 @@ int64_t story_duration_ms(struct story *story, const char *text)
 /* ---- the world ------------------------------------------------------------
  */
 
-/* Does another client use the service of this one? */
+/* Does another client share the service of this client? */
 static bool is_used(const struct story *story, const struct client *client)
 {
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
@@ -172,7 +177,7 @@ static void new_world(struct story *story, bool local)
     hf_sim_world_advance(story->world, story->now);
 }
 
-/* Some client that is there already, or NULL. */
+/* Return any client that has already been created, or NULL. */
 static const struct client *any_client(const struct story *story)
 {
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
@@ -205,13 +210,17 @@ struct client *story_client_of(struct story *story, const char *name)
         options.traits = client->store->traits;
         options.is_shared = story->is_shared;
         client->service = hf_service_new(client->store, &classes, &options);
-        (void)hf_service_trace(client->service); /* from now on */
+        /* The first call switches the tracing on. */
+        (void)hf_service_trace(client->service);
     }
     return client;
 }
 
-/* Record what a watch reports, and continue it. */
-static void note_news(struct story *story, struct client *client)
+/*
+ * Append the events in a watch's answer to the client's text, and send the next
+ * watch request.
+ */
+static void note_events(struct story *story, struct client *client)
 {
     struct hf_request *watch = &client->watch;
     size_t i;
@@ -239,7 +248,10 @@ static void note_news(struct story *story, struct client *client)
     hf_service_submit(client->service, watch, story->now, story_wall);
 }
 
-/* The next answer of a service. Also notes what was decided. */
+/*
+ * Return the next answered request of a service, or NULL. Also append the
+ * decisions that the service has traced to story->trace.
+ */
 static const struct hf_request *next_answer(struct story *story,
                                             struct hf_service *service)
 {
@@ -253,8 +265,9 @@ static const struct hf_request *next_answer(struct story *story,
     return request;
 }
 
-/* An answer to a request that somebody waits for in the background. */
-static void heard(struct story *story, const struct hf_request *request)
+/* Handle the answer to a background request: a waiting acquire, or a watch. */
+static void handle_background_answer(struct story *story,
+                                     const struct hf_request *request)
 {
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
         struct client *client = &story->clients[i];
@@ -264,21 +277,21 @@ static void heard(struct story *story, const struct hf_request *request)
             return;
         }
         if (request == &client->watch) {
-            note_news(story, client);
+            note_events(story, client);
             return;
         }
     }
     story_wrong(story, "an unexpected answer", "?");
 }
 
-void story_look_after(struct story *story)
+void story_run_services(struct story *story)
 {
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
         struct hf_service *service = story->clients[i].service;
         const struct hf_request *request;
 
         while (service && (request = next_answer(story, service)))
-            heard(story, request);
+            handle_background_answer(story, request);
     }
 }
 
@@ -291,11 +304,10 @@ void story_pass(struct story *story, int64_t ms)
 
         story->now = hf_time_min(step, end);
         hf_sim_world_advance(story->world, story->now);
-        story_look_after(story);
+        story_run_services(story);
     }
 }
 
-/* Submit a request and wait for up to a minute of simulated time. */
 bool story_ask(struct story *story, struct client *client,
                struct hf_request *request)
 {
@@ -308,7 +320,7 @@ bool story_ask(struct story *story, struct client *client,
         if (done == request)
             return true;
         if (done)
-            heard(story, done);
+            handle_background_answer(story, done);
         story->now = hf_time_add(story->now, hf_span_ms(tries ? 10 : 0));
         hf_sim_world_advance(story->world, story->now);
     }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by the two files of the program that runs stories (story.c). */
+/*
+ * The state of the program that runs stories, shared by story.c and client.c. A
+ * story is a test script for the core; story.c describes its language.
+ */
 #ifndef TESTS_STORY_STORY_H
 #define TESTS_STORY_STORY_H
 
@@ -13,12 +16,14 @@ struct client {
     struct hf_service *service;
     struct hf_store *store;
     char identity[8];
-    uint8_t machine; /* its owner id; 0: it has none */
+    uint8_t machine; /* The client's owner id, or 0 if it has none. */
     struct hf_session_ref session;
     struct hf_hold_ref hold;
-    uint8_t grant[HF_GRANT_ID_SIZE]; /* of its last acquire */
+    /* The grant id of the client's last acquire. */
+    uint8_t grant[HF_GRANT_ID_SIZE];
     struct hf_request acquire;
-    struct hf_force asked; /* its last force-release */
+    /* The last forced release that the client has requested. */
+    struct hf_force asked;
     bool waiting;
     bool answered;
     struct hf_request watch;
@@ -39,32 +44,49 @@ struct story {
     struct hf_sim_snapshot *snapshot;
     struct hf_time now;
     struct client clients[CLIENTS_MAX];
-    bool is_one; /* all clients share the service of the first that came */
+    bool is_one; /* All clients share the service of the first client. */
     uint64_t tokens[TOKENS_MAX];
     uint64_t commits;
     uint8_t grants;
-    char trace[TRACE_SIZE]; /* since the last line that made a request */
+    /* The core's decisions since the last line that made a request. */
+    char trace[TRACE_SIZE];
     const char *words[WORDS_MAX];
     size_t count;
 };
 
 extern const struct hf_wall story_wall;
 
-/* Report that this line had another result. */
+/*
+ * Print that the current line expected `what` but got `got`, and mark the
+ * chapter as failed.
+ */
 void story_wrong(struct story *story, const char *what, const char *got);
+/*
+ * Return word number `at` of the current line, or "" if there are fewer words.
+ */
 const char *story_word(const struct story *story, size_t at);
 bool story_has(const struct story *story, const char *text);
-/* The words after "->", as one text. */
+/*
+ * Copy the words after "->" in the current line to `to`, separated by spaces.
+ */
 void story_expected(const struct story *story, char to[LINE_MAX_]);
 int64_t story_duration_ms(struct story *story, const char *text);
 
-/* NULL if this is not the name of a client. */
+/*
+ * Return the client with this name, such as "c1", and create it on first use.
+ * Returns NULL if `name` is not the name of a client.
+ */
 struct client *story_client_of(struct story *story, const char *name);
 void story_close_client(const struct story *story, struct client *client);
-/* Give all clients their turns. Waiting acquires are answered. */
-void story_look_after(struct story *story);
+/*
+ * Run the service of every client, so that waiting acquires get their answers.
+ */
+void story_run_services(struct story *story);
 void story_pass(struct story *story, int64_t ms);
-/* Submit a request and wait for up to a minute of simulated time. */
+/*
+ * Submit a request, and wait for its answer. Returns false, and cancels the
+ * request, if none comes within a minute of simulated time.
+ */
 bool story_ask(struct story *story, struct client *client,
                struct hf_request *request);
 
@@ -72,7 +94,7 @@ bool story_ask(struct story *story, struct client *client,
 
 void story_start_request(struct client *client, struct hf_request *request,
                          enum hf_request_kind kind);
-/* A line that begins with the name of a client. */
+/* Execute the current line, which begins with the name of `client`. */
 void story_do_client(struct story *story, struct client *client, int number);
 
 #endif

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* usage: opts_print run|ctl --complete WORD...: answers as the tools in
- * opts_tools.c would. For tests/unit/completion.bats. */
+/*
+ * Prints the completions that the tools of opts_tools.c offer for a command
+ * line, for tests/unit/completion.bats.
+ *
+ * usage: opts_print run|ctl --complete WORD...
+ */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The option tables of two invented tools; see opts_tools.h. */
 #include "tests/unit/opts_tools.h"
 
 #define HOUR INT64_C(3600000000000)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The option tables of two tools, for the tests of cli/opts.h: one runs
- * another program, like lockrun, and one has commands, like lockctl. Together
- * they have options of every kind.
+ * The option tables of two invented tools, for the tests of cli/opts.h. One
+ * runs another program, like lockrun, and the other has commands, like lockctl.
+ * Together they have options of every kind.
  */
 #ifndef HF_TESTS_OPTS_TOOLS_H
 #define HF_TESTS_OPTS_TOOLS_H

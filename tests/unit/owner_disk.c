@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The SQLite VFS that counts and fails writes; see owner_disk.h. */
 #include "tests/unit/owner_disk.h"
 
 #include <signal.h>
@@ -6,7 +7,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
-/* SQLite allocates the memory of the real file behind this. */
+/* An open file. The file of the real VFS follows it in the same allocation. */
 struct file {
     sqlite3_file base;
     sqlite3_file *real;

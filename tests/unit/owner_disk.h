@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A layer between SQLite and its files, for tests: counts syncs, and makes a
- * chosen write or sync fail. It has no shared memory, so it also shows that the
- * store needs none.
+ * A SQLite VFS for the tests of an arbiter's own store. It counts writes and
+ * syncs, and can make a chosen one fail or kill the process. It offers no
+ * shared memory, so the tests also show that the store needs none.
  */
 #ifndef HF_TESTS_OWNER_DISK_H
 #define HF_TESTS_OWNER_DISK_H
@@ -11,21 +11,28 @@
 
 struct owner_disk {
     unsigned int syncs;
-    unsigned int calls;    /* writes, truncates and syncs */
-    unsigned int fails_at; /* the call that fails, 0: none */
-    bool fails_always;     /* all later ones too */
-    bool fails_sync;       /* the next sync fails */
+    unsigned int calls; /* The number of writes, truncates and syncs so far. */
+    /* The number of the call that fails, or 0 if none does. */
+    unsigned int fails_at;
+    bool fails_always; /* All calls after that one fail too. */
+    bool fails_sync;   /* The next sync fails. */
     bool has_failed;
-    int code;              /* SQLite's code for the failure */
-    unsigned int kills_at; /* the process is killed instead of this call */
+    int code; /* The SQLite error code that a failing call returns. */
+    /* The number of the call before which the process is killed, or 0. */
+    unsigned int kills_at;
 };
 
-/* From now on, every database that is opened uses the layer. Returns its
- * counters, which the test may change. */
+/*
+ * Make this VFS the default for all databases that are opened from now on.
+ * Returns its counters and settings, reset to zero, which the test may change.
+ */
 struct owner_disk *owner_disk_install(void);
-/* A call that does not go through SQLite: it counts, and may kill. */
+/*
+ * Count a write that does not go through SQLite. Like any other counted call,
+ * it kills the process if its number is `kills_at`.
+ */
 void owner_disk_call(void);
-/* Count from 0, and fail at call `nth`. */
+/* Reset all counters, and make call number `nth` fail with the error `code`. */
 void owner_disk_fail(struct owner_disk *disk, unsigned int nth, int code);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The fixture for the tests of an arbiter's own store; see owner_lab.h. */
 #include "tests/unit/owner_lab.h"
 
 #include <stdio.h>
@@ -18,11 +19,15 @@ void must_failed(const char *file, int line, const char *condition)
 
 int owner_lab_setup(void **state)
 {
-    static uint64_t labs; /* each has its own random bytes */
+    /* Counts the fixtures, to give each one a different random seed. */
+    static uint64_t labs;
     struct owner_lab *lab = calloc(1, sizeof(*lab));
 
     must(lab != NULL);
-    /* These tests count syncs; they need not wait for them. */
+    /*
+     * Prefer a file system in memory: the tests count syncs, but need not wait
+     * for a real disk.
+     */
     if (!access("/dev/shm", W_OK))
         setenv("TMPDIR", "/dev/shm", 0);
     sys_fake_init(&lab->fake);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For the tests of an arbiter's own store: a store in a new directory, with
- * clocks that the test controls, and short functions for requests. Works in
- * child processes too, where a failed check ends the process.
+ * The fixture for the tests of an arbiter's own SQLite store: a store in a new
+ * directory, clocks that the test controls, and helpers for requests. A helper
+ * that finds an unexpected result aborts the process, so the helpers also work
+ * in child processes, where cmocka's assertions do not.
  */
 #ifndef HF_TESTS_OWNER_LAB_H
 #define HF_TESTS_OWNER_LAB_H
@@ -16,11 +17,11 @@ enum { OWNER_TTL_MS = 30000 };
 struct owner_lab {
     struct sys_fake fake;
     char *folder;
-    char path[256];         /* folder/data/arbiter.db */
-    int64_t ttl_max_ms;     /* as the arbiter's classes say */
-    unsigned int grants;    /* asked for so far */
-    struct hf_store *store; /* NULL: not open */
-    struct hf_error error;  /* the last one */
+    char path[256];      /* The database: FOLDER/data/arbiter.db. */
+    int64_t ttl_max_ms;  /* The longest TTL that the arbiter's classes allow. */
+    unsigned int grants; /* How many grants the test has requested so far. */
+    struct hf_store *store; /* NULL while the store is not open. */
+    struct hf_error error;  /* The most recent error. */
 };
 
 int owner_lab_setup(void **state);
@@ -28,7 +29,7 @@ int owner_lab_teardown(void **state);
 #define OWNER_TEST(name)                                                       \
     cmocka_unit_test_setup_teardown(name, owner_lab_setup, owner_lab_teardown)
 
-/* End the process with file and line if the condition is false. */
+/* If the condition is false, print the file and the line, and abort. */
 #define must(condition)                                                        \
     ((condition) ? (void)0 : must_failed(__FILE__, __LINE__, #condition))
 void must_failed(const char *file, int line, const char *condition)
@@ -37,32 +38,42 @@ void must_failed(const char *file, int line, const char *condition)
 bool owner_try_open(struct owner_lab *lab);
 void owner_open(struct owner_lab *lab);
 void owner_close(struct owner_lab *lab);
-/* Close and open it again. */
+/* Close the store, and open it again. */
 void owner_restart(struct owner_lab *lab);
-/* Let time pass, while the loop runs all the time. */
+/*
+ * Advance the clock by `ms` in small steps and run the store after each, as a
+ * running arbiter would.
+ */
 void owner_pass_ms(struct owner_lab *lab, int64_t ms);
 
-/* Submit a request and wait for it. */
+/* Submit a request, wait for its answer, and return the outcome. */
 enum hf_outcome owner_run(struct owner_lab *lab,
                           struct hf_store_request *request);
 hf_lease_id owner_grant(struct owner_lab *lab, int64_t ttl_ms);
 bool owner_renew(struct owner_lab *lab, hf_lease_id lease);
-/* Put `key` if it is absent. *revision is 0 if it exists; it may be NULL. */
+/*
+ * Put `key` if it is absent. Unless `revision` is NULL, it receives the
+ * revision of the put, or 0 if the key already existed.
+ */
 enum hf_outcome owner_take(struct owner_lab *lab, const char *key,
                            hf_lease_id lease, uint64_t *revision);
-/* The same, but the key must be absent. Returns the revision. */
+/* Put `key`, which must be absent, and return the revision of the put. */
 uint64_t owner_put(struct owner_lab *lab, const char *key, hf_lease_id lease);
 enum hf_outcome owner_delete(struct owner_lab *lab, const char *key);
 bool owner_has(struct owner_lab *lab, const char *key);
-/* The answer of a request that changes nothing. */
+/*
+ * Run an empty transaction. Its answer has the store's revision and identity.
+ */
 struct hf_store_request owner_now(struct owner_lab *lab);
 
-/* The directory of the database. Static storage. */
+/* Return the directory of the database, in static storage. */
 const char *owner_data(const struct owner_lab *lab);
 void owner_empty(const char *folder);
-/* Replace the contents of a directory by a copy of another, as `cp -a`. */
+/* Replace the contents of the directory `to` with a `cp -a` copy of `from`. */
 void owner_copy(const char *from, const char *to);
-/* The same, but write to the files that exist: they stay the same files. */
+/*
+ * Like owner_copy, but overwrite existing files in place, keeping their inodes.
+ */
 void owner_copy_over(const char *from, const char *to);
 
 #endif

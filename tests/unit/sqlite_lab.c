@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The fixture for the tests of the embedded store; see sqlite_lab.h. */
 #include "tests/unit/sqlite_lab.h"
 
 #include <dirent.h>
@@ -73,7 +74,7 @@ struct hf_store *lab_open(struct lab *lab)
     return opened(lab, false);
 }
 
-struct hf_store *lab_look(struct lab *lab)
+struct hf_store *lab_open_read_only(struct lab *lab)
 {
     return opened(lab, true);
 }
@@ -255,8 +256,8 @@ bool lab_exists(struct lab *lab, struct hf_store *store, const char *key)
     return lab_changed(lab, store, key) != 0;
 }
 
-static void look(struct lab *lab, struct hf_store *store,
-                 struct hf_store_request *request)
+static void run_empty_txn(struct lab *lab, struct hf_store *store,
+                          struct hf_store_request *request)
 {
     *request = (struct hf_store_request){.kind = HF_STORE_TXN};
     run_well(lab, store, request);
@@ -267,7 +268,7 @@ struct hf_store_identity lab_identity(struct lab *lab, struct hf_store *store)
 {
     struct hf_store_request request;
 
-    look(lab, store, &request);
+    run_empty_txn(lab, store, &request);
     return request.identity;
 }
 
@@ -275,7 +276,7 @@ uint64_t lab_revision(struct lab *lab, struct hf_store *store)
 {
     struct hf_store_request request;
 
-    look(lab, store, &request);
+    run_empty_txn(lab, store, &request);
     return request.revision;
 }
 
@@ -372,10 +373,13 @@ static pid_t start(struct lab *lab, lab_script *script, void *argument,
 
     must(pid >= 0);
     if (pid == 0) {
-        /* Do not outlive a test that fails. */
+        /* Kill the child if the test program exits early after a failure. */
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         ready_pipe = pipe_fd;
-        /* Otherwise parent and child would draw the same random numbers. */
+        /*
+         * Reseed, or the child would draw the same random numbers as its
+         * parent.
+         */
         lab->fake.seed ^= (uint64_t)getpid() << 20;
         script(lab, argument);
         kill(getpid(), SIGKILL);

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For the tests of the embedded store: a store in a new directory, with clocks
- * and system calls that the test controls, and short functions for requests.
- * Works in child processes too, where a failed check ends the process.
+ * The fixture for the tests of the embedded SQLite store: a store in a new
+ * directory, clocks and system calls that the test controls, and helpers for
+ * requests. Most helpers abort the process if they find an unexpected result,
+ * so they also work in child processes, where cmocka's assertions do not.
+ *
+ * docs/internals/sqlite-store.md explains the files of the store: the database,
+ * the superblock (DB.mark), the commit record (DB.run/head), and one session
+ * file for each lease (DB.run/s-LEASE).
  */
 #ifndef HF_TESTS_SQLITE_LAB_H
 #define HF_TESTS_SQLITE_LAB_H
@@ -17,8 +22,8 @@
 struct lab {
     struct sys_fake fake;
     char *folder;
-    char path[256];        /* folder/db */
-    struct hf_error error; /* the last error */
+    char path[256];        /* The database: FOLDER/db. */
+    struct hf_error error; /* The most recent error. */
 };
 
 /* Setup for cmocka: *state becomes a struct lab. */
@@ -27,7 +32,7 @@ int lab_teardown(void **state);
 #define LAB_TEST(name)                                                         \
     cmocka_unit_test_setup_teardown(name, lab_setup, lab_teardown)
 
-/* End the process with file and line if the condition is false. */
+/* If the condition is false, print the file and the line, and abort. */
 #define must(condition)                                                        \
     ((condition) ? (void)0 : must_failed(__FILE__, __LINE__, #condition))
 void must_failed(const char *file, int line, const char *condition)
@@ -35,21 +40,23 @@ void must_failed(const char *file, int line, const char *condition)
 
 /* ---- handles ---- */
 
-/* Returns NULL on failure, with the reason in lab->error. */
+/* Open a handle. Returns NULL on failure, with the reason in lab->error. */
 struct hf_store *lab_try_open(struct lab *lab);
 struct hf_store *lab_open(struct lab *lab);
 /* Open a read-only handle. */
-struct hf_store *lab_look(struct lab *lab);
+struct hf_store *lab_open_read_only(struct lab *lab);
 void lab_close(struct hf_store *store);
 
 /* ---- requests ---- */
 
-/* Submit a request and wait for it. Returns the outcome, with the reason for a
- * failure in lab->error. */
+/*
+ * Submit a request, wait for its answer, and return the outcome. The reason for
+ * a failure is copied to lab->error.
+ */
 enum hf_outcome lab_run(struct lab *lab, struct hf_store *store,
                         struct hf_store_request *request);
 hf_lease_id lab_grant(struct lab *lab, struct hf_store *store, int64_t ttl_ms);
-/* The same, and also returns the descriptor of the session file. */
+/* Like lab_grant, but also set *fd to the descriptor of the session file. */
 hf_lease_id lab_grant_fd(struct lab *lab, struct hf_store *store,
                          int64_t ttl_ms, int *fd);
 enum hf_outcome lab_renew(struct lab *lab, struct hf_store *store,
@@ -62,15 +69,20 @@ enum hf_outcome lab_phase(struct lab *lab, struct hf_store *store,
 enum hf_lease_proof lab_proof(struct lab *lab, struct hf_store *store,
                               hf_lease_id lease);
 
-/* Put `key` if it is absent. *held and *revision may be NULL. */
+/*
+ * Put `key` if it is absent, and return the outcome. *held is set if the key
+ * was absent, and *revision to the answer's revision. Both may be NULL.
+ */
 enum hf_outcome lab_try_take(struct lab *lab, struct hf_store *store,
                              const char *key, hf_lease_id lease, bool *held,
                              uint64_t *revision);
-/* The same, but the request must succeed. Returns whether the key was absent.
+/*
+ * Like lab_try_take, but the transaction must commit. Returns whether the key
+ * was absent, and so was put.
  */
 bool lab_take(struct lab *lab, struct hf_store *store, const char *key,
               hf_lease_id lease);
-/* The same, but the key must be absent. Returns the revision of the put. */
+/* Put `key`, which must be absent, and return the revision of the put. */
 uint64_t lab_put(struct lab *lab, struct hf_store *store, const char *key,
                  hf_lease_id lease);
 enum hf_outcome lab_release(struct lab *lab, struct hf_store *store,
@@ -80,30 +92,37 @@ uint64_t lab_changed(struct lab *lab, struct hf_store *store, const char *key);
 bool lab_exists(struct lab *lab, struct hf_store *store, const char *key);
 struct hf_store_identity lab_identity(struct lab *lab, struct hf_store *store);
 uint64_t lab_revision(struct lab *lab, struct hf_store *store);
-/* Put the key "epoch", in a transaction that puts epoch `number` into use. */
+/* Put the key "epoch" in a transaction that raises epoch_min to `number`. */
 enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
                                 uint32_t number);
 
-/* Create a lease of a minute that holds `key`, and report a running job. */
+/*
+ * Put `key` under a new lease of one minute, and report that a job has started.
+ * Returns the lease.
+ */
 hf_lease_id lab_hold(struct lab *lab, struct hf_store *store, const char *key);
 /*
- * After any damage: the key "held" is taken, other keys are free, revisions
- * have risen above `before`, and the holder can renew and release.
+ * Check that the store still works after it was damaged: the key "held" is
+ * still taken, another key can be put with a revision above `before`, and
+ * `holder` can renew `lease` and release its key.
  */
 void lab_check_goes_on(struct lab *lab, struct hf_store *holder,
                        hf_lease_id lease, uint64_t before);
-/* The store has exactly one notice, a line that contains `part`. */
+/* Check that the store has exactly one notice: a line that contains `part`. */
 void lab_expect_notice(struct hf_store *store, const char *part);
 
 /* ---- files ---- */
 
-/* The path of the database, or of a file next to it: "", ".mark", ".run",
- * "-journal", ".run/head". The result is static. */
+/*
+ * Return the path of the database with `suffix` appended, such as "", ".mark",
+ * ".run", "-journal" or ".run/head". The result is overwritten after four more
+ * calls.
+ */
 const char *lab_file(const struct lab *lab, const char *suffix);
 void lab_copy(const char *from, const char *to);
 /* Replace the database with a copy of lab_file(suffix), by a rename. */
 void lab_put_back(const struct lab *lab, const char *suffix);
-/* Overwrite part of a file; `at` below 0 counts from the end. */
+/* Overwrite part of a file. A negative offset `at` counts from the end. */
 void lab_scribble(const char *path, off_t at, const void *bytes, size_t size);
 void lab_remove_tree(const char *path);
 /* The number of files in the store's directory whose name contains `part`. */
@@ -114,8 +133,10 @@ unsigned int lab_count_files(const struct lab *lab, const char *part);
 /* Run a script in a child process, which is killed when the script returns. */
 typedef void lab_script(struct lab *lab, void *argument);
 void lab_die(struct lab *lab, lab_script *script, void *argument);
-/* Run a script in a child process that continues until lab_end. Returns when
- * the script has called lab_ready. */
+/*
+ * Run a script in a child process that lives until lab_end kills it. Returns
+ * the child's pid once the script has called lab_ready.
+ */
 pid_t lab_start(struct lab *lab, lab_script *script, void *argument);
 /* Called by the script: notify the parent, and sleep until killed. */
 void lab_ready(struct lab *lab);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests that the arbiter's table of options is consistent. */
 #include "arbiter/config/config.h"
 #include "arbiter/options.h"
 #include "cli/opts.h"

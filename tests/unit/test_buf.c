@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/buf.h: a growing buffer with a limit on its size. */
 #include "base/buf.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 
-static void appended_bytes_stand_in_order_with_an_end(void **state)
+static void appended_bytes_are_in_order_and_end_with_a_nul(void **state)
 {
     struct hf_buf buf;
 
@@ -174,7 +175,7 @@ static void without_memory_what_was_there_stays(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(appended_bytes_stand_in_order_with_an_end),
+        cmocka_unit_test(appended_bytes_are_in_order_and_end_with_a_nul),
         cmocka_unit_test(appending_nothing_gives_an_empty_text),
         cmocka_unit_test(the_limit_can_be_filled_but_not_passed),
         cmocka_unit_test(after_a_failure_all_appends_fail_until_reset),

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the estimate of how many different keys a namespace locks in an hour.
+ */
 #include "arbiter/reply/cardinality.h"
 
 #include <stdio.h>

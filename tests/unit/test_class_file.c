@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the parser of class files: their fields, defaults and error messages.
+ */
 #include "service/class_file.h"
 
 #include <stdio.h>
@@ -17,7 +20,10 @@ static enum hf_err parse(const char *text, struct hf_class *class,
                           error);
 }
 
-/* Check that `text` is refused with the file name and `sentence`. */
+/*
+ * Check that `text` is refused, and that the message is the file's name
+ * followed by `sentence`.
+ */
 static void is_refused(const char *text, const char *sentence)
 {
     struct hf_class class = {.name = "untouched"};
@@ -80,7 +86,7 @@ static void omitted_fields_have_the_values_of_batch(void **state)
     assert_memory_equal(&class, &hf_class_default, sizeof(class));
 }
 
-static void the_table_tells_the_defaults_that_are_used(void **state)
+static void the_table_lists_the_defaults_that_are_used(void **state)
 {
     struct hf_class class = read_class("{}");
     const struct hf_class_field *field;
@@ -316,7 +322,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_field_is_read),
         cmocka_unit_test(omitted_fields_have_the_values_of_batch),
-        cmocka_unit_test(the_table_tells_the_defaults_that_are_used),
+        cmocka_unit_test(the_table_lists_the_defaults_that_are_used),
         cmocka_unit_test(unknown_words_are_errors_with_a_suggestion),
         cmocka_unit_test(a_path_with_its_dot_is_no_field),
         cmocka_unit_test(a_name_in_the_file_is_refused),

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests how lock classes are loaded from a directory, and which files are
+ * refused as untrustworthy.
+ */
 #include "service/classes.h"
 
 #include <errno.h>
@@ -85,12 +89,12 @@ static void the_built_in_class_costs_one_open_and_one_lstat(void **state)
 
     assert_int_equal(hf_classes_need(&bed->classes, "batch", &bed->error),
                      HF_ERR_OK);
-    /* The lstat looks for batch.yml. */
+    /* The lstat checks for a file with the wrong extension, batch.yml. */
     assert_int_equal(bed->fake.count[FAKE_ANY], 2);
     assert_int_equal(bed->fake.count[FAKE_OPEN], 1);
     assert_int_equal(bed->classes.known.count, 1);
     assert_ptr_equal(bed->classes.known.list[0], &hf_class_batch);
-    /* Later calls open nothing. */
+    /* The class is cached, so a second call opens nothing. */
     assert_int_equal(hf_classes_need(&bed->classes, "batch", &bed->error),
                      HF_ERR_OK);
     assert_int_equal(bed->fake.count[FAKE_ANY], 2);
@@ -179,7 +183,10 @@ static void files_that_others_can_write_are_refused(void **state)
                      HF_ERR_OK);
 }
 
-/* Pretend that files, or directories, belong to user 4711. */
+/*
+ * An fstat that reports user 4711 as the owner of every file of the type
+ * `kind`.
+ */
 static int foreign_stat(struct hf_sys *sys, int fd, struct stat *to,
                         mode_t kind)
 {
@@ -251,7 +258,7 @@ static void a_file_that_is_too_large_is_refused(void **state)
     is_refused(bed, "nightly", "/nightly.yaml");
 }
 
-static void every_call_that_fails_is_told(void **state)
+static void every_failed_system_call_is_reported(void **state)
 {
     struct bed *bed = *state;
     unsigned int n;
@@ -265,7 +272,9 @@ static void every_call_that_fails_is_told(void **state)
         err = hf_classes_need(&bed->classes, "nightly", &bed->error);
         if (!sys_fake_end(&bed->fake))
             break;
-        /* A failed close does not matter, because the file was read completely.
+        /*
+         * The call may succeed although a close has failed, because the file
+         * had already been read completely.
          */
         if (err) {
             assert_int_equal(err, HF_ERR_CONFIG);
@@ -279,7 +288,7 @@ static void every_call_that_fails_is_told(void **state)
     assert_true(n > 5);
 }
 
-static void every_allocation_that_fails_is_told(void **state)
+static void every_failed_allocation_is_reported(void **state)
 {
     struct bed *bed = *state;
     unsigned int n;
@@ -316,7 +325,7 @@ static void lint_may_read_a_file_that_is_not_trusted(void **state)
     assert_false(reading.class.shared);
 }
 
-/* ---- all of them, for an arbiter ---- */
+/* ---- loading all classes at once, as an arbiter does ---- */
 
 static int64_t ttl_of(const struct bed *bed, const char *name)
 {
@@ -346,7 +355,10 @@ static void all_files_are_read_or_none(void **state)
     assert_non_null(strstr(findings.data, "/three.yml: "));
     hf_buf_clear(&findings);
     assert_int_equal(ttl_of(bed, "one"), 30000);
-    /* A new class is read when it is needed, unless it has an error. */
+    /*
+     * A new class is read when it is first needed, and refused if it has an
+     * error.
+     */
     assert_int_equal(hf_classes_need(classes, "two", &bed->error),
                      HF_ERR_CONFIG);
     put(bed, "two.yaml", "ttl: {default: 50s}\n");
@@ -391,8 +403,8 @@ int main(void)
         T(a_link_that_leads_elsewhere_is_refused),
         T(only_regular_files_are_read_and_nothing_hangs),
         T(a_file_that_is_too_large_is_refused),
-        T(every_call_that_fails_is_told),
-        T(every_allocation_that_fails_is_told),
+        T(every_failed_system_call_is_reported),
+        T(every_failed_allocation_is_reported),
         T(lint_may_read_a_file_that_is_not_trusted),
         T(all_files_are_read_or_none),
         T(a_reload_without_memory_changes_nothing),

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A client opens the embedded store, gets a key and releases it. Each system
- * call fails once, or is the last one before the process dies, and each
- * allocation fails once. Whatever the client was told must be true: a holder
- * has no rival, everybody else gets a reason, and after the fault the key is
- * available again.
+ * Tests a whole client on the embedded store under failures. The client opens
+ * the store, acquires a key and releases it. This is repeated so that each
+ * system call fails once, each system call is once the last before the process
+ * dies, and each allocation fails once.
+ *
+ * Whatever the client was told must be true: while it holds the key, no other
+ * client gets it; a failure comes with a reason; and after the fault the key
+ * becomes available again.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -25,13 +28,17 @@
 enum { TTL_MS = 15000, ROUNDS_MAX = 200, CALLS_MIN = 40 };
 
 struct bed {
-    struct sys_fake fake;  /* for the client with the faults */
-    struct sys_fake sound; /* for all others, with the same clocks */
+    /* The system calls of the client under test, which are made to fail. */
+    struct sys_fake fake;
+    /*
+     * The system calls of all other clients. They show the same time, and work.
+     */
+    struct sys_fake sound;
     char *folder;
     char path[256];
 };
 
-/* One client. */
+/* The state of one client. */
 struct client {
     struct bed *bed;
     struct sys_fake *fake;
@@ -39,7 +46,7 @@ struct client {
     struct hf_session *session;
     bool is_granted;
     uint64_t token;
-    bool may_run; /* the store knows that a job may be running */
+    bool may_run; /* The store has recorded that a job may be running. */
     bool is_lost;
     bool is_over;
     struct hf_error error;
@@ -83,14 +90,17 @@ static enum hf_news next(struct client *client)
                            client->fake->wall);
 }
 
-static void is_told(const struct client *client)
+static void check_error(const struct client *client)
 {
     const struct hf_error *error = &client->error;
 
     assert_true(error->text[0] != '\0');
     assert_null(strchr(error->text, '\n'));
-    /* A system call that fails is neither the user's fault nor ours. A class
-     * file that exists but cannot be read counts as a wrong configuration. */
+    /*
+     * A failed system call must not be reported as a usage error or as an
+     * internal error. A class file that cannot be read counts as a
+     * configuration error.
+     */
     if (error->code == HF_ERR_CONFIG) {
         assert_int_equal(strncmp(error->text, "cannot read ", 12), 0);
         return;
@@ -113,7 +123,7 @@ static bool open_client(struct client *client)
 
     if (hf_open(&client->fake->sys, &place, &client->transport,
                 &client->error)) {
-        is_told(client);
+        check_error(client);
         return false;
     }
     failed = client->fake->sys.random(&client->fake->sys, with.random,
@@ -122,8 +132,11 @@ static bool open_client(struct client *client)
     return client->session != NULL;
 }
 
-/* Returns whether it has moved on; false means that time has to pass first. */
-static bool hear(struct client *client)
+/*
+ * Handle the session's next event. Returns false if there is none, in which
+ * case time has to pass first.
+ */
+static bool handle_event(struct client *client)
 {
     const struct hf_session_want want = {.key = KEY};
 
@@ -145,7 +158,7 @@ static bool hear(struct client *client)
         return true;
     case HF_NEWS_FAILED:
         client->error = *hf_session_error(client->session);
-        is_told(client);
+        check_error(client);
         client->is_over = true;
         return true;
     case HF_NEWS_BUSY:
@@ -169,14 +182,14 @@ static void pass(struct bed *bed, struct hf_span span)
     bed->sound.wall = bed->fake.wall;
 }
 
-/* Continue until it has the key or has failed. */
+/* Run the client until it has the key or has failed. */
 static void get_key(struct client *client)
 {
     int rounds = 0;
 
     while (!client->is_granted && !client->is_over) {
         assert_true(++rounds < ROUNDS_MAX);
-        if (!hear(client))
+        if (!handle_event(client))
             pass(client->bed, hf_span_ms(200));
     }
 }
@@ -201,7 +214,7 @@ static void release(struct client *client)
                        client->fake->wall);
     while (!client->is_over) {
         assert_true(++rounds < ROUNDS_MAX);
-        if (!hear(client))
+        if (!handle_event(client))
             pass(client->bed, hf_span_ms(200));
     }
 }
@@ -209,8 +222,10 @@ static void release(struct client *client)
 /* ---- other clients ---------------------------------------------------------
  */
 
-/* A client without faults requests the key and releases it. Returns whether it
- * got the key. */
+/*
+ * Let a second client, whose calls do not fail, request the key and release it.
+ * Returns whether that client got the key.
+ */
 static bool rival_gets_it(struct bed *bed, uint64_t *token)
 {
     struct client rival = {.bed = bed, .fake = &bed->sound};
@@ -246,7 +261,7 @@ static void has_no_rival(const struct client *client)
 /* ---- the whole life of a client ---------------------------------------------
  */
 
-static void tell_state(struct client *client)
+static void write_state_file(struct client *client)
 {
     struct hf_state_file state = {.state = HF_STATE_HELD,
                                   .token = client->token};
@@ -256,7 +271,7 @@ static void tell_state(struct client *client)
     state.deadline = hf_deadline_kill_at(hf_session_deadline(client->session));
     assert_true(fd >= 0);
     if (hf_state_file_write(&client->fake->sys, fd, &state, &client->error)) {
-        is_told(client);
+        check_error(client);
         return;
     }
     assert_int_equal(
@@ -265,12 +280,12 @@ static void tell_state(struct client *client)
     assert_true(told.token == client->token);
 }
 
-/* Let the time of two renewals pass. */
+/* Run the client for two thirds of its TTL, in which it renews twice. */
 static void renew(struct client *client)
 {
     for (int i = 0; i < 20 && !client->is_lost; i++) {
         pass(client->bed, hf_span_ms(TTL_MS / 30));
-        while (hear(client))
+        while (handle_event(client))
             continue;
     }
 }
@@ -284,7 +299,7 @@ static void live(struct client *client)
     get_key(client);
     if (client->is_granted) {
         has_no_rival(client);
-        tell_state(client);
+        write_state_file(client);
         client->may_run =
             !hf_session_job(client->session, HF_PHASE_STARTED, NULL,
                             client->fake->steady, client->fake->wall);
@@ -298,8 +313,10 @@ static void live(struct client *client)
     close_client(client);
 }
 
-/* After the fault the key is available, immediately or when the lease has
- * expired, and the next token is higher. */
+/*
+ * Check that the key is available after the fault, either at once or when the
+ * lease has expired, and that the next token is higher.
+ */
 static void key_can_be_had(struct bed *bed, const struct client *before)
 {
     uint64_t token;
@@ -361,7 +378,9 @@ static void die(struct bed *bed, unsigned int n)
 
 static void walk(struct bed *bed, begin_fn begin, end_fn end, bool is_fresh)
 {
-    /* If allocations are slow, try only every seventh of more than a thousand.
+    /*
+     * There are more than a thousand allocations. Under the slow sanitizers,
+     * fail only every seventh.
      */
     unsigned int step = begin == fail_malloc && getenv("HF_SANITIZED") ? 7 : 1;
     unsigned int n;

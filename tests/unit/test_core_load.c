@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the core does must not depend on how many clients wait: the same steps
- * and the same requests to the store, whether there are three or a thousand.
+ * Tests that the core's work does not grow with the number of waiting clients.
+ * It must take the same steps and send the same requests to the store, whether
+ * three clients wait or a thousand.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +39,10 @@ static void make_wait(struct bed *bed, size_t count)
     bed->count = count;
     for (i = 0; i < count; i++)
         load_acquire(&bed->load, &bed->waiters[i], KEY, DAY_MS);
-    /* Until those that came first have stopped to look early. */
+    /*
+     * New waiters poll more often at first. Let that phase pass before
+     * counting.
+     */
     load_pass(&bed->load, hf_span_ms(10000));
     bed->load.counts = (struct load_counts){.steps = 0};
     bed->load.answers = 0;
@@ -80,7 +84,10 @@ static void a_grant_costs_the_same_beside_many_waiters(void **state)
         clear(&bed);
     }
     is_same(&counts[0], &counts[1]);
-    /* A session, a grant and a release: each is sent, and answered. */
+    /*
+     * Opening a session, acquiring and releasing are three store requests. Each
+     * takes two steps: one to send it, and one for its answer.
+     */
     assert_int_equal(counts[0].steps, 6);
     assert_int_equal(counts[0].requests, 3);
 }
@@ -103,13 +110,17 @@ static void a_release_wakes_only_the_next_waiter(void **state)
         clear(&bed);
     }
     is_same(&counts[0], &counts[1]);
-    /* To release it, to hand it over, a look of the waiter, and the watch of
-     * the one behind it. */
+    /*
+     * The four requests are the release, the hand-over, a read by the new
+     * holder, and the watch of the next waiter.
+     */
     assert_int_equal(counts[0].requests, 4);
 }
 
-/* Behind the second waiter there is a page that nobody can read, so whoever
- * walks along the waiters dies there. */
+/*
+ * The second waiter's `next` pointer is redirected to an unreadable page, so
+ * any code that walks along the whole queue crashes.
+ */
 static void no_step_visits_the_waiters_behind_the_next(void **state)
 {
     struct hf_waiter *trap =
@@ -136,7 +147,7 @@ static void no_step_visits_the_waiters_behind_the_next(void **state)
     (void)munmap(trap, 1);
 }
 
-static void many_idle_waiters_look_as_often_as_few(void **state)
+static void many_idle_waiters_poll_as_often_as_few(void **state)
 {
     struct load_counts counts[2];
     size_t i;
@@ -153,7 +164,10 @@ static void many_idle_waiters_look_as_often_as_few(void **state)
     is_same(&counts[0], &counts[1]);
 }
 
-/* The other keys are only counted: the simulated store is too slow for them. */
+/*
+ * The test only pretends that 8,000 keys have waiters, by setting their count.
+ * The simulated store would be too slow for that many real ones.
+ */
 static void waiters_for_many_keys_share_2000_polls_a_second(void **state)
 {
     uint64_t alone;
@@ -167,7 +181,7 @@ static void waiters_for_many_keys_share_2000_polls_a_second(void **state)
     bed.load.core->queues.keys = 8000;
     load_pass(&bed.load, hf_span_ms(400000));
     assert_in_range(bed.load.counts.requests - alone, alone - 4, alone + 4);
-    /* A release does not wait for a poll. */
+    /* After a release the next waiter gets the key at once, without a poll. */
     load_release(&bed.load, &bed.holder);
     assert_true(load_has_key(&bed.waiters[0]));
     clear(&bed);
@@ -212,7 +226,7 @@ int main(void)
         cmocka_unit_test(a_grant_costs_the_same_beside_many_waiters),
         cmocka_unit_test(a_release_wakes_only_the_next_waiter),
         cmocka_unit_test(no_step_visits_the_waiters_behind_the_next),
-        cmocka_unit_test(many_idle_waiters_look_as_often_as_few),
+        cmocka_unit_test(many_idle_waiters_poll_as_often_as_few),
         cmocka_unit_test(waiters_for_many_keys_share_2000_polls_a_second),
         cmocka_unit_test(every_waiter_gets_the_key_in_its_turn),
         cmocka_unit_test(a_client_that_leaves_without_memory_leaves_later),

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests client/deadline.h: when a holder renews, and when it stops its job. */
 #include "client/deadline.h"
 
 #include "tests/lib/cmocka_all.h"
@@ -26,9 +27,9 @@ static void times_for_a_ttl_of_a_minute_are_as_documented(void **state)
 }
 
 /*
- * The store lets the lease lapse when the TTL has passed on its own clock since
- * it received the renewal, which is after the renewal was sent. Our clock may
- * be slower by `ppm`.
+ * Is the job killed before the store lets its lease expire, if the client's
+ * clock is slower than the store's by `ppm`? In the worst case the store starts
+ * the TTL at the moment when the renewal was sent.
  */
 static bool is_dead_in_time(int64_t ttl_ns, int64_t ppm)
 {
@@ -49,7 +50,10 @@ the_deadline_comes_first_while_clocks_differ_by_one_in_128(void **state)
     for (size_t i = 0; i < sizeof(ttls) / sizeof(ttls[0]); i++) {
         assert_true(is_dead_in_time(ttls[i], 0));
         assert_true(is_dead_in_time(ttls[i], 7812));
-        /* The margin is not larger than promised. */
+        /*
+         * The safety margin is no larger than documented: it does not cover
+         * 8,000 ppm.
+         */
         assert_false(is_dead_in_time(ttls[i], 8000));
     }
 }
@@ -107,7 +111,11 @@ static bool fits(int64_t ttl_ns, int64_t grace_ns)
 
 static void a_grace_leaves_room_for_a_renewal_and_two_retries(void **state)
 {
-    /* TTL 128 s: renewal at 42.67 s, two retries of 1 s, deadline at 127 s. */
+    /*
+     * With a TTL of 128 s the renewal is due at 42.67 s, two retries take 1 s
+     * each, and the deadline is at 127 s. The rest is the longest possible
+     * grace.
+     */
     int64_t room = 127 * S - 128 * S / 3 - 2 * S;
 
     (void)state;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/duration.h: parsing and printing durations such as "1h30m". */
 #include "base/duration.h"
 
 #include <string.h>
@@ -81,7 +82,7 @@ static void fractions_are_exact_and_rounded_up(void **state)
     reads("0.123456789012345d", INT64_C(10666666570667));
 }
 
-static void what_is_no_length_of_time_is_refused(void **state)
+static void invalid_durations_are_refused(void **state)
 {
     (void)state;
     refuses("", "\"\" is not a duration");
@@ -162,7 +163,10 @@ static void what_is_printed_reads_back_the_same(void **state)
         random ^= random << 13;
         random ^= random >> 7;
         random ^= random << 17;
-        /* Values of all magnitudes, including round numbers. */
+        /*
+         * Generate values of all magnitudes, some of them whole milliseconds or
+         * seconds.
+         */
         ns = (int64_t)(random >> 1) >> (i % 60);
         if (i % 3 == 0)
             ns -= ns % 1000000;
@@ -180,7 +184,7 @@ int main(void)
         cmocka_unit_test(each_unit_is_known),
         cmocka_unit_test(units_are_joined_from_large_to_small),
         cmocka_unit_test(fractions_are_exact_and_rounded_up),
-        cmocka_unit_test(what_is_no_length_of_time_is_refused),
+        cmocka_unit_test(invalid_durations_are_refused),
         cmocka_unit_test(too_long_a_time_is_refused),
         cmocka_unit_test(spans_are_printed_as_short_as_they_go),
         cmocka_unit_test(what_is_printed_reads_back_the_same),

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/err.h: error codes, exit statuses, messages and assertions. */
 #include "base/err.h"
 
 #include <errno.h>
@@ -28,7 +29,7 @@ static void every_error_has_a_word_a_status_and_a_sentence(void **state)
     }
 }
 
-static void the_documented_statuses_stand(void **state)
+static void exit_statuses_are_as_documented(void **state)
 {
     (void)state;
     assert_int_equal(hf_err_status(HF_ERR_OK), 0);
@@ -52,7 +53,7 @@ static void set_formats_and_returns_the_code(void **state)
     assert_string_equal(error.text, "key a/b, 7");
 }
 
-static void nobody_needs_to_want_the_sentence(void **state)
+static void the_error_argument_may_be_null(void **state)
 {
     (void)state;
     assert_int_equal(hf_error_set(NULL, HF_ERR_NOMEM, "%s", "x"), HF_ERR_NOMEM);
@@ -115,7 +116,10 @@ static void long_messages_are_cut_between_characters(void **state)
     text[sizeof(text) - 1] = '\0';
     hf_error_set(&error, HF_ERR_USAGE, "%s", text);
     assert_int_equal(strlen(error.text), HF_ERROR_TEXT_MAX - 1);
-    /* A character of three bytes, two of which would fit. */
+    /*
+     * Put a three-byte character at the limit, so that only two of its bytes
+     * fit.
+     */
     memcpy(text + HF_ERROR_TEXT_MAX - 3, "\xe2\x82\xac", 3);
     hf_error_set(&error, HF_ERR_USAGE, "%s", text);
     assert_int_equal(strlen(error.text), HF_ERROR_TEXT_MAX - 3);
@@ -156,9 +160,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_error_has_a_word_a_status_and_a_sentence),
-        cmocka_unit_test(the_documented_statuses_stand),
+        cmocka_unit_test(exit_statuses_are_as_documented),
         cmocka_unit_test(set_formats_and_returns_the_code),
-        cmocka_unit_test(nobody_needs_to_want_the_sentence),
+        cmocka_unit_test(the_error_argument_may_be_null),
         cmocka_unit_test(errno_text_follows_the_message),
         cmocka_unit_test(wrap_puts_its_words_in_front_and_keeps_the_code),
         cmocka_unit_test(an_error_may_be_written_from_its_own_text),

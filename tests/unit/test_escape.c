@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/escape.h: making untrusted text safe to print on a terminal. */
 #include "base/escape.h"
 
 #include <string.h>
@@ -106,7 +107,7 @@ static void any_input_gives_safe_output(void **state)
     }
 }
 
-static void a_full_buffer_is_told(void **state)
+static void a_full_buffer_is_reported(void **state)
 {
     struct hf_buf buf;
 
@@ -125,7 +126,7 @@ int main(void)
         cmocka_unit_test(what_fits_is_whole),
         cmocka_unit_test(what_does_not_fit_is_cut_between_characters),
         cmocka_unit_test(any_input_gives_safe_output),
-        cmocka_unit_test(a_full_buffer_is_told),
+        cmocka_unit_test(a_full_buffer_is_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rules of gRPC, with a scripted peer: an HTTP/2 server in this process,
- * which answers each call in the way that the test wants. Time is the test's.
+ * Tests the gRPC client of the etcd store, including when it switches to
+ * another member. The members are scripted peers: HTTP/2 servers in this
+ * process that answer each call as the test prescribes. The clock is simulated.
+ *
+ * A "probe" is the read with which the client checks that a member still works.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -22,16 +25,18 @@
 
 /* How the peer answers. */
 enum way {
-    ECHO,          /* the message of the call, then trailers */
-    TRAILERS_ONLY, /* "not found", in the only block of headers */
-    NO_STATUS,     /* the end of the call without a status */
-    COMPRESSED,    /* the flag of the message is set */
-    TOO_LONG,      /* a message that claims to have 1 GB */
-    RESET,         /* RST_STREAM: cancelled */
-    REFUSED,       /* RST_STREAM: refused, so not looked at */
-    SILENT,        /* nothing at all */
-    HTTP_ERROR,    /* a proxy says 502 */
-    BIG            /* 5 MB, more than any window */
+    ECHO, /* Send the call's own message back, followed by trailers. */
+    /* Send the status "not found" in the first and only block of headers. */
+    TRAILERS_ONLY,
+    NO_STATUS,  /* End the call without a status. */
+    COMPRESSED, /* Set the flag "compressed" on the message. */
+    TOO_LONG,   /* Send a message whose length field says 1 GB. */
+    RESET,      /* Send RST_STREAM with the code CANCEL. */
+    /* Send RST_STREAM with REFUSED_STREAM, which means "not processed". */
+    REFUSED,
+    SILENT,     /* Do not answer. */
+    HTTP_ERROR, /* Send the HTTP status 502, as a proxy would. */
+    BIG         /* Send 5 MB, which exceeds every flow-control window. */
 };
 
 enum { BIG_SIZE = 5 * 1024 * 1024, ROUNDS_MAX = 20000 };
@@ -41,18 +46,19 @@ struct peer {
     int fd;
     nghttp2_session *session;
     enum way way;
-    uint8_t *body; /* of the answer */
+    uint8_t *body; /* The body of the answer that is being sent. */
     size_t body_size;
     size_t sent;
-    const uint8_t *out; /* that the client has not taken yet */
+    const uint8_t *out; /* Output that the socket has not accepted yet. */
     size_t out_size;
-    uint8_t got[256]; /* the body of the last call */
+    uint8_t got[256]; /* The body of the last call. */
     size_t got_size;
     unsigned int calls;
     unsigned int probes;
-    int32_t probe_stream; /* of the last probe */
-    bool is_probe;        /* the last call */
-    uint8_t term;         /* in the answer to a probe; 0: it gets none */
+    int32_t probe_stream; /* The stream of the last probe. */
+    bool is_probe;        /* The last call was a probe. */
+    /* The Raft term in the answer to a probe. With 0, probes get no answer. */
+    uint8_t term;
     unsigned int pings;
     bool has_token;
     bool has_te;
@@ -240,7 +246,10 @@ static void peer_accept(struct peer *peer)
     peer->fd = accept4(peer->listener, NULL, NULL, SOCK_NONBLOCK);
     if (peer->fd < 0)
         return;
-    /* Or an answer waits 40 ms for an ACK, while the test's clock runs on. */
+    /*
+     * Disable Nagle's algorithm. Otherwise an answer can wait 40 ms of real
+     * time for an ACK, while the test's simulated clock runs far ahead.
+     */
     assert_int_equal(
         setsockopt(peer->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)),
         0);
@@ -302,7 +311,7 @@ static void peer_turn(struct peer *peer)
             return;
         size = send(peer->fd, peer->out, peer->out_size, MSG_NOSIGNAL);
         if (size < 0)
-            return; /* the client has to read first */
+            return; /* The socket is full until the client has read from it. */
         peer->out += size;
         peer->out_size -= (size_t)size;
     }
@@ -345,7 +354,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* One turn of everybody. */
+/* Run the client and both peers once. Returns a call that is ready, or NULL. */
 static struct hf_rpc *turn(struct bench *bench)
 {
     struct pollfd ready = {.fd = hf_grpc_fd(bench->grpc), .events = POLLIN};
@@ -404,7 +413,10 @@ static void wait_for(struct bench *bench, struct hf_rpc *call)
     fail_msg("the call does not end");
 }
 
-/* Make one call and wait for its end. */
+/*
+ * Make one call to the first peer, which answers in this `way`, and wait until
+ * the call has ended.
+ */
 static void task(struct bench *bench, enum way way, struct hf_rpc *call)
 {
     connect_to(bench, 0);
@@ -517,7 +529,9 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     start(bench, &call, false);
     pass(bench, 1900);
     assert_int_equal(bench->peers[0].calls, 1);
-    /* The other member's answer arrives in real time, and counts 200 ms later.
+    /*
+     * The other member answers its probe in real time, so wait for that. The
+     * client switches to that member 200 ms of simulated time later.
      */
     for (int i = 0; i < ROUNDS_MAX && !bench->grpc->search.winner; i++)
         assert_null(turn(bench));
@@ -535,7 +549,10 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     hf_rpc_clear(&call);
 }
 
-/* A call that the first peer leaves unanswered for `ms`. */
+/*
+ * Start a call that the first peer does not answer, let `ms` pass, and check
+ * that the client has kept its connection.
+ */
 static void start_slow(struct bench *bench, struct hf_rpc *call, int64_t ms)
 {
     connect_to(bench, 0);
@@ -555,7 +572,6 @@ static void answer_the_first(struct bench *bench, struct hf_rpc *call)
     hf_rpc_clear(call);
 }
 
-/* J11 */
 static void a_slow_member_that_makes_progress_is_kept(void **state)
 {
     struct bench *bench = *state;
@@ -577,7 +593,7 @@ static void a_stalled_member_is_kept_if_no_other_does_better(void **state)
     answer_the_first(bench, &call);
 }
 
-/* The first peer answers a probe after 1.2 s. */
+/* Let the first peer answer its pending probe after a delay of 1.2 s. */
 static void answer_a_probe_late(struct bench *bench)
 {
     struct peer *peer = &bench->peers[0];
@@ -679,7 +695,10 @@ static void the_end_of_a_connection_ends_its_calls(void **state)
     connect_to(bench, 1);
 }
 
-/* The server goes away: it ends what it has begun, and takes nothing new. */
+/*
+ * After GOAWAY a server finishes the calls that it has begun, but accepts no
+ * new ones.
+ */
 static void after_goaway_calls_are_ended_and_new_ones_go_elsewhere(void **state)
 {
     struct bench *bench = *state;
@@ -726,9 +745,10 @@ static void a_peer_that_answers_no_ping_is_left(void **state)
     struct bench *bench = *state;
 
     connect_to(bench, 0);
-    pass(bench, 1000); /* until all settings were exchanged */
+    pass(bench, 1000); /* Let both sides finish exchanging their SETTINGS. */
     bench->now = hf_time_add(bench->now, hf_span_ms(10000));
-    assert_null(hf_grpc_next(bench->grpc, bench->now)); /* sends the ping */
+    /* This call sends the ping. */
+    assert_null(hf_grpc_next(bench->grpc, bench->now));
     bench->now = hf_time_add(bench->now, hf_span_ms(4900));
     assert_null(hf_grpc_next(bench->grpc, bench->now));
     assert_true(hf_grpc_connection(bench->grpc) > 0);

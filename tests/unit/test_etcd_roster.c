@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the roster, the list of the arbiters that use an etcd store. After a
+ * loss of data, each of them must report the leases that it remembers.
+ */
 #include "store/etcd/seal/roster.h"
 #include "tests/lib/cmocka_all.h"
 
@@ -61,7 +65,10 @@ static void an_empty_store_learns_how_many_there_were(void **state)
     assert_int_equal(hf_roster_unheard(&roster), 1);
 }
 
-/* Containers may have the same host name and the same paths. */
+/*
+ * Two containers may have the same host name and the same paths, and so look
+ * like the same place.
+ */
 static void two_live_arbiters_in_one_place_both_count(void **state)
 {
     struct hf_roster roster = roster_of_two();

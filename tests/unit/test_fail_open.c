@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks err.def: which errors open a class with quorum_loss: open? */
+/*
+ * Tests, for every error in err.def, whether it lets a job of a class with
+ * quorum_loss: open run without its lock.
+ */
 #include "client/fail_open.h"
 #include "tests/lib/cmocka_all.h"
 
@@ -11,7 +14,7 @@ static void only_the_absence_of_an_answer_opens_a_class(void **state)
                          code == HF_ERR_UNAVAILABLE);
 }
 
-static void another_shard_map_is_a_no(void **state)
+static void another_shard_map_is_a_refusal(void **state)
 {
     const struct hf_map_config config = {.name = "a", .map.coord = "a"};
     const struct hf_map_record record = {
@@ -27,7 +30,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_absence_of_an_answer_opens_a_class),
-        cmocka_unit_test(another_shard_map_is_a_no),
+        cmocka_unit_test(another_shard_map_is_a_refusal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The session, the remote transport and the retry policy on a simulated network
- * with a simulated clock. The table of TTLs in lockrun-details(7) is proved
- * here. Times are milliseconds.
+ * Tests the client's session, remote transport and retry policy together, on a
+ * simulated network with a simulated clock. This verifies the table of TTLs in
+ * lockrun-details(7). All times are in milliseconds.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -21,26 +21,38 @@ enum fault {
     BAD_GATEWAY,
     OVERLOADED,
     LOSES_ANSWERS,
-    OLD_CERTIFICATE, /* of this connection; a new one has the current one */
-    CUT_OFF          /* from etcd; a new connection leads to another arbiter */
+    /*
+     * The connection has an expired certificate; a new connection has a valid
+     * one.
+     */
+    OLD_CERTIFICATE,
+    /*
+     * The arbiter cannot reach etcd; a new connection leads to another arbiter.
+     */
+    CUT_OFF
 };
 
 static struct world {
-    struct hf_http_client http; /* first */
+    struct hf_http_client http; /* Must be the first member. */
     struct hf_sys sys;
     struct hf_transport *transport;
     struct hf_session *session;
     int64_t now;
     int64_t ttl;
-    int64_t delay;       /* of each answer */
-    int64_t first_delay; /* more for those of the first address */
-    /* What is on its way in this time is lost for good. */
+    int64_t delay; /* How long each answer takes. */
+    /* An additional delay for the answers from the first address. */
+    int64_t first_delay;
+    /*
+     * A blackout: calls that are in flight during this time are never answered.
+     */
     int64_t dark_from, dark_until;
-    int64_t free_at; /* until then somebody else has the key */
+    int64_t free_at; /* Another client holds the key until this time. */
     enum fault faults[3];
-    int proxy_status;     /* for BAD_GATEWAY */
-    unsigned requests[3]; /* without probes */
-    int64_t renewed_at;   /* when the last answered renewal was sent */
+    int proxy_status; /* The HTTP status that the fault BAD_GATEWAY returns. */
+    /* The number of requests to each address, not counting health checks. */
+    unsigned requests[3];
+    /* When the client sent the last renewal that was answered. */
+    int64_t renewed_at;
     struct flight {
         struct hf_http_call *call;
         int64_t sent_at, due;
@@ -227,11 +239,15 @@ static void sleep_until(int64_t until)
         if (world.flights[i].call && world.flights[i].due < wake)
             wake = world.flights[i].due;
     }
-    assert_true(wake > world.now); /* no busy loop */
+    /* The session must not ask for a busy loop. */
+    assert_true(wake > world.now);
     world.now = wake < until ? wake : until;
 }
 
-/* The first news that matter to the job; NONE if there are none for `span`. */
+/*
+ * Run the session for up to `span`. Returns the first event that affects the
+ * job, or "no event" if there is none in that time.
+ */
 static enum hf_news run(int64_t span)
 {
     const struct hf_session_want want = {.key = "t/n/k",
@@ -248,7 +264,10 @@ static enum hf_news run(int64_t span)
         } else if (news != HF_NEWS_DOUBT && news != HF_NEWS_RENEWED) {
             return news;
         }
-        /* Safety: an answer counts from when its own attempt was sent. */
+        /*
+         * For safety, the deadline must count from when the answered attempt
+         * was sent, never from a later attempt.
+         */
         assert_true(hf_session_deadline(world.session)->sent_at.ns <=
                     hf_span_ms(world.renewed_at).ns);
     }
@@ -275,7 +294,7 @@ static const struct promise {
     {60000, 19000, 25000}, {180000, 59000, 90000}, {0, 0, 0},
 };
 
-static void J11_a_job_survives_slow_answers(void **state)
+static void a_job_survives_slow_answers(void **state)
 {
     (void)state;
     for (const struct promise *row = promises; row->ttl; row++) {
@@ -351,7 +370,7 @@ static void a_client_stays_with_the_address_that_answered(void **state)
     }
 }
 
-static void J15_no_error_of_a_proxy_hides_the_next_address(void **state)
+static void no_error_of_a_proxy_hides_the_next_address(void **state)
 {
     static const int statuses[] = {302, 400, 403, 404, 408, 410, 429, 500, 0};
 
@@ -376,12 +395,13 @@ static void a_job_leaves_a_cut_off_arbiter_behind_a_balancer(void **state)
     assert_false(world.http.reconnects[0]);
 }
 
-static void J16_every_request_gets_past_a_dead_address(void **state)
+static void every_request_gets_past_a_dead_address(void **state)
 {
     (void)state;
     for (enum hf_request_kind kind = 0; kind < HF_REQUEST_COUNT; kind++) {
         if (kind == HF_REQUEST_JOB || kind == HF_REQUEST_SESSION_OPEN)
-            continue; /* never sent */
+            /* A client never sends these two kinds over the network. */
+            continue;
         for (enum fault fault = REFUSES; fault <= OVERLOADED; fault++) {
             struct hf_request request = {.kind = kind, .session.id = "1"};
 
@@ -396,7 +416,7 @@ static void J16_every_request_gets_past_a_dead_address(void **state)
     }
 }
 
-static void J16_a_waiter_leaves_a_silent_arbiter(void **state)
+static void a_waiter_leaves_a_silent_arbiter(void **state)
 {
     (void)state;
     begin(2, 60000);
@@ -419,7 +439,7 @@ static void an_approval_is_never_sent_twice(void **state)
     assert_int_equal(world.requests[0] + world.requests[1], 1);
 }
 
-static void J17_a_refusal_outweighs_a_dead_address(void **state)
+static void a_refusal_outweighs_a_dead_address(void **state)
 {
     (void)state;
     for (enum fault fault = REFUSES; fault <= BAD_GATEWAY; fault++) {
@@ -430,13 +450,16 @@ static void J17_a_refusal_outweighs_a_dead_address(void **state)
             assert_int_equal(run(60000), HF_NEWS_FAILED);
             assert_int_equal(hf_session_error(world.session)->code,
                              HF_ERR_OVERLOADED);
-            /* No more often than Retry-After says, and once at the end. */
+            /*
+             * The client retries no more often than Retry-After allows, plus
+             * one last try.
+             */
             assert_true(world.requests[full] <= 2 + (world.now - START) / 3000);
         }
     }
 }
 
-static void J17_a_proxy_that_refuses_is_no_outage(void **state)
+static void a_proxy_that_refuses_is_no_outage(void **state)
 {
     static const int statuses[] = {401, 403, 429, 0};
 
@@ -492,7 +515,7 @@ static void the_backoff_doubles_and_has_jitter(void **state)
                         50 << i);
 }
 
-static void J20_a_refusal_by_another_version_names_both(void **state)
+static void a_refusal_by_another_version_names_both(void **state)
 {
     struct hf_error error = {HF_ERR_USAGE, "no such member"};
     struct hf_buf body;
@@ -510,7 +533,7 @@ static void J20_a_refusal_by_another_version_names_both(void **state)
     hf_buf_clear(&body);
 }
 
-static void J20_an_unknown_error_is_still_a_refusal(void **state)
+static void an_unknown_error_is_still_a_refusal(void **state)
 {
     static const char body[] = "{\"title\":\"new\",\"status\":503,\"detail\":"
                                "\"why\",\"code\":\"new\"}";
@@ -525,24 +548,24 @@ static void J20_an_unknown_error_is_still_a_refusal(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(J11_a_job_survives_slow_answers),
+        cmocka_unit_test(a_job_survives_slow_answers),
         cmocka_unit_test(answers_of_ten_seconds_cost_no_extra_requests),
         cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
         cmocka_unit_test(without_answers_the_job_ends_on_time),
         cmocka_unit_test(a_client_stays_with_the_address_that_answered),
-        cmocka_unit_test(J15_no_error_of_a_proxy_hides_the_next_address),
+        cmocka_unit_test(no_error_of_a_proxy_hides_the_next_address),
         cmocka_unit_test(a_job_leaves_a_cut_off_arbiter_behind_a_balancer),
-        cmocka_unit_test(J16_every_request_gets_past_a_dead_address),
-        cmocka_unit_test(J16_a_waiter_leaves_a_silent_arbiter),
+        cmocka_unit_test(every_request_gets_past_a_dead_address),
+        cmocka_unit_test(a_waiter_leaves_a_silent_arbiter),
         cmocka_unit_test(an_approval_is_never_sent_twice),
-        cmocka_unit_test(J17_a_refusal_outweighs_a_dead_address),
-        cmocka_unit_test(J17_a_proxy_that_refuses_is_no_outage),
+        cmocka_unit_test(a_refusal_outweighs_a_dead_address),
+        cmocka_unit_test(a_proxy_that_refuses_is_no_outage),
         cmocka_unit_test(a_401_is_tried_again_on_a_new_connection),
         cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
         cmocka_unit_test(a_job_leaves_an_arbiter_that_is_too_slow_to_start_it),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
-        cmocka_unit_test(J20_a_refusal_by_another_version_names_both),
-        cmocka_unit_test(J20_an_unknown_error_is_still_a_refusal),
+        cmocka_unit_test(a_refusal_by_another_version_names_both),
+        cmocka_unit_test(an_unknown_error_is_still_a_refusal),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the fence for files, including every failure and kill during a write.
+ * The "mark" is the file .NAME.fence, which records the highest token.
+ */
 #include "fence/file.h"
 
 #include <errno.h>
@@ -124,7 +128,8 @@ static void expect_tidy(struct fixture *fixture)
     assert_string_equal(found, "");
 }
 
-static void look(struct fixture *fixture, struct hf_fence_file_status *status)
+static void read_status(struct fixture *fixture,
+                        struct hf_fence_file_status *status)
 {
     struct hf_error error;
 
@@ -155,7 +160,7 @@ static void a_file_is_replaced_by_a_token_that_is_not_lower(void **state)
                      HF_ERR_STALE);
     expect(&fixture, "three");
     expect_tidy(&fixture);
-    look(&fixture, &status);
+    read_status(&fixture, &status);
     assert_true(status.has_mark && status.exists);
     assert_false(status.is_other);
     assert_false(status.is_cut);
@@ -181,8 +186,10 @@ static void appended_data_goes_to_the_end(void **state)
     leave(&fixture);
 }
 
-/* The token is checked again just before the file is replaced, because a newer
- * holder may have written while this one was reading. */
+/*
+ * The token must be checked again just before the file is replaced, because a
+ * newer holder may have written while this writer was reading its input.
+ */
 static void a_writer_that_gets_stale_while_reading_is_refused(void **state)
 {
     struct fixture fixture;
@@ -234,11 +241,13 @@ static void input_of_another_size_changes_nothing(void **state)
 /* ---- all failures and kills ---------------------------------------------- */
 
 /*
- * Check the result of a failed write of `text` with token 7. Before it, the
- * file contained "old", written with token 5. Now it must have one of the two
- * texts, must not be newer than its mark, and the next write must succeed.
+ * Check the state after an attempt to write "new" with token 7, which returned
+ * `err`. Before the attempt the file contained "old", written with token 5. The
+ * file must now be wholly old or wholly new, it must not be newer than its
+ * mark, and the next write must succeed.
  */
-static void judge(struct fixture *fixture, enum how how, enum hf_err err)
+static void check_after_write(struct fixture *fixture, enum how how,
+                              enum hf_err err)
 {
     struct hf_fence_file_status status;
     const char *done = how == APPEND ? "oldnew" : "new";
@@ -246,7 +255,7 @@ static void judge(struct fixture *fixture, enum how how, enum hf_err err)
     char found[256];
     bool is_done;
 
-    look(fixture, &status);
+    read_status(fixture, &status);
     assert_non_null(contents(fixture, found, sizeof(found)));
     is_done = strcmp(found, done) == 0;
     if (!is_done && !status.is_cut)
@@ -258,7 +267,7 @@ static void judge(struct fixture *fixture, enum how how, enum hf_err err)
     if (status.mark.mark.token == 7)
         assert_int_equal(put(fixture, how, 6, "b", "stale", &error),
                          HF_ERR_STALE);
-    /* An append that may be incomplete is undone first, then written again. */
+    /* The next write first undoes an append that may be incomplete. */
     is_done = is_done && !status.is_cut;
     assert_int_equal(put(fixture, how, 7, "c", "last", &error), 0);
     if (how == APPEND)
@@ -283,7 +292,7 @@ static void walk(struct fixture *fixture, enum how how, int errnum)
             sys_fake_die(&fixture->fake, FAKE_ANY, n);
         err = put(fixture, how, 7, "c", "new", &error);
         is_whole = !sys_fake_end(&fixture->fake);
-        judge(fixture, how, err);
+        check_after_write(fixture, how, err);
         if (is_whole) {
             assert_int_equal(err, HF_ERR_OK);
             assert_true(n > 15);
@@ -316,7 +325,7 @@ static void no_kill_leaves_a_partial_write(void **state)
     leave(&fixture);
 }
 
-/* Claim and read the file. `found` gets its contents after success. */
+/* Present `token` and read the file. On success, `found` has its contents. */
 static enum hf_err get(struct fixture *fixture, uint64_t token, char found[256],
                        struct hf_error *error)
 {
@@ -333,7 +342,10 @@ static enum hf_err get(struct fixture *fixture, uint64_t token, char found[256],
     return HF_ERR_OK;
 }
 
-/* Kill an append at its system call `n`. False: it had fewer calls. */
+/*
+ * Simulate a kill at the nth system call of an append. Returns false if the
+ * append makes fewer calls than that.
+ */
 static bool kill_append(struct fixture *fixture, unsigned int n)
 {
     struct hf_error error;
@@ -418,7 +430,7 @@ static void a_claim_that_is_blocked_names_the_process(void **state)
     leave(&fixture);
 }
 
-/* The very first write has no earlier mark. */
+/* The first write is a special case, because there is no earlier mark. */
 static void no_kill_of_the_first_write_leaves_a_file_without_mark(void **state)
 {
     struct fixture fixture;
@@ -435,7 +447,7 @@ static void no_kill_of_the_first_write_leaves_a_file_without_mark(void **state)
         sys_fake_die(&fixture.fake, FAKE_ANY, n);
         err = put(&fixture, REPLACE, 7, "c", "new", &error);
         is_whole = !sys_fake_end(&fixture.fake);
-        look(&fixture, &status);
+        read_status(&fixture, &status);
         if (status.exists) {
             expect(&fixture, "new");
             assert_int_equal(status.mark.mark.token, 7);
@@ -467,7 +479,7 @@ static void a_full_disk_changes_nothing(void **state)
         if (err)
             assert_int_equal(err, HF_ERR_NOSPACE);
         fixture.fake.space = -1;
-        judge(&fixture, APPEND, err);
+        check_after_write(&fixture, APPEND, err);
     }
     leave(&fixture);
 }
@@ -479,8 +491,11 @@ static void mark_path(struct fixture *fixture, char *to, size_t size)
     snprintf(to, size, "%s/.f.fence", fixture->folder);
 }
 
-/* Damage the copy of the mark that belongs to `turn`. */
-static void spoil(struct fixture *fixture, uint64_t turn)
+/*
+ * Damage one of the two copies in the mark file: the copy that write number
+ * `turn` has used.
+ */
+static void damage_mark(struct fixture *fixture, uint64_t turn)
 {
     char path[4200];
     int fd;
@@ -502,17 +517,17 @@ static void a_torn_mark_leaves_the_one_before(void **state)
     enter(&fixture);
     assert_int_equal(put(&fixture, REPLACE, 5, "a", "one", &error), 0);
     assert_int_equal(put(&fixture, REPLACE, 6, "b", "two", &error), 0);
-    look(&fixture, &status);
-    spoil(&fixture, status.mark.turn);
-    look(&fixture, &status);
+    read_status(&fixture, &status);
+    damage_mark(&fixture, status.mark.turn);
+    read_status(&fixture, &status);
     assert_int_equal(status.mark.mark.token, 5);
     assert_true(status.is_other);
-    /* The new mark replaces the damaged copy. */
+    /* The next mark is written over the damaged copy. */
     assert_int_equal(put(&fixture, REPLACE, 7, "c", "three", &error), 0);
-    look(&fixture, &status);
+    read_status(&fixture, &status);
     assert_int_equal(status.mark.mark.token, 7);
-    spoil(&fixture, status.mark.turn);
-    spoil(&fixture, status.mark.turn + 1);
+    damage_mark(&fixture, status.mark.turn);
+    damage_mark(&fixture, status.mark.turn + 1);
     assert_int_equal(put(&fixture, REPLACE, 9, "d", "four", &error),
                      HF_ERR_DAMAGED);
     assert_non_null(strstr(error.text, ".f.fence"));
@@ -597,10 +612,10 @@ static void a_file_put_there_by_others_is_noticed(void **state)
     assert_non_null(file);
     fclose(file);
     assert_int_equal(rename(other, fixture.path), 0);
-    look(&fixture, &status);
+    read_status(&fixture, &status);
     assert_true(status.is_other);
     assert_int_equal(unlink(fixture.path), 0);
-    look(&fixture, &status);
+    read_status(&fixture, &status);
     assert_true(status.is_other && !status.exists);
     leave(&fixture);
 }
@@ -634,7 +649,10 @@ static void without_tmpfile_old_temporary_files_are_removed(void **state)
     assert_int_equal(put(&fixture, APPEND, 5, "a", "two", &error), 0);
     expect(&fixture, "onetwo");
     expect_tidy(&fixture);
-    /* Temporary files are removed only if their writer has exited. */
+    /*
+     * A write must not remove the temporary file of a writer that is still
+     * active.
+     */
     assert_int_equal(hf_fence_file_open(&file, &fixture.fake.sys, fixture.path,
                                         false, &error),
                      0);

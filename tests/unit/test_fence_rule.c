@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the rule that all fences share: which tokens a resource accepts. Some
+ * cases come from the tables in tests/fence.
+ */
 #include "fence/rule.h"
 
 #include <stdio.h>
@@ -7,7 +11,7 @@
 
 #include "tests/lib/cmocka_all.h"
 
-/* Open a table in tests/fence. HF_SRC is the source directory. */
+/* Open a table of test cases in $HF_SRC/tests/fence. */
 static FILE *open_table(const char *name)
 {
     const char *source = getenv("HF_SRC");
@@ -163,7 +167,7 @@ static void without_a_token_the_message_names_likely_causes(void **state)
                      HF_ERR_NO_TOKEN);
 }
 
-/* "" means no ID. */
+/* Check that `words` yield the grant id `grant`. "" stands for no id. */
 static void expect_grant(struct hf_fence_words words, const char *grant)
 {
     struct hf_fence_claim claim = {0};

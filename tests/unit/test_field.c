@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/field.h: encoding structs as JSON, and decoding them strictly. */
 #include "base/field.h"
 
 #include <jansson.h>
@@ -71,7 +72,7 @@ static void refuses(const char *text, const char *wanted)
     assert_int_equal(error.code, HF_ERR_USAGE);
     if (!strstr(error.text, wanted))
         fail_msg("\"%s\" does not say \"%s\"", error.text, wanted);
-    /* No partial result is left behind. */
+    /* A refused text must leave no partial result in the struct. */
     assert_int_equal(thing.version, 0);
     assert_string_equal(thing.name, "");
     assert_int_equal(thing.revision, 0);
@@ -107,7 +108,7 @@ static void what_is_optional_and_empty_is_left_out(void **state)
 
     (void)state;
     encodes(&thing, "{\"version\":0,\"name\":\"\"}");
-    /* Bytes after the end of a text are ignored. */
+    /* Bytes after the NUL of a string do not make it count as nonempty. */
     thing.note[1] = 'x';
     encodes(&thing, "{\"version\":0,\"name\":\"\"}");
     encodes(&(struct thing){.id = {0, 0, 0, 1}},
@@ -150,7 +151,7 @@ static void invalid_records_are_not_written(void **state)
     hf_buf_clear(&buf);
 }
 
-static void the_limit_of_the_buffer_is_told(void **state)
+static void exceeding_the_buffers_limit_is_reported(void **state)
 {
     struct thing thing = {.name = "job"};
     struct hf_buf buf;
@@ -217,9 +218,11 @@ static void what_was_written_is_read_back(void **state)
     hf_buf_clear(&buf);
 }
 
-/* For example a truncated character, or another character set. Each such byte
- * takes two when it is read back, and a text that then does not fit is not
- * written. */
+/*
+ * Invalid UTF-8 comes from a truncated character or from another character set.
+ * Each invalid byte becomes a two-byte character when it is read back, so the
+ * encoder cuts the text where it would no longer fit into its member.
+ */
 static void bytes_that_are_no_utf8_are_read_back(void **state)
 {
     struct thing thing = {.name = "\xff\xfe\xfd\xfc\xfb\xfa\xf9"};
@@ -433,7 +436,10 @@ static void a_lack_of_memory_is_never_called_a_wrong_record(void **state)
         err = hf_field_decode(fields, text, strlen(text), &thing, &error);
         failed = nth_malloc_end();
         assert_true(err == HF_ERR_OK || (failed && err == HF_ERR_NOMEM));
-        /* A missing digit is an error, too. */
+        /*
+         * If decoding succeeds despite the failed allocation, no digit may be
+         * missing.
+         */
         if (!err)
             assert_true(thing.token == 12345678901234567890u);
         seen_nomem |= err == HF_ERR_NOMEM;
@@ -546,7 +552,7 @@ int main(void)
         cmocka_unit_test(what_is_optional_and_empty_is_left_out),
         cmocka_unit_test(a_table_of_no_fields_is_an_empty_object),
         cmocka_unit_test(invalid_records_are_not_written),
-        cmocka_unit_test(the_limit_of_the_buffer_is_told),
+        cmocka_unit_test(exceeding_the_buffers_limit_is_reported),
         cmocka_unit_test(writing_allocates_only_for_the_buffer),
         cmocka_unit_test(bytes_that_are_no_utf8_are_read_back),
         cmocka_unit_test(what_was_written_is_read_back),

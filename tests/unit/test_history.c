@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Random sequences of append, trim, damage and question on a real trail file,
- * compared with a model that is only a list of holds. No answer may be wrong,
- * and an answer may be "not known" only for a reason that the model has.
- * HF_HISTORY_SEEDS=N tries more seeds.
+ * Tests an arbiter's trail, the SQLite file that records who held which key. It
+ * runs random sequences of appends, trims, damage and queries on a real file,
+ * and compares the answers with a model, which is simply a list of all holds.
+ * No answer may be wrong, and an answer may be "not known" only if the model
+ * knows of a loss that explains it. HF_HISTORY_SEEDS=N runs N seeds.
  */
 #include "audit/history.h"
 
@@ -28,15 +29,16 @@ struct hold {
     uint64_t token;
     uint8_t grant;
     bool is_of_busy_host;
-    int64_t queued_ms; /* or 0 */
+    /* When the holder joined the queue, or 0 if it did not wait. */
+    int64_t queued_ms;
     int64_t since_ms;
-    int64_t until_ms; /* INT64_MAX: it goes on */
+    int64_t until_ms; /* INT64_MAX while the hold has not ended. */
     bool has_failed;
     bool is_damaged;
 };
 
 static struct model {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* Must be the first member. */
     struct hf_request *answered;
     uint64_t seed;
     struct hf_sim_random random;
@@ -45,11 +47,11 @@ static struct model {
     int64_t now_ms;
     uint64_t revision;
     uint32_t index;
-    bool is_away; /* changes do not reach the trail */
+    bool is_away; /* While this is set, changes are not written to the trail. */
     struct hold holds[STEPS];
     size_t hold_count;
     struct hold *holders[KEYS];
-    /* The times in which the trail may lack something. */
+    /* The periods for which the trail may lack changes. */
     struct hf_time_range losses[STEPS + 1];
     size_t loss_count;
     size_t certain_answers;
@@ -98,7 +100,7 @@ static void append(struct hf_audit_row *row, const char *change,
     row->seen_ms = model.now_ms + 1;
     snprintf(row->change, sizeof(row->change), "%s", change);
     snprintf(row->cause, sizeof(row->cause), "%s", cause);
-    /* A writer that has crashed offers its last rows again. */
+    /* Sometimes append the row twice, as a writer does after a crash. */
     for (int64_t times = draw(1, 2); !model.is_away && times > 0; times--)
         REQUIRE(!hf_history_append(model.history, row, 1, &error));
 }
@@ -139,7 +141,7 @@ static void grant(int key)
     bool is_handed_over = model.holders[key] != NULL;
     struct hf_audit_row row;
 
-    /* Clients may use a grant id again. */
+    /* Use only three grant ids, because real clients may reuse an id too. */
     *hold = (struct hold){.key = key,
                           .grant = (uint8_t)draw(1, 3),
                           .is_of_busy_host = draw(0, 3) > 0,
@@ -194,7 +196,10 @@ static void miss_changes(void)
 
 /* ---- trim and damage ----------------------------------------------------- */
 
-/* A second connection, as somebody who edits the file would have. */
+/*
+ * Run SQL on a second connection, like a person who edits the file. Returns the
+ * first column of the last row, or 0.
+ */
 static int64_t edit(const char *text)
 {
     sqlite3_stmt *statement;
@@ -226,8 +231,10 @@ static void trim(void)
         note_loss(0, edit("SELECT max(time_ms) FROM events WHERE number < 0"));
 }
 
-/* Damage on the disk leaves the indexes as they were. An UPDATE changes them
- * too, so it can stand for damage only in the other columns. */
+/*
+ * Simulate disk damage with an UPDATE of one run. Only columns without an index
+ * are changed, because real damage would not update the indexes.
+ */
 static void damage(void)
 {
     static const char *const columns[] = {"since_ms",   "surely_until_ms",
@@ -257,7 +264,7 @@ static void reopen(void)
                              &model.history, &error));
 }
 
-/* ---- an arbiter, for the real reader ------------------------------------- */
+/* ---- a fake arbiter, which the real reader of trails queries ------------- */
 
 static void list_holders(struct hf_request *request)
 {
@@ -338,7 +345,9 @@ static bool is_intact(const struct hold *hold)
                          hold->until_ms);
 }
 
-/* The holds of a key that begin last before a time, and first after it. */
+/*
+ * The last hold of a key that began before some time, and the first one after.
+ */
 struct around {
     const struct hold *before;
     const struct hold *after;
@@ -361,7 +370,10 @@ static struct around holds_around(int key, int64_t at_ms)
 static void ask_who(void)
 {
     int key = (int)draw(0, KEYS - 1);
-    /* Between two changes. */
+    /*
+     * Choose a time halfway between two ticks, so that no change coincides with
+     * it.
+     */
     int64_t at_ms =
         draw(START_MS / TICK_MS, model.now_ms / TICK_MS - 1) * TICK_MS +
         TICK_MS / 2;
@@ -419,7 +431,10 @@ static void ask_last_run(void)
     hf_request_clear(&request);
 }
 
-/* Each change comes once, in order; and the grant of each intact hold does. */
+/*
+ * Check that the trail returns each change once and in order, and that the
+ * grant of every intact hold is among them.
+ */
 static void ask_changes(void)
 {
     struct hf_sink_query query = {.prefix = NULL};

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/json.h: writing JSON, and escaping its strings. */
 #include "base/json.h"
 
 #include <jansson.h>
@@ -144,7 +145,7 @@ static void an_array_can_be_the_document(void **state)
     hf_buf_clear(&buf);
 }
 
-static void a_full_buffer_is_told_at_the_end(void **state)
+static void a_full_buffer_is_reported_at_the_end(void **state)
 {
     struct hf_json json;
     struct hf_buf buf;
@@ -177,7 +178,7 @@ int main(void)
         cmocka_unit_test(the_ends_of_each_number_are_written_exactly),
         cmocka_unit_test(a_document_of_all_kinds_is_written),
         cmocka_unit_test(an_array_can_be_the_document),
-        cmocka_unit_test(a_full_buffer_is_told_at_the_end),
+        cmocka_unit_test(a_full_buffer_is_reported_at_the_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

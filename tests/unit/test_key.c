@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests api/key.h: the grammar of keys, and the expansion of key templates. */
 #include "api/key.h"
 
 #include <stdio.h>
@@ -146,14 +147,14 @@ static void long_paths_differ_still(void **state)
     is_a_key(first);
     is_a_key(second);
     assert_string_not_equal(first, second);
-    /* What does not fit counts as well. */
+    /* The line hash changes the key too, although there is no room for it. */
     words.line_hash = "00ff";
     if (hf_key_expand("local/batch/{command path}", &words, first, &error))
         fail_msg("%s", error.text);
     assert_string_not_equal(first, second);
 }
 
-static void a_short_template_is_told_what_it_lacks(void **state)
+static void the_error_for_a_short_template_says_what_it_lacks(void **state)
 {
     struct hf_error error;
 
@@ -193,7 +194,7 @@ int main(void)
         cmocka_unit_test(a_command_path_becomes_a_key),
         cmocka_unit_test(a_command_line_has_the_key_of_its_command_and_more),
         cmocka_unit_test(long_paths_differ_still),
-        cmocka_unit_test(a_short_template_is_told_what_it_lacks),
+        cmocka_unit_test(the_error_for_a_short_template_says_what_it_lacks),
         cmocka_unit_test(a_bad_template_is_refused),
     };
 

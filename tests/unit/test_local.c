@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the local transport, which runs the lock service inside the client's
+ * own process. The store is simulated.
+ */
 #include "client/local_transport.h"
 
 #include <stdio.h>
@@ -78,7 +82,10 @@ static struct hf_request *next(struct bed *bed, struct hf_transport *transport)
     return transport->ops->next(transport, bed->fake.steady, bed->fake.wall);
 }
 
-/* The answer arrives immediately, because the simulated store has no delays. */
+/*
+ * Submit a request, and check that it is answered at once. The simulated store
+ * has no delays here.
+ */
 static void ask(struct bed *bed, struct hf_transport *transport,
                 struct hf_request *request)
 {
@@ -158,7 +165,10 @@ static int64_t age_ms(struct bed *bed, struct hf_transport *transport)
     return age;
 }
 
-/* Only clients on one kernel have one steady clock. */
+/*
+ * The age of a hold comes from the steady clock only if the store is local, so
+ * that all clients share that clock. Otherwise it comes from the wall clock.
+ */
 static void an_age_needs_no_clock_of_another_host(void **state)
 {
     struct bed *bed = *state;
@@ -179,7 +189,7 @@ static void an_age_needs_no_clock_of_another_host(void **state)
     get_key(bed, &open, &acquire);
     assert_int_equal(age_ms(bed, bed->transport), 0);
     sys_fake_pass(&bed->fake, hf_span_ms(5000));
-    /* Somebody sets the wall clock. */
+    /* Step the wall clock forward by an hour. */
     bed->fake.wall.ns += hf_span_ms(3600000).ns;
     assert_int_equal(age_ms(bed, bed->transport), 5000);
     assert_int_equal(age_ms(bed, reader), 5000);
@@ -247,7 +257,10 @@ static void what_is_cancelled_does_not_come_back(void **state)
                                     bed->fake.wall);
     assert_ptr_equal(next(bed, bed->transport), asked[0]);
     assert_null(next(bed, bed->transport));
-    /* The list of requests is still intact: it accepts another one. */
+    /*
+     * The cancellations have left the list intact, so it accepts another
+     * request.
+     */
     submit(bed, bed->transport, asked[2]);
     assert_ptr_equal(next(bed, bed->transport), asked[2]);
     assert_null(next(bed, bed->transport));
@@ -273,7 +286,7 @@ static void reading_creates_no_files(void **state)
     assert_false(epoch.out.epoch.exists);
     assert_int_equal(hf_sim_world_commits(bed->world), 0);
     reader->ops->close(reader);
-    /* The other client creates the record. */
+    /* A client that may write does create the epoch record. */
     ask(bed, bed->transport, &list);
     assert_int_equal(hf_sim_world_commits(bed->world), 1);
     hf_request_clear(&list);
@@ -330,7 +343,7 @@ static void without_memory_the_caller_keeps_the_store(void **state)
     transport->ops->close(transport);
 }
 
-/* A key that is held must not be reported as free. */
+/* Whichever allocation fails, a held key must not be reported as free. */
 static void without_memory_no_hold_is_left_out(void **state)
 {
     struct bed *bed = *state;
@@ -366,7 +379,9 @@ static void without_memory_no_hold_is_left_out(void **state)
     hf_request_clear(&open);
 }
 
-/* A valid hold must not be reported as lost, because its job would be killed.
+/*
+ * Whichever allocation fails, a valid hold must not be reported as lost,
+ * because its job would then be killed.
  */
 static void without_memory_no_hold_is_lost(void **state)
 {
@@ -407,7 +422,6 @@ static void without_memory_no_hold_is_lost(void **state)
     hf_request_clear(&open);
 }
 
-/* G10 */
 static void a_record_of_a_newer_version_is_neither_free_nor_busy(void **state)
 {
     static const char path[] = HF_PATH_ROOT "hold/" KEY;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How lockctl shell splits a line into words, and what it offers as completion.
- */
+/* Tests how `lockctl shell` splits a line into words, and what it completes. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +9,7 @@
 
 /* ---- words --------------------------------------------------------------- */
 
-/* Check the words of `line`; in `wanted` they are separated by '|'. */
+/* Check that `line` is split into the words of `wanted`, separated by '|'. */
 static void is_split(const char *line, const char *wanted)
 {
     struct shell_words words;
@@ -91,7 +90,11 @@ static void too_many_words_are_refused(void **state)
 
 /* ---- completion ---------------------------------------------------------- */
 
-/* Check what is offered for `text` after `line`, each followed by a blank. */
+/*
+ * Check the completion of the word `text` after `line`. `wanted` lists the
+ * offered words, each followed by a blank. `due` is the kind of operand that is
+ * offered besides, and `rest`, unless NULL, is the prefix for that.
+ */
 static void offers(const char *line, const char *text, const char *wanted,
                    enum hf_opt_offer due, const char *rest)
 {

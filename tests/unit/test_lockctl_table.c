@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests cli/table.h: the widths of columns, and which columns are dropped. */
 #include "cli/table.h"
 
 #include <stdlib.h>
@@ -64,7 +65,10 @@ static void the_least_important_columns_are_dropped_first(void **state)
     prints(&table, 18,
            "KEY    TOKEN\n"
            "t/n/k  7\n");
-    /* Keys and tokens are never truncated, because users copy them. */
+    /*
+     * Keys and tokens are never truncated, even if they do not fit, because
+     * users copy them.
+     */
     prints(&table, 3,
            "KEY    TOKEN\n"
            "t/n/k  7\n");
@@ -132,7 +136,7 @@ static void titles_are_bold_where_that_is_asked_for(void **state)
     table_clear(&table);
 }
 
-static void the_environment_may_tell_the_width(void **state)
+static void the_environment_may_set_the_width(void **state)
 {
     (void)state;
     assert_int_equal(setenv("COLUMNS", "66", 1), 0);
@@ -180,7 +184,7 @@ int main(void)
         cmocka_unit_test(a_column_without_anything_is_not_shown),
         cmocka_unit_test(control_characters_of_others_are_escaped),
         cmocka_unit_test(titles_are_bold_where_that_is_asked_for),
-        cmocka_unit_test(the_environment_may_tell_the_width),
+        cmocka_unit_test(the_environment_may_set_the_width),
         cmocka_unit_test(without_memory_nothing_is_printed),
     };
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests lockctl's tables of options and commands. */
 #include <string.h>
 
 #include "cmd/lockctl/lockctl.h"
@@ -29,7 +30,7 @@ static enum hf_err parse(const char *const *words, struct lockctl_options *to,
     return hf_opts_parse(&lockctl_tool, argc, argv, to, opts, &error);
 }
 
-static void options_stand_before_and_behind_the_command(void **state)
+static void options_may_precede_and_follow_the_command(void **state)
 {
     static const char *const words[] = {"lockctl", "--json",  "class", "lint",
                                         "a.yaml",  "--store", "x",     NULL};
@@ -58,7 +59,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_table_of_options_is_right),
-        cmocka_unit_test(options_stand_before_and_behind_the_command),
+        cmocka_unit_test(options_may_precede_and_follow_the_command),
         cmocka_unit_test(an_option_of_another_command_is_refused),
     };
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests the sentence with which lockctl explains why a key is free or taken. */
 #include "cmd/lockctl/locks/why.h"
 
 #include <string.h>
@@ -21,7 +22,7 @@ static struct hf_hold_info info_of(enum hf_hold_kind kind,
     };
 }
 
-/* Check the exact sentence for these records. */
+/* Check that the records in `why` are explained with exactly this sentence. */
 static void says(struct why *why, const char *sentence)
 {
     struct hf_buf text;
@@ -42,7 +43,7 @@ static void a_free_key_is_free(void **state)
     says(&why, "free: nobody holds it or waits for it");
 }
 
-static void a_live_job_is_told_with_its_age(void **state)
+static void a_live_job_is_reported_with_its_age(void **state)
 {
     struct hf_hold_info info = info_of(HF_HOLD, HF_PROOF_LIVES, 41000);
     struct why why = {.infos = &info, .info_count = 1};
@@ -153,7 +154,7 @@ static void a_kept_key_says_until_when(void **state)
     why.waiting = 2;
     says(&why, "the kernel reports that its holder is dead: --hold-min keeps "
                "it locked until 2026-06-01T12:00:41Z (41s more); 2 waiting");
-    /* An expired floor keeps nothing. */
+    /* A minimum hold that has expired no longer keeps the key locked. */
     infos[0].lease_remaining_ms = -1;
     why.info_count = 1;
     why.waiting = 0;
@@ -171,7 +172,7 @@ static void a_sealed_store_is_reported_first(void **state)
                "dead: nobody gets the key while the store is sealed");
 }
 
-static void ages_are_told_in_two_units(void **state)
+static void ages_are_printed_in_two_units(void **state)
 {
     static const struct {
         int64_t ms;
@@ -191,14 +192,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_free_key_is_free),
-        cmocka_unit_test(a_live_job_is_told_with_its_age),
+        cmocka_unit_test(a_live_job_is_reported_with_its_age),
         cmocka_unit_test(a_dead_holder_does_not_block_the_key),
         cmocka_unit_test(if_a_holder_may_be_dead_only_its_lease_is_known),
         cmocka_unit_test(waiters_of_a_free_key_are_about_to_take_it),
         cmocka_unit_test(shared_holders_are_counted),
         cmocka_unit_test(a_kept_key_says_until_when),
         cmocka_unit_test(a_sealed_store_is_reported_first),
-        cmocka_unit_test(ages_are_told_in_two_units),
+        cmocka_unit_test(ages_are_printed_in_two_units),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests lockfence's tables of options and commands. */
 #include <string.h>
 
 #include "cmd/lockfence/frame.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockrun --json: the lines, and what happens if nobody reads them. */
+/* Tests the event lines of lockrun --json, also when nobody reads them. */
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -36,7 +36,7 @@ static void tear_down(const struct lab *lab)
     close(lab->ends[1]);
 }
 
-static void tell(struct lab *lab, const char *reason)
+static void emit_event(struct lab *lab, const char *reason)
 {
     struct event event;
 
@@ -75,10 +75,10 @@ static void an_event_is_a_line_with_the_key_once_that_is_known(void **state)
 
     (void)state;
     set_up(&lab);
-    tell(&lab, "a");
+    emit_event(&lab, "a");
     assert_next(&lab, TIME "\"doubt\",\"reason\":\"a\"}\n");
     snprintf(lab.key, sizeof(lab.key), "t/n/k");
-    tell(&lab, "b\n\"");
+    emit_event(&lab, "b\n\"");
     assert_next(&lab, TIME "\"doubt\",\"key\":\"t/n/k\",\"reason\":"
                            "\"b\\n\\\"\"}\n");
     tear_down(&lab);
@@ -99,12 +99,12 @@ static void lost_events_are_counted_and_reported_once(void **state)
     (void)state;
     set_up(&lab);
     fill_pipe(&lab);
-    tell(&lab, "lost");
-    tell(&lab, "lost too");
+    emit_event(&lab, "lost");
+    emit_event(&lab, "lost too");
     drain_pipe(&lab);
-    tell(&lab, "a");
+    emit_event(&lab, "a");
     assert_next(&lab, TIME "\"doubt\",\"missed\":2,\"reason\":\"a\"}\n");
-    tell(&lab, "b");
+    emit_event(&lab, "b");
     assert_next(&lab, TIME "\"doubt\",\"reason\":\"b\"}\n");
     tear_down(&lab);
 }
@@ -118,8 +118,8 @@ static void a_line_longer_than_an_atomic_write_is_dropped(void **state)
     memset(reason, 'x', sizeof(reason) - 1);
     reason[sizeof(reason) - 1] = '\0';
     set_up(&lab);
-    tell(&lab, reason);
-    tell(&lab, "a");
+    emit_event(&lab, reason);
+    emit_event(&lab, "a");
     assert_next(&lab, TIME "\"doubt\",\"missed\":1,\"reason\":\"a\"}\n");
     tear_down(&lab);
 }
@@ -131,7 +131,7 @@ static void a_closed_pipe_does_not_kill_lockrun(void **state)
     (void)state;
     set_up(&lab);
     close(lab.ends[0]);
-    tell(&lab, "a");
+    emit_event(&lab, "a");
     assert_int_equal(lab.events.missed, 1);
     close(lab.ends[1]);
 }
@@ -145,7 +145,8 @@ static void without_memory_an_event_is_lost(void **state)
     for (unsigned int n = 1;; n++) {
         lab.events.missed = 0;
         nth_malloc_fail(n);
-        tell(&lab, "a reason that is longer than what a buffer begins with, "
+        emit_event(&lab,
+                   "a reason that is longer than what a buffer begins with, "
                    "so that it grows, and may find that it cannot");
         if (!nth_malloc_end())
             break;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests how lockrun parses its command line. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,12 +7,14 @@
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"
 
-static struct hf_opts opts; /* of the last read_words */
+static struct hf_opts opts; /* The result of the last call of read_words. */
 
 enum { WORDS_MAX = 16 };
 
-/* Parse "lockrun" and these arguments. The message of an error stays in
- * `error`. */
+/*
+ * Parse `words` as the arguments of lockrun. On failure, `error` has the
+ * message.
+ */
 static enum hf_err read_words(const char *const *words,
                               struct lockrun_options *options,
                               struct hf_error *error)

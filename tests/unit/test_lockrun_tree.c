@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A pid that was read from /proc may belong to another process when it is used.
- * These tests run tree.c with a simulated /proc, which still lists such a pid
- * as part of the job. The processes are real.
+ * Tests that lockrun never signals an unrelated process. A pid that was read
+ * from /proc may have been reused by the time it is signalled. The tests run
+ * job/tree.c on real processes, but with a simulated /proc that still lists
+ * such a pid as part of the job.
  */
 #include "job/tree.h"
 
@@ -21,13 +22,16 @@ int __wrap_pidfd_open(pid_t pid, unsigned int flags);
 int __wrap_pidfd_send_signal(int fd, int number, siginfo_t *info,
                              unsigned int flags);
 
-static pid_t listed;   /* listed as a child of ours */
-static pid_t parent;   /* its actual parent by now */
-static char state;     /* its state */
-static bool is_pinned; /* a pidfd refers to it */
+static pid_t listed; /* The pid that the simulated /proc lists as our child. */
+static pid_t parent; /* The parent that the process `listed` really has now. */
+/* The state of the process `listed`, as in /proc/PID/stat. */
+static char state;
+static bool is_pinned; /* A pidfd has been opened for the process `listed`. */
 static bool was_looked_at_early;
 
-/* valgrind does not support pidfd_open. */
+/*
+ * The pidfd calls are replaced, because valgrind does not support pidfd_open.
+ */
 int __wrap_pidfd_open(pid_t pid, unsigned int flags)
 {
     assert_int_equal(pid, listed);
@@ -107,7 +111,9 @@ static pid_t make_process(void)
     return pid;
 }
 
-/* Returns the signal that ended it within two seconds, or 0 if it is running.
+/*
+ * Wait up to two seconds for the process to end. Returns the signal that has
+ * ended it, or 0 if it is still running.
  */
 static int ended_by(pid_t pid)
 {
@@ -129,7 +135,10 @@ static void lives(pid_t pid)
     assert_int_equal(ended_by(pid), SIGKILL);
 }
 
-/* Create a tree that lists a process which by now has another parent. */
+/*
+ * Initialize the tree, and create a process that /proc lists as our child but
+ * whose parent is reported as `its_parent`.
+ */
 static pid_t plant(struct tree *tree, pid_t its_parent)
 {
     tree_init(tree);
@@ -172,7 +181,7 @@ static void a_process_with_a_reused_pid_gets_no_signal(void **state_)
     tree_clear(&tree);
 }
 
-/* The same for processes that lockrun inherited. */
+/* Children that lockrun has inherited are not part of the job either. */
 static void inherited_children_get_no_signal(void **state_)
 {
     struct pids refused = {.list = NULL};

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How lockrun finds the program and names it, and creates its environment. */
+/*
+ * Tests how lockrun finds and describes the job's program, and how it builds
+ * the job's environment.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,7 +96,10 @@ static void one_program_has_one_absolute_path(void **state)
     folder_free(folder);
 }
 
-/* As after `cd current`, where `current` is a link to a release. */
+/*
+ * This is the situation after `cd current`, where `current` is a symbolic link
+ * to the directory of a release.
+ */
 static void the_working_directory_keeps_its_links(void **state)
 {
     char *folder = folder_new();
@@ -113,7 +119,10 @@ static void the_working_directory_keeps_its_links(void **state)
     setenv("PWD", link, 1);
     assert_true(program_folder(here));
     assert_string_equal(here, link);
-    /* A program that starts others elsewhere leaves its own PWD. */
+    /*
+     * A stale $PWD is ignored. A parent may change directory without updating
+     * it.
+     */
     for (size_t i = 0; i < 4; i++) {
         const char *const stale[] = {folder, "/none", ".", ""};
 
@@ -239,7 +248,7 @@ static void the_variables_of_an_outer_lease_are_replaced(void **state)
     assert_string_equal(value_of(made.list, "LOCK_SESSION"), "s1");
     assert_string_equal(value_of(made.list, "LOCK_STATE"), "/run/s");
     assert_string_equal(value_of(made.list, "LOCK_STORE"), "/store");
-    /* The variables of the caller come first, in their order. */
+    /* The caller's variables come first, in their original order. */
     assert_string_equal(made.list[0], "A=1");
     assert_string_equal(made.list[1], "LOCK_OTHER=x");
     assert_string_equal(made.list[2], "LOCK_TOKENS=x");
@@ -251,7 +260,7 @@ static void the_variables_of_an_outer_lease_are_replaced(void **state)
     environment_clear(&made);
 }
 
-static void what_is_not_known_is_not_that_of_an_outer_lease(void **state)
+static void unset_variables_are_not_inherited_from_an_outer_lease(void **state)
 {
     struct environment_words without = words;
     struct environment made;
@@ -309,7 +318,7 @@ static void a_hook_gets_its_event_and_nothing_of_another_hold(void **state)
     environment_clear(&made);
 }
 
-static void no_memory_is_told(void **state)
+static void a_failed_allocation_is_reported(void **state)
 {
     (void)state;
     for (unsigned int n = 1;; n++) {
@@ -352,7 +361,10 @@ static void variables_with_lockruns_pid_get_that_of_the_command(void **state)
     assert_string_equal(list[3], "WATCHDOG_PID=1234567");
     assert_string_equal(list[4], "XLISTEN_PID=4711");
     assert_null(list[5]);
-    /* Another command in its place, with a shorter pid. */
+    /*
+     * Do it again with a shorter pid, as for a second attempt to start the
+     * command.
+     */
     activation_readdress(&activation, 8);
     assert_string_equal(list[1], "LISTEN_PID=8");
     assert_string_equal(entries[1], "LISTEN_PID=4711");
@@ -421,9 +433,9 @@ int main(void)
             others_see_the_program_and_the_script_but_no_arguments),
         cmocka_unit_test(long_names_keep_their_ends),
         cmocka_unit_test(the_variables_of_an_outer_lease_are_replaced),
-        cmocka_unit_test(what_is_not_known_is_not_that_of_an_outer_lease),
+        cmocka_unit_test(unset_variables_are_not_inherited_from_an_outer_lease),
         cmocka_unit_test(a_hook_gets_its_event_and_nothing_of_another_hold),
-        cmocka_unit_test(no_memory_is_told),
+        cmocka_unit_test(a_failed_allocation_is_reported),
         cmocka_unit_test(variables_with_lockruns_pid_get_that_of_the_command),
         cmocka_unit_test(variables_with_another_pid_are_kept),
         cmocka_unit_test(a_set_holds_each_number_once),

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests api/shard_map.h: which etcd cluster owns a key, and which cluster gains
+ * keys when the map changes.
+ */
 #include "api/shard_map.h"
 
 #include <stdio.h>
@@ -48,7 +52,9 @@ static void each_key_has_one_cluster_and_its_prefixes_lead_there(void **state)
         }
 }
 
-/* A false "no" would let tokens fall; a false "yes" drains a cluster in vain.
+/*
+ * The answer must be exact. A wrong "no" would let tokens fall after a move,
+ * and a wrong "yes" would drain a cluster needlessly.
  */
 static void a_cluster_gains_exactly_if_a_key_moves_to_it(void **state)
 {

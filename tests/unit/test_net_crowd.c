@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The server with too many clients, too few descriptors, and too little memory.
+/*
+ * Tests the HTTP server with too many clients, too few descriptors, and too
+ * little memory.
  */
 #include <malloc.h>
 #include <stdio.h>
@@ -42,7 +44,7 @@ static bool is_open(int fd)
     return !*net_lab_received(fd, text);
 }
 
-static void those_who_matter_least_make_room(void **state)
+static void the_least_important_connection_is_closed_first(void **state)
 {
     struct net_lab *lab = *state;
     struct hf_server_count count;
@@ -50,7 +52,11 @@ static void those_who_matter_least_make_room(void **state)
     int fds[13];
 
     net_lab_start(lab);
-    /* 0 to 3 are asked, of which 2 and 3 may wait; 4 to 7 are idle. */
+    /*
+     * Fill all 8 connections. Clients 0 to 3 have a request pending, and those
+     * of 2 and 3 are long polls. Clients 4 to 7 get their answers, and are then
+     * idle.
+     */
     for (int i = 0; i < 8; i++) {
         struct hf_exchange *exchange;
 
@@ -73,7 +79,10 @@ static void those_who_matter_least_make_room(void **state)
         assert_string_equal(net_lab_received(fds[i - 4], text), "end");
         assert_true(i == 11 || is_open(fds[i - 3]));
     }
-    /* The new ones have sent nothing; they have a second for it. */
+    /*
+     * The new clients have sent nothing yet, but are protected for one second.
+     * So the oldest long poll is closed to make room.
+     */
     fds[12] = net_lab_connect(lab);
     assert_ptr_equal(net_lab_next(lab), waiting[0]);
     assert_int_equal(waiting[0]->news, HF_EXCHANGE_GONE);
@@ -94,7 +103,10 @@ static void those_who_matter_least_make_room(void **state)
         (void)close(fds[i]);
 }
 
-/* The server hears of both at the same time. */
+/*
+ * The server sees the idle client's request and the new connection in the same
+ * turn of its loop.
+ */
 static void an_idle_client_that_asks_again_is_kept(void **state)
 {
     struct net_lab *lab = *state;
@@ -119,7 +131,7 @@ static void an_idle_client_that_asks_again_is_kept(void **state)
         (void)close(fds[i]);
 }
 
-static void if_all_matter_a_new_client_queues(void **state)
+static void a_new_client_queues_if_no_connection_can_be_closed(void **state)
 {
     struct net_lab *lab = *state;
     struct hf_exchange *exchange = NULL;
@@ -137,7 +149,7 @@ static void if_all_matter_a_new_client_queues(void **state)
     net_lab_pass(lab, 100);
     net_lab_answer(lab, exchange, "");
     net_lab_quiet(lab);
-    /* Now one is idle. */
+    /* One connection is idle now, so it can be closed for the queued client. */
     lab->now = hf_time_add(lab->now, hf_span_ms(100));
     (void)net_lab_request(lab, "GET /a");
     assert_string_equal(net_lab_received(fds[7], text), "200 |end");
@@ -181,7 +193,10 @@ static void running_out_of_descriptors_is_survived(void **state)
     int fds[3];
 
     net_lab_start(lab);
-    /* valgrind has limits of its own, and closes what the kernel accepts. */
+    /*
+     * Skip this under valgrind, which enforces its own limit on descriptors and
+     * closes the connections that the kernel accepts.
+     */
     if (getenv("HF_SANITIZED"))
         return;
     fds[0] = net_lab_connect(lab);
@@ -195,7 +210,10 @@ static void running_out_of_descriptors_is_survived(void **state)
     after.rlim_cur = (rlim_t)fds[2] + 1;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &after), 0);
     net_lab_send(fds[1], GET("/b"));
-    /* The idle one has to go. */
+    /*
+     * The server closes the idle connection to get a descriptor for the new
+     * one.
+     */
     net_lab_answer(lab, net_lab_request(lab, "GET /b"), "b");
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     assert_string_equal(net_lab_received(fds[0], text), "200 |end");
@@ -206,7 +224,10 @@ static void running_out_of_descriptors_is_survived(void **state)
 
 /* ---- memory ------------------------------------------------------------- */
 
-/* As many as this process may have, at two descriptors each. */
+/*
+ * Raise the limit on descriptors. Returns how many of the `wanted` connections
+ * are possible, at two descriptors each.
+ */
 static int raise_limit(int wanted)
 {
     struct rlimit limit;
@@ -262,8 +283,11 @@ static void each_allocation_may_fail(void **state)
                      HF_ERR_NOMEM);
     assert_true(nth_malloc_end());
     net_lab_start(lab);
-    /* A request, a stream, and an invalid request. The client gets all answers
-     * or none, and the next one is served. */
+    /*
+     * Send two valid requests and an invalid one. If no allocation fails, all
+     * three are answered; otherwise the server must at least close the
+     * connection. Either way it goes on to serve the next client.
+     */
     for (unsigned int n = 1; has_failed; n++) {
         int fd = net_lab_connect(lab);
 
@@ -297,9 +321,9 @@ static void each_allocation_may_fail(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(those_who_matter_least_make_room),
+        TEST(the_least_important_connection_is_closed_first),
         TEST(an_idle_client_that_asks_again_is_kept),
-        TEST(if_all_matter_a_new_client_queues),
+        TEST(a_new_client_queues_if_no_connection_can_be_closed),
         TEST(waiting_clients_leave_a_reserve),
         TEST(running_out_of_descriptors_is_survived),
         TEST(idle_connections_cost_little),

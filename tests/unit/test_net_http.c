@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Messages that http/http.h must accept or refuse, however they arrive. */
+/*
+ * Tests which messages http/http.h accepts and refuses. Each message is tried
+ * with its bytes split at every position.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +19,7 @@ static const struct hf_http_limits limits = {.head_bytes_max = 300,
 #define POST "POST / HTTP/1.1\r\n" HOST
 #define OK "HTTP/1.1 200 OK\r\n"
 
-/* ---- reading to a line of text ------------------------------------------ */
+/* ---- describing a parsed message as one line of text --------------------- */
 
 static void describe(const struct hf_http_message *message, struct hf_buf *to)
 {
@@ -39,8 +42,9 @@ static void describe(const struct hf_http_message *message, struct hf_buf *to)
 }
 
 /*
- * Read everything in `text`, in two pieces, and describe what came out. Parts
- * of a chunked response are joined.
+ * Feed `text` to a reader in two pieces, divided at `split`, and return a
+ * description of the messages, which the caller frees. The parts of a chunked
+ * response are joined.
  */
 static char *read_split(enum hf_http_kind kind, const char *text, size_t size,
                         size_t split)
@@ -256,8 +260,10 @@ static void invalid_first_lines_are_refused(void **state)
     expect_rows(HF_HTTP_REQUEST, rows);
 }
 
-/* Each of these has made a proxy and a server disagree on where a request ends
- * or for whom it is. */
+/*
+ * Each of these has been used for request smuggling: it made a proxy and a
+ * server disagree on where a request ends, or on its host.
+ */
 static void smuggled_requests_are_refused(void **state)
 {
     static const struct row rows[] = {
@@ -308,7 +314,7 @@ static void smuggled_requests_are_refused(void **state)
         {"\n", CRLF},
         {"GET / HTTP/1.1\n" HOST "\r\n", CRLF},
         {GET "Expect: 100\r\n\r\n", "417 Expect is not 100-continue"},
-        /* The first request is answered, the second is not. */
+        /* The first request is valid and is read; the second is refused. */
         {GET "\r\n" GET "x\r\n\r\n", "GET / Host:a []\n" NAME},
         {0}};
     static const char nul[] = GET "x: a\0b\r\n\r\n";
@@ -328,7 +334,9 @@ static void long_messages_are_refused(void **state)
     struct hf_http_reader reader;
 
     (void)state;
-    /* The largest head that is accepted has 300 bytes. */
+    /*
+     * A head of exactly 300 bytes, the limit in these tests, is still accepted.
+     */
     (void)snprintf(text, sizeof(text), GET "x: %0*d\r\n\r\n", 268, 0);
     assert_int_equal(strlen(text), 300);
     {
@@ -368,7 +376,10 @@ static void responses_are_read(void **state)
          "503 Content-Length:0 Connection:close close []\n"},
         {"HTTP/1.1 409\r\nContent-Length: 0\r\n\r\n",
          "409 Content-Length:0 []\n"},
-        /* A proxy may add such headers more than once. */
+        /*
+         * In a response a header may be repeated, because proxies add headers
+         * like Via.
+         */
         {OK "Via: a\r\nVia: b\r\nContent-Length: 0\r\n\r\n",
          "200 Via:a Via:b Content-Length:0 []\n"},
         {OK "Transfer-Encoding: chunked\r\n\r\n"
@@ -430,7 +441,7 @@ static void a_stream_comes_in_parts(void **state)
                                         strlen(OK) + 30),
                      0);
     assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_MORE);
-    /* Much more than fits into the reader at once. */
+    /* The chunks add up to much more than the reader's limit for one body. */
     for (int i = 0; i < 1000; i++) {
         hf_buf_init(&chunk, 100);
         assert_int_equal(hf_buf_add_str(&chunk, "8\r\n{\"a\":1}\n\r\n"), 0);

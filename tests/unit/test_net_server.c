@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The server with real Unix sockets, and a clock that the test moves. */
+/* Tests the arbiter's HTTP server, with real sockets and a simulated clock. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,7 +96,10 @@ static void requests_that_arrive_together_are_answered_in_order(void **state)
     net_lab_quiet(lab);
     net_lab_answer(lab, exchange, "2");
     net_lab_answer(lab, net_lab_request(lab, "GET /3"), "3");
-    /* The client said that the third is its last one. */
+    /*
+     * The client has marked the third request as its last, so the server
+     * closes.
+     */
     net_lab_quiet(lab);
     assert_string_equal(net_lab_received(fd, text), "200 1|200 2|200 3|end");
     (void)close(fd);
@@ -131,7 +134,7 @@ static void old_and_odd_requests_are_answered(void **state)
     net_lab_quiet(lab);
     assert_string_equal(net_lab_received(fd, text), "200 a|end");
     (void)close(fd);
-    /* An answer to HEAD has the length of a body, but no body. */
+    /* The answer to HEAD has a Content-Length, but no body. */
     fd = net_lab_connect(lab);
     net_lab_send(fd, "HEAD /a HTTP/1.1\r\nHost: a\r\n\r\n");
     net_lab_answer(lab, net_lab_request(lab, "HEAD /a"), "hello");
@@ -141,7 +144,7 @@ static void old_and_odd_requests_are_answered(void **state)
     net_lab_quiet(lab);
 }
 
-/* As curl does with -T. */
+/* The client sends "Expect: 100-continue", as `curl -T` does. */
 static void a_client_may_wait_before_it_sends_the_body(void **state)
 {
     struct net_lab *lab = *state;
@@ -163,7 +166,7 @@ static void a_client_may_wait_before_it_sends_the_body(void **state)
         net_lab_answer(lab, net_lab_request(lab, "PUT /a"), "a");
         assert_string_equal(net_lab_received(fd, text), "200 a");
     }
-    /* Not if the body is there already. */
+    /* The server sends no "100 Continue" if the body has already arrived. */
     net_lab_send(fd, "PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\n"
                      "Content-Length: 2\r\n\r\nhi");
     net_lab_answer(lab, net_lab_request(lab, "PUT /a"), "a");
@@ -185,7 +188,9 @@ static void an_invalid_request_is_explained(void **state)
         net_lab_received(fd, text),
         REFUSED("400", "the first line is not that of HTTP/1.1") "|end");
     (void)close(fd);
-    /* The client reads the answer even if it was still sending. */
+    /*
+     * The client must get the error even if it is still sending a large body.
+     */
     fd = net_lab_connect(lab);
     net_lab_send(fd, "PUT /a HTTP/1.1\r\nHost: a\r\n"
                      "Content-Length: 200000\r\n\r\n");
@@ -223,7 +228,9 @@ static void a_client_that_leaves_is_reported_once(void **state)
     assert_int_equal(exchange->pending->number, 7);
     assert_string_equal(exchange->request->path, "/a");
     net_lab_quiet(lab);
-    /* Once an exchange is answered, it is not reported. */
+    /*
+     * If the request is answered first, the client's departure is not reported.
+     */
     fd = net_lab_connect(lab);
     net_lab_send(fd, GET("/a"));
     exchange = net_lab_request(lab, "GET /a");
@@ -232,7 +239,10 @@ static void a_client_that_leaves_is_reported_once(void **state)
     net_lab_quiet(lab);
 }
 
-/* Such as: printf 'GET ...' | nc -N -U SOCKET */
+/*
+ * The client shuts down its sending side right after the request, as in: printf
+ * 'GET ...' | nc -N -U SOCKET
+ */
 static void a_request_counts_although_its_client_has_left(void **state)
 {
     struct net_lab *lab = *state;
@@ -276,7 +286,7 @@ static void slow_and_silent_clients_are_closed(void **state)
     net_lab_quiet(lab);
     assert_int_equal(net_lab_wakes_in_ms(lab), 10000);
     net_lab_pass(lab, 9999);
-    /* A further byte does not give it more time. */
+    /* Sending another byte does not extend the slow client's time limit. */
     net_lab_send(slow, "H");
     net_lab_quiet(lab);
     assert_string_equal(net_lab_received(slow, text), "");
@@ -285,7 +295,7 @@ static void slow_and_silent_clients_are_closed(void **state)
     assert_string_equal(net_lab_received(silent, text), "end");
     assert_string_equal(net_lab_received(slow, text),
                         REFUSED("408", "the request took too long") "|end");
-    /* An answer may take any time. */
+    /* There is no time limit while the server itself owes the answer. */
     net_lab_pass(lab, 1000000);
     net_lab_answer(lab, exchange, "a");
     net_lab_quiet(lab);
@@ -317,7 +327,10 @@ static void a_client_that_does_not_read_is_closed(void **state)
     hf_exchange_answer(net_lab_request(lab, "GET /a"), 200, NULL, body, size,
                        lab->now);
     free(body);
-    /* The second request has to wait until the first answer is read. */
+    /*
+     * The second request is not delivered until the client has read the first
+     * answer.
+     */
     net_lab_quiet(lab);
     net_lab_pass(lab, 4999);
     assert_true(recv(fd, text, sizeof(text), 0) > 0);
@@ -374,7 +387,10 @@ static void a_slow_reader_is_noticed(void **state)
         hf_exchange_answer(net_lab_request(lab, "GET /a"), 200, NULL, body,
                            sizeof(body), lab->now);
     }
-    /* One goes to free memory, the other when its time is over. */
+    /*
+     * One connection was closed at once, because the two answers exceed
+     * unsent_bytes_max. The other is closed when its time limit has passed.
+     */
     net_lab_pass(lab, 4999);
     hf_server_count(lab->server, &count);
     assert_int_equal(count.connections, 1);
@@ -385,7 +401,7 @@ static void a_slow_reader_is_noticed(void **state)
     (void)close(fds[1]);
 }
 
-/* ---- the end ------------------------------------------------------------ */
+/* ---- shutting down ------------------------------------------------------- */
 
 static void draining_ends_with_the_last_answer(void **state)
 {
@@ -403,7 +419,7 @@ static void draining_ends_with_the_last_answer(void **state)
     net_lab_send(fd, GET("/a"));
     exchange = net_lab_request(lab, "GET /a");
     assert_false(hf_server_is_drained(lab->server));
-    /* This one is still in the queue. */
+    /* This client is still in the listen queue when the draining begins. */
     late = net_lab_connect(lab);
     net_lab_send(late, GET("/late"));
     hf_server_drain(lab->server, lab->now);
@@ -420,7 +436,10 @@ static void draining_ends_with_the_last_answer(void **state)
     net_lab_quiet(lab);
     assert_string_equal(net_lab_received(fd, text), "200 a|end");
     assert_false(hf_server_is_drained(lab->server));
-    /* It need not wait for a client that does not close. */
+    /*
+     * The server waits only 2 s for a client that does not close its
+     * connection.
+     */
     net_lab_pass(lab, 2000);
     assert_true(hf_server_is_drained(lab->server));
     (void)close(fd);
@@ -445,7 +464,7 @@ static void an_address_is_used_by_one_server(void **state)
     assert_non_null(strstr(error.text, "Address already in use"));
     assert_int_equal(stat(lab->path, &about), 0);
     assert_int_equal(about.st_mode & 07777, 0600);
-    /* A socket that was left behind is replaced, but no other file. */
+    /* A stale socket is replaced, but a file of any other type is not. */
     (void)snprintf(path, sizeof(path), "%s/moved", lab->folder);
     assert_int_equal(rename(lab->path, path), 0);
     hf_server_close(lab->server);
@@ -513,7 +532,10 @@ static void sockets_can_be_handed_over(void **state)
     assert_int_equal(hf_server_handed(), 0);
 
     net_lab_start(lab);
-    /* Take the socket of one server for the other. */
+    /*
+     * Give a second server a socket that is already listening, as systemd
+     * would.
+     */
     net_lab_init(&other);
     assert_int_equal(hf_server_new(&other.options, &other.server, &error), 0);
     fd = net_lab_listener(lab);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS with real certificates: who gets in, and under which name. */
+/*
+ * Tests the server's TLS with real certificates: which clients are accepted,
+ * and which names they get.
+ */
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -23,11 +26,14 @@ struct pending_request {
     int number;
 };
 
-static char *folder; /* with the certificates */
+static char *folder; /* The directory of the certificates. */
 static struct net_lab lab;
 static struct hf_tls *tls;
 
-/* The path of a file there. 32 of them can be used at a time. */
+/*
+ * Return the path of the PEM file `name`. It is overwritten after 32 more
+ * calls.
+ */
 static const char *file(const char *name)
 {
     static char paths[32][128];
@@ -44,7 +50,10 @@ static int make_certificates(void **state)
     char command[512];
 
     (void)state;
-    /* OpenSSL writes to a socket that the other side may have closed. */
+    /*
+     * Ignore SIGPIPE, because OpenSSL may write to a socket whose peer has
+     * closed.
+     */
     (void)signal(SIGPIPE, SIG_IGN);
     folder = folder_new();
     (void)snprintf(command, sizeof(command), "%s/tests/lib/certificates %s",
@@ -89,7 +98,10 @@ struct client {
     int fd;
 };
 
-/* `name` is that of its certificate, or NULL. */
+/*
+ * Connect a client. `name` names its certificate, or is NULL for none.
+ * `version` is the highest TLS version that it offers, or 0 for any.
+ */
 static struct client client_new(const char *name, int version,
                                 SSL_SESSION *session)
 {
@@ -136,8 +148,8 @@ static bool is_in_progress(struct client *client, int code)
 }
 
 /*
- * Send a request, which includes the handshake. Returns what the server has
- * then: the request, or NULL if the client was refused.
+ * Perform the handshake and send a request. Returns the request as the server
+ * has received it, or NULL if the client was refused.
  */
 static struct hf_exchange *ask(struct client *client)
 {
@@ -162,7 +174,7 @@ static struct hf_exchange *ask(struct client *client)
     }
 }
 
-/* The first line of the answer, up to the first blank after the status. */
+/* Read the answer, and check that it begins with `expected`. */
 static void expect_answer(struct client *client, const char *expected)
 {
     char text[NET_LAB_TEXT] = "";
@@ -174,7 +186,7 @@ static void expect_answer(struct client *client, const char *expected)
     assert_memory_equal(text, expected, strlen(expected));
 }
 
-/* ---- who gets in -------------------------------------------------------- */
+/* ---- authentication ------------------------------------------------------ */
 
 static void the_names_come_from_the_certificate(void **state)
 {
@@ -230,7 +242,9 @@ static void untrusted_clients_are_refused(void **state)
         net_lab_quiet(&lab);
     }
     stop();
-    /* A wrong certificate is refused even if none is needed. */
+    /*
+     * An untrusted certificate is refused even where certificates are optional.
+     */
     start(file("ca"), false);
     for (size_t i = 1; i < sizeof(names) / sizeof(names[0]); i++) {
         struct client client = client_new(names[i], 0, NULL);
@@ -267,7 +281,7 @@ static void old_versions_are_refused(void **state)
     (void)state;
     start(NULL, false);
     client = client_new(NULL, TLS1_1_VERSION, NULL);
-    /* Otherwise the client itself refuses to speak it. */
+    /* At its default security level, the client itself would refuse TLS 1.1. */
     SSL_set_security_level(client.ssl, 0);
     assert_null(ask(&client));
     client_free(&client);
@@ -276,8 +290,10 @@ static void old_versions_are_refused(void **state)
 
 /* ---- sessions ----------------------------------------------------------- */
 
-/* Connect, with the session of an earlier connection if there is one; return
- * that of this connection. */
+/*
+ * Connect, offering `session` unless it is NULL, and check whether it was
+ * resumed. Frees `session`, and returns the session of the new connection.
+ */
 static SSL_SESSION *resume(SSL_SESSION *session, int version, bool is_resumed)
 {
     struct client client = client_new("host", version, session);
@@ -288,7 +304,7 @@ static SSL_SESSION *resume(SSL_SESSION *session, int version, bool is_resumed)
     assert_string_equal(exchange->peer->name, "host");
     assert_int_equal(SSL_session_reused(client.ssl), is_resumed);
     net_lab_answer(&lab, exchange, "a");
-    /* This also reads the ticket. */
+    /* Reading the answer also makes the client receive its session ticket. */
     expect_answer(&client, "HTTP/1.1 200 ");
     next = SSL_get1_session(client.ssl);
     (void)SSL_shutdown(client.ssl);
@@ -332,7 +348,10 @@ static void a_reload_changes_who_is_trusted(void **state)
     before = client_new("host", 0, NULL);
     net_lab_answer(&lab, ask(&before), "a");
     expect_answer(&before, "HTTP/1.1 200 ");
-    /* A file that is half written changes nothing. */
+    /*
+     * If the new CA file is invalid, the reload fails and the old CA stays
+     * trusted.
+     */
     (void)snprintf(command, sizeof(command), "echo x >%s", ca);
     assert_int_equal(system(command), 0);
     assert_int_equal(hf_tls_reload(tls, &error), HF_ERR_CONFIG);
@@ -345,7 +364,7 @@ static void a_reload_changes_who_is_trusted(void **state)
     after = client_new("host", 0, NULL);
     assert_null(ask(&after));
     client_free(&after);
-    /* The connection from before goes on. */
+    /* A connection that was established before the reload continues to work. */
     net_lab_answer(&lab, ask(&before), "a");
     client_free(&before);
     stop();
@@ -415,7 +434,7 @@ static void a_handshake_has_a_limit(void **state)
         continue;
     assert_int_equal(recv(client.fd, text, sizeof(text), 0), 0);
     client_free(&client);
-    /* Not TLS at all. */
+    /* A client that speaks plain HTTP is disconnected. */
     client = client_new(NULL, 0, NULL);
     net_lab_send(client.fd, GET);
     net_lab_quiet(&lab);
@@ -458,8 +477,10 @@ static void a_large_answer_arrives(void **state)
 
 /* ---- memory ------------------------------------------------------------- */
 
-/* OpenSSL is a shared library, so it has to be told to use the malloc that
- * fails. */
+/*
+ * OpenSSL is a shared library, so the linker's --wrap does not affect it. These
+ * allocators route its calls to the malloc that the tests can fail.
+ */
 static void *ssl_malloc(size_t size, const char *name, int line)
 {
     (void)name;
@@ -490,10 +511,16 @@ static void each_allocation_may_fail(void **state)
     bool has_failed = true;
 
     (void)state;
-    /* OpenSSL itself leaks memory when it has none left. */
+    /*
+     * Skip this under sanitizers, because OpenSSL itself leaks when malloc
+     * fails.
+     */
     if (getenv("HF_SANITIZED"))
         return;
-    /* There are thousands of them, so later ones are sampled. */
+    /*
+     * There are thousands of allocations, so only a sample of the later ones
+     * fails.
+     */
     for (unsigned int n = 1; has_failed; n += 1 + n / 10) {
         struct hf_tls *one = NULL;
         struct hf_error error;
@@ -526,12 +553,17 @@ static void each_allocation_may_fail(void **state)
     stop();
 }
 
-/* The memory of the clients, which are in this process, must not count. They
- * give theirs back before it is measured, and leave only the sockets. */
+/*
+ * The clients run in this process, but their memory must not be counted. So
+ * each client is freed before the measurement, and only its socket stays open.
+ */
 static void idle_connections_cost_little(void **state)
 {
     static int fds[200];
-    /* valgrind needs most of a second for a handshake. */
+    /*
+     * Use few connections under valgrind, where a handshake takes most of a
+     * second.
+     */
     int count = getenv("HF_SANITIZED") ? 3 : 200;
     size_t before;
     size_t each;
@@ -550,8 +582,11 @@ static void idle_connections_cost_little(void **state)
     }
     each = (mallinfo2().uordblks - before) / (size_t)count;
     print_message("%d idle TLS connections, %zu bytes each\n", count, each);
-    /* OpenSSL 3.5 has a larger state and keeps ML-KEM keys: 39 KiB. One record
-     * buffer that is not released adds 16 KiB, and breaks either limit. */
+    /*
+     * A connection takes 39 KiB with OpenSSL 3.5, which has a larger state and
+     * keeps ML-KEM keys. Each limit is tight enough to detect a record buffer
+     * (16 KiB) that is not released.
+     */
     assert_true(each < (OPENSSL_VERSION_PREREQ(3, 5) ? 44 : 30) * 1024);
     for (int i = 0; i < count; i++)
         (void)close(fds[i]);

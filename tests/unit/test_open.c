@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client/open.h and client/call.h: which store is meant, and one request. */
+/*
+ * Tests client/open.h and client/call.h: choosing the store, and making one
+ * blocking request.
+ */
 #include "client/open.h"
 
 #include <stdio.h>
@@ -26,7 +29,9 @@ static void an_option_names_the_store_before_the_environment(void **state)
     assert_null(hf_store_name(NULL).text);
 }
 
-/* Open `store`, which must be the file "db" in `folder`. */
+/*
+ * Open the store named `store`, and check that it is the file "db" in `folder`.
+ */
 static void opens(const char *store, const char *folder)
 {
     const struct hf_open_options options = {.store = store};
@@ -86,7 +91,7 @@ static void an_unknown_kind_of_store_is_not_a_file_of_that_name(void **state)
 /* ---- a service that never answers --------------------------------------- */
 
 struct mute {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* Must be the first member. */
     const struct hf_request *submitted;
 };
 
@@ -122,7 +127,7 @@ static int mute_fd(struct hf_transport *transport)
     return -1;
 }
 
-/* So that nothing really waits. */
+/* Return a time in the past, so that hf_call never really waits. */
 static struct hf_time mute_wake_at(struct hf_transport *transport)
 {
     (void)transport;
@@ -155,7 +160,7 @@ static void a_service_that_does_not_answer_is_given_up(void **state)
     assert_null(mute.submitted);
     assert_true(hf_time_reached(hf_time_add(start, hf_span_ms(30000)),
                                 fake.sys.steady(&fake.sys)));
-    /* Nobody has to want the sentence. */
+    /* The caller may pass NULL instead of a struct hf_error. */
     assert_int_equal(hf_call(&fake.sys, &mute.transport, &request, NULL),
                      HF_ERR_UNAVAILABLE);
 }

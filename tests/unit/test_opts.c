@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests the parser of command lines in cli/opts.h, and its error messages. */
 #include "cli/opts.h"
 
 #include <stdio.h>
@@ -10,7 +11,10 @@
 
 enum { WORDS_MAX = 64 };
 
-/* A command line, the result, and the arguments as reordered by the parser. */
+/*
+ * One command line, and the result of parsing it. The parser may reorder
+ * `argv`.
+ */
 struct line {
     char *argv[WORDS_MAX + 1];
     int argc;
@@ -21,7 +25,7 @@ struct line {
     enum hf_err err;
 };
 
-/* Parse `words`, which ends with NULL, after an argv[0]. */
+/* Parse the NULL-terminated `words`, with the tool's name as argv[0]. */
 static void parse(struct line *line, const struct hf_tool *tool,
                   const char *const *words)
 {
@@ -211,7 +215,9 @@ static void long_names_may_be_shortened_while_they_are_one(void **state)
     run_takes(&line, WORDS("--conf", "3"));
     assert_int_equal(line.run.status.number, 3);
     run_refuses(WORDS("--n"), "--n: ambiguous: it could be --nb or --note");
-    /* --label and --leftover, but not the refused --lockfile. */
+    /*
+     * The message lists --label and --leftover, but not the refused --lockfile.
+     */
     run_refuses(WORDS("--l"),
                 "--l: ambiguous: it could be --label or --leftover");
     run_refuses(
@@ -379,7 +385,10 @@ static void options_that_exclude_each_other_are_named(void **state)
     run_refuses(WORDS("--timeout", "5", "-v", "--nonb"),
                 "-w and --nonblocking cannot be used together");
     run_takes(&line, WORDS("-n", "-n"));
-    /* Arguments after the operand belong to the command. */
+    /*
+     * There is no conflict here, since -w5 follows the operand and so belongs
+     * to the command.
+     */
     run_takes(&line, WORDS("-n", "prog", "-w5"));
 }
 
@@ -403,7 +412,7 @@ static void commands_have_options_of_their_own(void **state)
     ctl_refuses(WORDS("--json", "ls"), "--json: no such option");
 }
 
-static void the_tools_options_stand_before_or_behind_the_command(void **state)
+static void the_tools_options_may_precede_or_follow_the_command(void **state)
 {
     struct line line;
 
@@ -417,7 +426,7 @@ static void the_tools_options_stand_before_or_behind_the_command(void **state)
     assert_int_equal(line.opts.command->id, CTL_CLASS_LS);
 }
 
-static void options_may_stand_behind_operands(void **state)
+static void options_may_follow_operands(void **state)
 {
     struct line line;
 
@@ -481,8 +490,7 @@ static void operands_are_counted(void **state)
     assert_int_equal(line.opts.operand_count, 4);
 }
 
-/* ---- the rest
- * ----------------------------------------------------------------- */
+/* ---- help, version and edge cases ---------------------------------------- */
 
 static void help_and_version_end_the_reading(void **state)
 {
@@ -524,7 +532,7 @@ static void reading_allocates_nothing(void **state)
     assert_false(nth_malloc_end());
 }
 
-static void nobody_needs_to_want_the_sentence(void **state)
+static void the_error_argument_may_be_null(void **state)
 {
     char name[] = "ctl";
     char show[] = "show";
@@ -572,14 +580,14 @@ int main(void)
         cmocka_unit_test(options_of_similar_tools_are_refused_with_a_hint),
         cmocka_unit_test(options_that_exclude_each_other_are_named),
         cmocka_unit_test(commands_have_options_of_their_own),
-        cmocka_unit_test(the_tools_options_stand_before_or_behind_the_command),
-        cmocka_unit_test(options_may_stand_behind_operands),
+        cmocka_unit_test(the_tools_options_may_precede_or_follow_the_command),
+        cmocka_unit_test(options_may_follow_operands),
         cmocka_unit_test(commands_of_two_words_are_found),
         cmocka_unit_test(unknown_commands_get_a_suggestion),
         cmocka_unit_test(operands_are_counted),
         cmocka_unit_test(help_and_version_end_the_reading),
         cmocka_unit_test(reading_allocates_nothing),
-        cmocka_unit_test(nobody_needs_to_want_the_sentence),
+        cmocka_unit_test(the_error_argument_may_be_null),
         cmocka_unit_test(a_line_without_even_a_name_is_read),
     };
 

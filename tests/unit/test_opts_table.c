@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Output that is generated from a tool's option table (help, lists for the
- * manual), and the check of the table itself. */
+/*
+ * Tests the help and the manual sections that are generated from an option
+ * table, and the consistency check of such tables.
+ */
 #include "cli/opts.h"
 
 #include <string.h>
@@ -188,7 +190,7 @@ static void the_manual_gets_options_under_their_headings(void **state)
         "TIME\n"
         "Wait at most TIME for the key; then end with 75, or with what \\-E "
         "says.\n"));
-    /* Each sentence is on its own line. */
+    /* Each sentence begins on a new line, as mdoc requires. */
     assert_non_null(strstr(buf.data, "kill or leave.\nSome text that is long "
                                      "enough"));
     assert_non_null(strstr(buf.data, ".Sh EXIT STATUS\n"
@@ -278,7 +280,10 @@ static void the_tables_of_these_tests_are_right(void **state)
         fail_msg("%s", error.text);
 }
 
-/* Check that a table with this bad row is refused with this message. */
+/*
+ * Check that hf_opts_check refuses a table that contains `row`, with a message
+ * that contains `wanted`.
+ */
 static void finds_row(struct hf_opt row, const char *wanted)
 {
     struct hf_opt rows[] = {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An arbiter's own store: what a commit costs, and what happens if it fails. */
+/*
+ * Tests the commits of an arbiter's own SQLite store: how many syncs they cost,
+ * and what happens when they fail. A "turn" is one iteration of the arbiter's
+ * loop; the store commits all requests of a turn together.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -17,7 +21,7 @@
 
 enum { CROWD = 64 };
 
-/* Requests that each put one key, submitted in one turn. */
+/* Many requests that each put one key, and are submitted in the same turn. */
 struct crowd {
     char keys[CROWD][16];
     struct hf_condition absent[CROWD];
@@ -74,7 +78,7 @@ static void one_turn_costs_one_sync(void **state)
     (void)owner_put(lab, "k2", lease);
     assert_int_equal(disk->syncs, 1);
     disk->syncs = 0;
-    sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0); /* count from 0 */
+    sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0); /* Reset the counts of calls. */
     crowd_submit(lab, &crowd, lease);
     for (size_t i = 0; i < CROWD; i++) {
         assert_ptr_equal(hf_store_next(lab->store, lab->fake.steady),
@@ -114,7 +118,9 @@ static void what_changes_nothing_writes_nothing(void **state)
     assert_int_equal(disk->calls, 0);
 }
 
-/* The requests of a turn see each other in the order of their arrival. */
+/*
+ * Within one turn, each request sees the effects of those submitted before it.
+ */
 static void one_turn_has_an_order(void **state)
 {
     struct owner_lab *lab = *state;
@@ -137,7 +143,10 @@ static void one_turn_has_an_order(void **state)
 
 /* ---- failures ---- */
 
-/* The answers must be true, now and after a restart. */
+/*
+ * Check that the keys in the store agree with the answers that the requests
+ * got. A put whose outcome was UNKNOWN may appear only after a restart.
+ */
 static void check_crowd(struct owner_lab *lab, const struct crowd *crowd,
                         bool is_restarted)
 {
@@ -231,8 +240,10 @@ static void a_commit_that_may_be_on_disk_is_unknown(void **state)
     owner_disk_fail(disk, 0, 0);
 }
 
-/* A lapsed lease whose keys cannot be deleted now is removed later, and the
- * loop does not spin. */
+/*
+ * If the keys of an expired lease cannot be deleted, the store tries again
+ * later, and does not busy-loop meanwhile.
+ */
 static void a_lapse_is_tried_again(void **state)
 {
     struct owner_disk *disk = owner_disk_install();
@@ -284,7 +295,10 @@ static enum hf_outcome put_large(struct owner_lab *lab)
     return outcome;
 }
 
-/* The disk becomes full at different moments of the life of a store. */
+/*
+ * Fill the disk at various sizes of the database, and check that leases can
+ * still be renewed and keys deleted.
+ */
 static void live_on_a_full_disk(struct owner_lab *lab)
 {
     int rounds = getenv("HF_SANITIZED") ? 5 : 15;
@@ -316,14 +330,15 @@ static void live_on_a_full_disk(struct owner_lab *lab)
         must(j < 1000);
         must(lab->error.code == HF_ERR_NOSPACE);
         must(strstr(lab->error.text, lab->path) != NULL);
-        for (j = 0; j < i * i * 17; j++) { /* in another order */
+        /* Delete the keys in a different order than they were put. */
+        for (j = 0; j < i * i * 17; j++) {
             snprintf(key, sizeof(key), "k/%d", j * 7 % (i * i * 17));
             must(owner_delete(lab, key) == HF_OUTCOME_COMMITTED);
         }
         (void)owner_renew(lab, lease);
         revoke.lease = lease;
         must(owner_run(lab, &revoke) == HF_OUTCOME_COMMITTED);
-        owner_restart(lab); /* works without space, too */
+        owner_restart(lab); /* Even a restart works on the full disk. */
         must(!hf_sqlite_notice(lab->store));
         owner_close(lab);
         must(unlink(filler) == 0);
@@ -356,9 +371,12 @@ static void on_a_full_disk_locks_can_be_released(void **state)
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
-/* ---- each call ---- */
+/* ---- failing each allocation and system call ---- */
 
-/* One job from beginning to end; returns what is certain about the key. */
+/*
+ * Open the store, put one key under a new lease, and close the store. Returns
+ * the outcome of the put, or FAILED if it was not reached.
+ */
 static enum hf_outcome live(struct owner_lab *lab)
 {
     struct hf_store_request request = {.kind = HF_STORE_LEASE_GRANT,

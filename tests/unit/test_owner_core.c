@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lock service on an arbiter's own store: epochs, tokens, and older copies,
- * as the users of an arbiter see them. */
+/*
+ * Tests the lock service on an arbiter's own SQLite store: the epochs and
+ * tokens that clients see, also after an older copy was restored.
+ */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,7 +21,7 @@ static struct hf_transport *serve(struct owner_lab *lab)
     transport = hf_local_over(&lab->fake.sys, lab->store, lab->folder,
                               lab->path, false);
     assert_non_null(transport);
-    lab->store = NULL; /* the transport closes it */
+    lab->store = NULL; /* The transport owns the store now, and closes it. */
     return transport;
 }
 
@@ -75,7 +77,7 @@ static void the_first_token_has_epoch_100(void **state)
     struct hf_transport *transport = serve(lab);
 
     assert_int_equal(hf_token_epoch(acquire(lab, transport)), 100);
-    assert_int_equal(acquire(lab, transport), 0); /* taken */
+    assert_int_equal(acquire(lab, transport), 0); /* The key is taken now. */
     transport->ops->close(transport);
 }
 

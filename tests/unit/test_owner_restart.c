@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An arbiter's own store: restarts, kills, gaps, and older copies put back. */
+/*
+ * Tests an arbiter's own SQLite store across restarts, kills and suspensions,
+ * and after an older copy of its files was restored. After such a loss the
+ * store pauses: it grants no lock until the longest possible lease has expired.
+ */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -58,7 +62,10 @@ static void everything_survives_a_restart(void **state)
     assert_true(owner_renew(lab, lease));
 }
 
-/* The TTL counts from the first turn of the loop, not from the start. */
+/*
+ * After a restart, the TTL counts from the first time that the store is run,
+ * not from when it was opened.
+ */
 static void leases_get_their_full_ttl_after_a_restart(void **state)
 {
     struct owner_lab *lab = *state;
@@ -89,11 +96,12 @@ static void revisions_rise_although_the_clock_falls(void **state)
     before = owner_put(lab, "3", 0);
     owner_restart(lab);
     assert_true(owner_put(lab, "4", 0) > before);
-    lab->fake.wall.ns = INT64_MAX; /* in 2262 */
+    /* The largest wall-clock time, in the year 2262. */
+    lab->fake.wall.ns = INT64_MAX;
     assert_true(owner_put(lab, "5", 0) < UINT64_C(1) << 48);
 }
 
-/* ---- a process that did not run ---- */
+/* ---- a process that was suspended ---- */
 
 static void a_stopped_process_ends_no_lease(void **state)
 {
@@ -107,7 +115,8 @@ static void a_stopped_process_ends_no_lease(void **state)
     (void)owner_put(lab, "k", lease);
     (void)owner_put(lab, "brief", brief);
     owner_pass_ms(lab, 100);
-    sys_fake_pass(&lab->fake, hf_span_ms(950)); /* long for a TTL of 1 s */
+    /* Even this short suspension is long compared with a TTL of 1 s. */
+    sys_fake_pass(&lab->fake, hf_span_ms(950));
     owner_pass_ms(lab, 900);
     assert_true(owner_has(lab, "brief"));
     owner_pass_ms(lab, 200);
@@ -122,7 +131,10 @@ static void a_stopped_process_ends_no_lease(void **state)
     assert_false(owner_renew(lab, lease));
 }
 
-/* If every turn is slow, dead holders must still lose their keys. */
+/*
+ * Even if every iteration of the loop is so slow that it looks like a
+ * suspension, the lease of a dead holder must expire eventually.
+ */
 static void a_process_that_is_always_slow_ends_leases(void **state)
 {
     struct owner_lab *lab = *state;
@@ -158,7 +170,11 @@ static void a_second_process_is_refused(void **state)
         must(other.error.code == HF_ERR_BUSY);
         must(strstr(other.error.text, pid) != NULL);
         snprintf(lock, sizeof(lock), "%s.lock", lab->path);
-        must(unlink(lock) == 0); /* SQLite's own lock remains */
+        /*
+         * Without the lock file, SQLite's own lock still keeps the second
+         * process out.
+         */
+        must(unlink(lock) == 0);
         must(!owner_try_open(&other));
         must(other.error.code == HF_ERR_BUSY);
         _exit(0);
@@ -168,7 +184,10 @@ static void a_second_process_is_refused(void **state)
     (void)owner_put(lab, "k", 0);
 }
 
-/* Put keys, and report each as soon as it was answered, until killed. */
+/*
+ * Put keys until the process is killed. After each commit, write the key's
+ * number to the descriptor `report`.
+ */
 static void put_until_killed(struct owner_lab *lab, int report, uint32_t first)
 {
     hf_lease_id lease;
@@ -204,7 +223,9 @@ static void a_kill_loses_nothing_and_raises_no_alarm(void **state)
         if (child == 0)
             put_until_killed(lab, ends[1], next);
         close(ends[1]);
-        /* The moment differs: after some answers, in the middle of something.
+        /*
+         * Vary the moment of the kill by waiting for a different number of
+         * commits.
          */
         for (unsigned int j = 0; j <= i * 7; j++)
             assert_int_equal(read(ends[0], &last, sizeof(last)), sizeof(last));
@@ -220,12 +241,18 @@ static void a_kill_loses_nothing_and_raises_no_alarm(void **state)
             snprintf(key, sizeof(key), "k/%u", next);
             assert_true(owner_has(lab, key));
         }
-        next++; /* this one may have been committed without an answer */
+        /*
+         * Skip one number: that key may have been committed without being
+         * reported.
+         */
+        next++;
         owner_close(lab);
     }
 }
 
-/* In the child of the next test: the calls of the fake, which count. */
+/*
+ * The original system calls, which the two counting wrappers below forward to.
+ */
 static struct hf_sys quiet;
 
 static ssize_t counted_pwrite(struct hf_sys *sys, int fd, const void *from,
@@ -242,7 +269,10 @@ static int counted_rename(struct hf_sys *sys, int from_dir, const char *from,
     return quiet.rename(sys, from_dir, from, to_dir, to);
 }
 
-/* Live once, with a checkpoint or two, and die before write number `nth`. */
+/*
+ * In a child process, use the store long enough for a checkpoint or two, and
+ * kill the child before its write number `nth`. Returns whether it was killed.
+ */
 static bool live_until(struct owner_lab *lab, unsigned int nth)
 {
     struct owner_disk *disk = owner_disk_install();
@@ -289,9 +319,10 @@ static void a_kill_before_any_write_is_harmless(void **state)
 /* ---- older copies ---- */
 
 /*
- * After a loss, nobody gets a lock that a running job may hold, until the
- * longest lease has lapsed. `before` is the highest revision that was ever
- * issued. Returns the highest one now.
+ * Check that the store has noticed a loss and pauses: it grants no lock until
+ * the longest lease has expired, since a running job may hold a lock that was
+ * lost. `before` is the highest revision ever issued. Returns the highest
+ * revision afterwards.
  */
 static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
 {
@@ -305,7 +336,10 @@ static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
     assert_int_equal(owner_take(lab, "lost", lease, NULL), HF_OUTCOME_FAILED);
     assert_int_equal(lab->error.code, HF_ERR_SUSPENDED);
     assert_non_null(strstr(lab->error.text, "30 s"));
-    /* The epoch record, which has no lease, can be written. */
+    /*
+     * A key without a lease, like the epoch record, can be written during the
+     * pause.
+     */
     assert_true(owner_put(lab, "epoch", 0) > before);
     for (int i = 0; i < 3; i++) {
         owner_pass_ms(lab, OWNER_TTL_MS / 3 - 100);
@@ -321,7 +355,10 @@ static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
     return owner_now(lab).revision;
 }
 
-/* The store has one key when it is copied, and another one is lost. */
+/*
+ * Put the key "known", copy the store, and then put the key "lost", which the
+ * copy lacks. Returns the revision of that last put.
+ */
 static uint64_t lose_a_key(struct owner_lab *lab, bool while_it_runs)
 {
     uint64_t revision;
@@ -346,7 +383,8 @@ static void an_older_copy_is_noticed(void **state)
         uint64_t before = lose_a_key(lab, while_it_runs);
 
         owner_close(lab);
-        for (int i = 0; i < 3; i++) { /* the same copy, again and again */
+        /* Restoring the same copy repeatedly must be noticed each time. */
+        for (int i = 0; i < 3; i++) {
             owner_copy(copy_of(lab), owner_data(lab));
             owner_open(lab);
             assert_true(owner_has(lab, "known"));
@@ -371,7 +409,7 @@ static void overwrite(const char *from, const char *to)
     close(target);
 }
 
-/* Only the database is put back, into the same file. */
+/* Only the database is restored, and in place, so that it keeps its inode. */
 static void an_older_database_is_noticed(void **state)
 {
     struct owner_lab *lab = *state;
@@ -385,7 +423,10 @@ static void an_older_database_is_noticed(void **state)
     (void)expect_pause(lab, before);
 }
 
-/* Put a key, and be killed, so that it is only in the log. */
+/*
+ * Put a key in a child process that is then killed, so that the key is only in
+ * the write-ahead log.
+ */
 static void put_in_log(struct owner_lab *lab, const char *key)
 {
     pid_t child = fork();
@@ -400,8 +441,11 @@ static void put_in_log(struct owner_lab *lab, const char *key)
     sys_fake_pass(&lab->fake, hf_span_ms(1000));
 }
 
-/* The arbiter was killed, and its log was left beside the older database. The
- * two fit together, but a page from between them is missing. */
+/*
+ * An older database is restored next to the write-ahead log of a killed
+ * arbiter. SQLite accepts the pair, but a change that was made between the copy
+ * and the log is missing.
+ */
 static void a_database_with_a_strange_log_is_noticed(void **state)
 {
     struct owner_lab *lab = *state;
@@ -417,7 +461,8 @@ static void a_database_with_a_strange_log_is_noticed(void **state)
     owner_copy(owner_data(lab), copy_of(lab));
     owner_open(lab);
     assert_int_equal(owner_delete(lab, "k/300"), HF_OUTCOME_COMMITTED);
-    (void)owner_put(lab, "k/300", 0); /* this revision of it gets lost */
+    /* This is the change that the restore loses. */
+    (void)owner_put(lab, "k/300", 0);
     owner_close(lab);
     put_in_log(lab, "k/600");
     snprintf(copy, sizeof(copy), "%s/arbiter.db", copy_of(lab));
@@ -443,7 +488,7 @@ static void a_missing_log_is_noticed(void **state)
     assert_false(owner_has(lab, "lost"));
 }
 
-/* Not even a copy that was taken while the database was written is believed. */
+/* A restored copy is noticed even if it was taken in the middle of a write. */
 static void a_copy_from_any_moment_is_noticed(void **state)
 {
     struct owner_lab *lab = *state;
@@ -455,7 +500,8 @@ static void a_copy_from_any_moment_is_noticed(void **state)
         owner_close(lab);
         owner_copy_over(copy_of(lab), owner_data(lab));
         owner_open(lab);
-        if (owner_now(lab).revision) /* otherwise it was never used */
+        /* A store at revision 0 was never used, so it has lost nothing. */
+        if (owner_now(lab).revision)
             assert_non_null(hf_sqlite_notice(lab->store));
         owner_close(lab);
         owner_empty(owner_data(lab));
@@ -477,8 +523,10 @@ static void a_missing_database_is_noticed(void **state)
     (void)expect_pause(lab, before);
 }
 
-/* This is how an operator reports what the store cannot see: that the whole
- * file system was rolled back. */
+/*
+ * The store cannot detect that its whole file system was rolled back. An
+ * operator tells it so by deleting the commit record.
+ */
 static void a_missing_commit_record_is_a_loss(void **state)
 {
     struct owner_lab *lab = *state;
@@ -491,7 +539,7 @@ static void a_missing_commit_record_is_a_loss(void **state)
     (void)expect_pause(lab, before);
 }
 
-/* A pause goes on after a restart, and takes its full time again. */
+/* A restart does not end the pause, but starts its full duration again. */
 static void a_restart_does_not_end_the_pause(void **state)
 {
     struct owner_lab *lab = *state;
@@ -509,7 +557,10 @@ static void a_restart_does_not_end_the_pause(void **state)
     (void)expect_pause(lab, before);
 }
 
-/* A long lease that the copy knows counts, whatever the classes say now. */
+/*
+ * The pause covers the longest lease in the restored copy, even if the classes
+ * no longer allow such a TTL.
+ */
 static void the_pause_covers_the_longest_lease(void **state)
 {
     struct owner_lab *lab = *state;
@@ -526,7 +577,8 @@ static void the_pause_covers_the_longest_lease(void **state)
     assert_non_null(strstr(hf_sqlite_notice(lab->store), "7200 s"));
     owner_close(lab);
     owner_empty(owner_data(lab));
-    lab->ttl_max_ms = 0; /* unknown */
+    /* The longest TTL is unknown, so the store assumes one day. */
+    lab->ttl_max_ms = 0;
     (void)lose_a_key(lab, false);
     owner_close(lab);
     owner_copy(copy_of(lab), owner_data(lab));
@@ -534,7 +586,10 @@ static void the_pause_covers_the_longest_lease(void **state)
     assert_non_null(strstr(hf_sqlite_notice(lab->store), "86400 s"));
 }
 
-/* J30: while it runs, after a stop, and after a kill. */
+/*
+ * The files are touched while the store runs, after a clean stop, and after a
+ * kill.
+ */
 static void chown_chmod_and_backups_cause_no_pause(void **state)
 {
     struct owner_lab *lab = *state;
@@ -553,7 +608,10 @@ static void chown_chmod_and_backups_cause_no_pause(void **state)
     }
 }
 
-/* J30. A minimum hold of a day does not make it longer. */
+/*
+ * The operator ends the pause by creating the file arbiter.db.resume. The test
+ * also shows that a minimum hold of one day does not lengthen the pause.
+ */
 static void an_operator_sees_the_pause_and_can_end_it(void **state)
 {
     struct owner_lab *lab = *state;
@@ -563,7 +621,8 @@ static void an_operator_sees_the_pause_and_can_end_it(void **state)
     lease = owner_grant(lab, 86400000);
     (void)owner_put(lab, "kept", lease);
     owner_close(lab);
-    in_data(lab, "touch arbiter.db.resume"); /* too early to count */
+    /* A file that was created before the loss must not end the pause. */
+    in_data(lab, "touch arbiter.db.resume");
     owner_copy(owner_data(lab), copy_of(lab));
     owner_copy(copy_of(lab), owner_data(lab));
     owner_open(lab);
@@ -577,7 +636,10 @@ static void an_operator_sees_the_pause_and_can_end_it(void **state)
     (void)owner_put(lab, "k", lease);
 }
 
-/* J31: with a margin if all is replaced, exactly if the commit record is left.
+/*
+ * The new epoch must exceed every epoch that was used after the copy was taken.
+ * If all files were replaced, the store can only add a safety margin. If the
+ * commit record has survived, the store knows the last epoch exactly.
  */
 static void the_epoch_rises_above_those_after_the_copy(void **state)
 {
@@ -598,7 +660,6 @@ static void the_epoch_rises_above_those_after_the_copy(void **state)
     }
 }
 
-/* J32 */
 static void deleting_all_visible_files_is_noticed(void **state)
 {
     struct owner_lab *lab = *state;
@@ -630,7 +691,11 @@ static void the_stores_refuse_each_other(void **state)
 
     owner_open(lab);
     (void)owner_put(lab, "k", 0);
-    for (int i = 0; i < 2; i++) { /* while the arbiter runs, and afterwards */
+    /*
+     * First while the arbiter has the store open, and then after it has closed
+     * it.
+     */
+    for (int i = 0; i < 2; i++) {
         assert_int_equal(
             hf_sqlite_open(&lab->fake.sys, &options, &store, &lab->error),
             HF_ERR_UNAVAILABLE);
@@ -674,7 +739,7 @@ static void a_damaged_database_is_refused(void **state)
         close(fd);
         if (at == 0)
             expect_refusal(lab, HF_ERR_UNAVAILABLE, "was not changed");
-        else if (owner_try_open(lab)) /* the page was free */
+        else if (owner_try_open(lab)) /* The overwritten page was not in use. */
             owner_close(lab);
         else
             assert_int_equal(lab->error.code, HF_ERR_DAMAGED);
@@ -686,7 +751,8 @@ static void a_log_without_its_database_is_refused(void **state)
 {
     struct owner_lab *lab = *state;
 
-    (void)lose_a_key(lab, true); /* so the copy has a log */
+    /* Copying the store while it runs gives the copy a write-ahead log. */
+    (void)lose_a_key(lab, true);
     owner_close(lab);
     owner_copy(copy_of(lab), owner_data(lab));
     assert_int_equal(unlink(lab->path), 0);
@@ -697,7 +763,7 @@ static void a_place_that_does_not_work_is_refused(void **state)
 {
     struct owner_lab *lab = *state;
 
-    lab->fake.fs_type = 0x6969; /* NFS */
+    lab->fake.fs_type = 0x6969; /* The magic number of NFS. */
     expect_refusal(lab, HF_ERR_UNAVAILABLE, "local file system");
     lab->fake.fs_type = 0;
     snprintf(lab->path, sizeof(lab->path), "%s/none/arbiter.db", lab->folder);

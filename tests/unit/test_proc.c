@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/proc.h: reading information about processes from /proc. */
 #include "base/proc.h"
 
 #include <errno.h>
@@ -28,7 +29,10 @@ static void a_file_is_read_up_to_the_room(void **state)
     close(dir);
 }
 
-/* Fork a child with a name that looks like the fields that follow it. */
+/*
+ * Fork a stopped child whose name imitates the fields that follow the name in
+ * /proc/PID/stat, to mislead a careless parser.
+ */
 static pid_t start(void)
 {
     pid_t pid = fork();
@@ -62,7 +66,7 @@ static void a_process_is_described(void **state)
     ticks = (uint64_t)(now.tv_sec * sysconf(_SC_CLK_TCK));
     assert_in_range(about.start, ticks - 60 * 100, ticks + 100);
 
-    /* It exits, and nobody has waited for it yet. */
+    /* Let the child exit without reaping it, so that it is a zombie. */
     kill(pid, SIGCONT);
     assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
     assert_true(hf_proc_about(pid, &about));
@@ -79,11 +83,11 @@ static void a_reused_pid_is_younger_than_what_had_it(void **state)
     (void)state;
     assert_true(hf_proc_about(getpid(), &about));
     assert_false(hf_proc_is_younger(&about, 0));
-    /* Nothing is as old as the universe. */
+    /* Every process is younger than the largest possible age. */
     assert_true(hf_proc_is_younger(&about, INT64_MAX));
 }
 
-/* In a new pid namespace, under the /proc of this one. */
+/* The child runs in a new pid namespace, but still sees the parent's /proc. */
 static void the_proc_of_another_namespace_is_not_ours(void **state)
 {
     int status;

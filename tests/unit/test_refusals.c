@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests api/refusals.h: the hourly counts of refused requests for each key. */
 #include "api/refusals.h"
 
 #include <stdio.h>
@@ -11,7 +12,10 @@ static struct hf_wall at(int64_t minutes)
     return (struct hf_wall){(INT64_C(30000000) + minutes) * 60000000000};
 }
 
-/* The refusals of keys with this prefix in the `back` minutes before `now`. */
+/*
+ * Return the number of refusals of keys with this prefix in the last `back`
+ * minutes before the minute `now`.
+ */
 static uint64_t count(const struct hf_refusals_set *set, const char *prefix,
                       int64_t now, uint64_t back)
 {
@@ -41,7 +45,7 @@ static void counts_are_by_the_hour_for_a_week(void **state)
     assert_int_equal(count(&set, "", 200, 141), 3);
     hf_refusals_add(&set, "t/k", at(169 * 60));
     assert_int_equal(count(&set, "", 169 * 60, UINT32_MAX), 3);
-    hf_refusals_add(&set, "t/k", at(0)); /* the clock was set back */
+    hf_refusals_add(&set, "t/k", at(0)); /* The clock was set back. */
     assert_int_equal(count(&set, "", 1, UINT32_MAX), 4);
 }
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests how S3 settings are found in the environment and in the AWS files. */
 #include "blob/s3_config.h"
 
 #include <fcntl.h>
@@ -9,11 +10,11 @@
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"
 
-/* The two files of the aws tools, in a directory that serves as HOME. */
+/* A temporary home directory with the AWS files `credentials` and `config`. */
 struct home {
     char *folder;
     char word[4096];
-    char *environment[8]; /* HOME first */
+    char *environment[8]; /* The first entry is HOME. */
     struct hf_sys sys;
 };
 
@@ -139,7 +140,10 @@ static void the_environment_goes_before_the_files(void **state)
     home.environment[5] = profile;
     finds(&home, NULL, &config);
     assert_string_equal(config.access_key, "env");
-    /* The session token in the file only belongs to the keys in the file. */
+    /*
+     * The file's session token is not used, because the keys come from
+     * elsewhere.
+     */
     assert_null(config.session_token);
     assert_string_equal(config.region, "eu-north-1");
     assert_string_equal(config.endpoint, "http://four.example");
@@ -150,7 +154,7 @@ static void the_environment_goes_before_the_files(void **state)
     assert_null(config.endpoint);
     hf_s3_config_clear(&config);
 
-    /* A profile on the command line overrides everything. */
+    /* A profile that is named on the command line overrides the environment. */
     finds(&home, "spaced", &config);
     assert_string_equal(config.access_key, "second");
     hf_s3_config_clear(&config);
@@ -170,7 +174,7 @@ static void refuses(struct home *home, const char *profile, const char *why)
         fail_msg("%s", error.text);
 }
 
-static void what_has_no_keys_says_why(void **state)
+static void missing_credentials_are_explained(void **state)
 {
     struct home home;
 
@@ -218,7 +222,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(profiles_are_read_as_the_aws_tools_read_them),
         cmocka_unit_test(the_environment_goes_before_the_files),
-        cmocka_unit_test(what_has_no_keys_says_why),
+        cmocka_unit_test(missing_credentials_are_explained),
         cmocka_unit_test(a_failed_allocation_is_an_error_and_leaks_nothing),
     };
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests the signing of S3 requests with AWS Signature Version 4. */
 #include "blob/s3_sign.h"
 
 #include <stdio.h>

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests how an s3:// name and an endpoint are turned into the URL of a request.
+ */
 #include "blob/s3.h"
 
 #include <stdio.h>
@@ -30,12 +33,15 @@ static void at_aws_the_bucket_is_in_the_host(void **state)
           "https://bucket.s3.us-east-1.amazonaws.com/a/b");
     makes("s3://bucket/a/b", NULL, HF_S3_STYLE_PATH,
           "https://s3.us-east-1.amazonaws.com/bucket/a/b");
-    /* Wildcard certificates do not cover host names with another dot. */
+    /*
+     * A bucket with a dot goes into the path, because AWS's wildcard
+     * certificate would not match it as a host name.
+     */
     makes("s3://my.bucket/a", NULL, HF_S3_STYLE_AUTO,
           "https://s3.us-east-1.amazonaws.com/my.bucket/a");
 }
 
-static void elsewhere_it_is_in_the_path(void **state)
+static void at_other_endpoints_the_bucket_is_in_the_path(void **state)
 {
     char plain[] = "http://127.0.0.1:8333";
     char slashes[] = "https://store.example//";
@@ -132,7 +138,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(at_aws_the_bucket_is_in_the_host),
-        cmocka_unit_test(elsewhere_it_is_in_the_path),
+        cmocka_unit_test(at_other_endpoints_the_bucket_is_in_the_path),
         cmocka_unit_test(a_name_may_be_anything),
         cmocka_unit_test(other_names_are_refused),
         cmocka_unit_test(endpoints_with_more_to_them_are_refused),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The session with a scripted transport: which requests it sends, when, and
- * what it reports to its owner.
+ * Tests the client's session over a scripted transport: which requests it sends
+ * and when, and which events it reports to its caller.
  */
 #include "client/session.h"
 
@@ -12,25 +12,29 @@
 enum { ASKED_MAX = 64 };
 
 struct script {
-    struct hf_transport transport; /* first */
+    struct hf_transport transport; /* Must be the first member. */
     struct hf_request *out[8];
     size_t out_count;
     enum hf_request_kind asked[ASKED_MAX];
     size_t asked_count;
     bool local;
-    /* The answer to RENEW. */
+    /* The answer to RENEW, and whether it says that the hold still exists. */
     enum hf_answer renewal;
     bool stands;
-    bool silent; /* renewals are never answered */
+    bool silent; /* Renewals are never answered. */
     enum hf_answer acquisition;
-    struct hf_time stand_until; /* limit of the last RENEW */
+    /* The time limit that the last RENEW carried. */
+    struct hf_time stand_until;
     struct hf_time now;
-    struct hf_span
-        stands_for;        /* duration of each call that returns an answer */
-    struct hf_time latest; /* latest time that was passed in or out */
+    /* How long each call that returns an answer blocks. */
+    struct hf_span stands_for;
+    /* The latest time that was passed to the transport or returned from it. */
+    struct hf_time latest;
 };
 
-/* Time never goes back, whoever was stalled meanwhile. */
+/*
+ * Check that the session never passes a time earlier than one that it has seen.
+ */
 static void pass(struct script *script, struct hf_time now)
 {
     assert_true(hf_time_reached(script->latest, now));
@@ -167,7 +171,7 @@ static void script_init(struct script *script, bool local)
     script->acquisition = HF_ANSWER_GRANTED;
 }
 
-/* The next event at `ms`, or NONE. */
+/* Set the clock to `ms`, and return the session's next event, if any. */
 static enum hf_news at(struct script *script, struct hf_session *session,
                        int64_t ms)
 {
@@ -175,7 +179,9 @@ static enum hf_news at(struct script *script, struct hf_session *session,
     return hf_session_next(session, script->now, wall);
 }
 
-/* A session that holds its key since 0, with a TTL of 6 s and a grace of 1 s.
+/*
+ * Return a session that got its key at time 0, with a TTL of 6 s and a grace
+ * period of 1 s.
  */
 static struct hf_session *holding(struct script *script)
 {
@@ -189,7 +195,7 @@ static struct hf_session *holding(struct script *script)
     assert_int_equal(at(script, session, 0), HF_NEWS_GRANTED);
     assert_int_equal(at(script, session, 0), HF_NEWS_NONE);
     assert_int_equal(hf_session_token(session), 1234);
-    /* The scripted session gets the TTL that it asked for. */
+    /* The scripted transport grants exactly the requested TTL. */
     assert_true(hf_session_deadline(session)->ttl.ns == INT64_C(6000000000));
     return session;
 }
@@ -221,8 +227,10 @@ static void renewal_is_asked_for_at_a_third_of_the_ttl(void **state)
     hf_session_free(session, script.now, wall);
 }
 
-/* Regression: it once continued with the old time, and an attempt became a
- * wait. */
+/*
+ * A regression test. The session once kept using the time from before a
+ * blocking call, which turned a single attempt into a wait.
+ */
 static void time_spent_in_a_call_counts_afterwards(void **state)
 {
     struct hf_session_options options = {
@@ -243,7 +251,7 @@ static void time_spent_in_a_call_counts_afterwards(void **state)
         hf_session_job(session, HF_PHASE_STARTED, "", script.latest, wall),
         HF_ERR_OK);
     assert_true(script.latest.ns == 20000000);
-    /* A renewal that takes longer than its own deadline. */
+    /* Let a renewal block until after the deadline. */
     script.stands_for = hf_span_ms(7000);
     script.renewal = HF_ANSWER_FAILED;
     assert_int_equal(at(&script, session, 2005), HF_NEWS_DOUBT);
@@ -252,7 +260,7 @@ static void time_spent_in_a_call_counts_afterwards(void **state)
     hf_session_free(session, script.latest, wall);
 }
 
-/* C18, F20: it is set forward and back by ten years. */
+/* The wall clock jumps back and forth by ten years between the steps. */
 static void setting_the_wall_clock_changes_no_deadline(void **state)
 {
     static const struct {
@@ -314,11 +322,14 @@ static void failed_renewals_end_in_doubt_term_and_kill(void **state)
         }
     }
     assert_int_equal(doubt, 2000);
-    /* 6 s less 1/128 is 5.953 s; SIGTERM is due one second earlier. */
+    /*
+     * The deadline is the TTL of 6 s less 1/128 of it, so 5.953 s. SIGTERM is
+     * due one second earlier.
+     */
     assert_int_equal(term, 4954);
     assert_int_equal(kill, 5954);
     assert_true(hf_session_is_lost(session));
-    /* It retried in between, a limited number of times. */
+    /* Meanwhile the session has retried the renewal, but not too often. */
     assert_in_range(asked(&script, HF_REQUEST_RENEW), 5, 12);
     hf_session_free(session, script.now, wall);
 }
@@ -346,7 +357,10 @@ static void a_renewal_does_not_wait_beyond_a_deadline(void **state)
     assert_int_equal(stands_until(&script, session, 5200), 5953);
     assert_int_equal(stands_until(&script, session, 5800), 5953);
     hf_session_free(session, script.now, wall);
-    /* After a long stall it must ask the store what is true. */
+    /*
+     * After a long stall all deadlines have passed. The renewal still gets half
+     * a second, so that the store can say whether the lease has survived.
+     */
     script_init(&script, true);
     session = holding(&script);
     assert_int_equal(stands_until(&script, session, 20000), 20500);
@@ -366,7 +380,10 @@ the_deadline_counts_from_the_sending_not_from_the_answer(void **state)
     assert_int_equal(at(&script, session, 2000), HF_NEWS_NONE);
     script.silent = false;
     assert_int_equal(at(&script, session, 3500), HF_NEWS_NONE);
-    /* Sent at 2 s, answered at 3.5 s: the TTL ends 6 s after 2 s. */
+    /*
+     * The renewal was sent at 2 s and answered at 3.5 s. The TTL counts from 2
+     * s.
+     */
     assert_true(hf_session_deadline(session)->sent_at.ns ==
                 INT64_C(2000000000));
     hf_session_free(session, script.now, wall);
@@ -385,14 +402,17 @@ static void doubt_is_over_when_a_renewal_succeeds(void **state)
     assert_true(hf_session_in_doubt(session));
     script.renewal = HF_ANSWER_DONE;
     assert_int_equal(at(&script, session, 3000), HF_NEWS_RENEWED);
-    /* It was slow, but in time. */
+    /*
+     * The renewal was late, but came before the deadline, so no stall is
+     * reported.
+     */
     assert_int_equal(hf_session_stood(session).ns, 0);
     assert_false(hf_session_in_doubt(session));
     assert_int_equal(at(&script, session, 4900), HF_NEWS_NONE);
     hf_session_free(session, script.now, wall);
 }
 
-/* C19, F28: a suspend, simulated with the clock. */
+/* The jumps of the clock simulate a suspension of the machine. */
 static void after_a_stall_a_local_holder_asks_the_store_first(void **state)
 {
     struct script script;
@@ -401,12 +421,14 @@ static void after_a_stall_a_local_holder_asks_the_store_first(void **state)
     (void)state;
     script_init(&script, true);
     session = holding(&script);
-    /* Nobody took the key, so the lease is renewed and the job continues. */
+    /*
+     * Nobody has taken the key, so the lease is renewed and the job continues.
+     */
     assert_int_equal(at(&script, session, 20000), HF_NEWS_RENEWED);
-    /* Counted from the time when the renewal was due. */
+    /* The stall is measured from when the renewal was due, at 2 s. */
     assert_int_equal(hf_session_stood(session).ns, hf_span_ms(18000).ns);
     assert_false(hf_session_is_lost(session));
-    /* Somebody took the key: SIGKILL immediately, without SIGTERM. */
+    /* This time somebody has taken the key, so the job gets SIGKILL at once. */
     script.stands = false;
     assert_int_equal(at(&script, session, 40000), HF_NEWS_KILL);
     assert_true(hf_session_is_lost(session));
@@ -436,7 +458,9 @@ static void a_lost_session_is_killed_at_once(void **state)
     session = holding(&script);
     script.renewal = HF_ANSWER_LOST;
     assert_int_equal(at(&script, session, 2000), HF_NEWS_KILL);
-    /* A lost lease is neither released nor renewed any more. */
+    /*
+     * After the loss, a release sends no RELEASE, but only closes the session.
+     */
     hf_session_release(session, script.now, wall);
     assert_int_equal(at(&script, session, 2001), HF_NEWS_RELEASED);
     assert_int_equal(asked(&script, HF_REQUEST_RELEASE), 0);

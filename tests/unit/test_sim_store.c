@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The faults and clocks of the simulated store. The conformance tests check
- * what every store must do. */
+/*
+ * Tests the faults and the clocks of the simulated store. The behaviour that it
+ * shares with real stores is covered by the conformance tests in tests/store.
+ */
 #include "tests/sim/store/sim.h"
 
 #include <stdlib.h>
@@ -92,7 +94,10 @@ static enum hf_outcome put_key(struct scene *scene, const char *key,
     return put.request.outcome;
 }
 
-/* Read the stream of commits, which is not affected by faults. */
+/*
+ * Return how many changes were committed since the last call. This reads the
+ * store's own log, which no fault affects.
+ */
 static size_t committed(struct scene *scene)
 {
     size_t count = 0;
@@ -180,7 +185,8 @@ static void a_lost_answer_never_comes_and_can_be_cancelled(void **state)
         hf_store_request_clear(&put.request);
         done += committed(&scene);
     }
-    assert_in_range(done, MANY / 4, MANY * 3 / 4); /* done or not */
+    /* About half of the unanswered requests were executed. */
+    assert_in_range(done, MANY / 4, MANY * 3 / 4);
     end(&scene);
 }
 
@@ -264,7 +270,8 @@ static void a_request_of_a_dead_process_is_executed_at_most_once(void **state)
         hf_store_submit(scene.a, &put.request, scene.now);
         hf_sim_kill(scene.a, true);
         hf_store_request_clear(&put.request);
-        memset(&put, 0x5a, sizeof(put)); /* its memory is gone */
+        /* Overwrite the request, since the memory of a dead process is gone. */
+        memset(&put, 0x5a, sizeof(put));
         pass_ms(&scene, 5000);
         count = committed(&scene);
         assert_true(count <= 1);
@@ -276,7 +283,7 @@ static void a_request_of_a_dead_process_is_executed_at_most_once(void **state)
 
 /* ---- watches ---- */
 
-static void a_lost_change_is_never_told(void **state)
+static void a_lost_change_is_never_reported(void **state)
 {
     const struct hf_sim_faults lost = {.watch_lost = ALWAYS};
     struct hf_sim_options options = {.seed = 1, .faults = lost};
@@ -356,7 +363,8 @@ static void the_stores_clock_runs_at_its_own_rate(void **state)
     struct scene scene;
 
     (void)state;
-    begin(&scene, &options); /* 10 % too fast: 10 s take 9.09 s */
+    /* The store's clock is 10 % too fast, so a TTL of 10 s lasts 9.09 s. */
+    begin(&scene, &options);
     put_key(&scene, "k", grant(&scene, 10000));
     committed(&scene);
     pass_ms(&scene, 9090);
@@ -394,7 +402,7 @@ static void a_clock_and_its_inverse_agree(void **state)
         INT64_MAX);
 }
 
-static void wake_at_is_told_by_the_processs_clock(void **state)
+static void wake_at_uses_the_clock_of_the_process(void **state)
 {
     struct hf_sim_options options = {.seed = 1,
                                      .faults = {.delay_max = {2000000000}}};
@@ -467,7 +475,10 @@ static void each_restore_puts_back_what_it_says(void **state)
         assert_ptr_equal(hf_store_next(scene.b, scene.now), &watch);
         assert_int_equal(watch.refusal, HF_REFUSED_COMPACTED);
         hf_store_request_clear(&watch);
-        /* "new" does not exist any more, so deleting it changes nothing. */
+        /*
+         * The restore has removed the key "new", so deleting it commits
+         * nothing.
+         */
         {
             struct put delete_new;
 
@@ -513,7 +524,7 @@ static enum hf_lease_proof proof_of(struct scene *scene, hf_lease_id lease)
     return request.proof;
 }
 
-static void a_job_that_outlives_its_maker_keeps_the_lease(void **state)
+static void a_job_that_outlives_its_client_keeps_the_lease(void **state)
 {
     struct hf_sim_options options = {
         .seed = 1, .traits = {.local = true, .keeps_epoch = true}};
@@ -592,16 +603,16 @@ int main(void)
         cmocka_unit_test(a_full_store_still_deletes),
         cmocka_unit_test(a_delay_is_never_longer_than_it_may_be),
         cmocka_unit_test(a_request_of_a_dead_process_is_executed_at_most_once),
-        cmocka_unit_test(a_lost_change_is_never_told),
+        cmocka_unit_test(a_lost_change_is_never_reported),
         cmocka_unit_test(a_watch_can_begin_compacted),
         cmocka_unit_test(an_early_end_comes_within_the_ttl),
         cmocka_unit_test(a_false_renewal_succeeds_without_effect),
         cmocka_unit_test(the_stores_clock_runs_at_its_own_rate),
         cmocka_unit_test(a_clock_and_its_inverse_agree),
-        cmocka_unit_test(wake_at_is_told_by_the_processs_clock),
+        cmocka_unit_test(wake_at_uses_the_clock_of_the_process),
         cmocka_unit_test(each_restore_puts_back_what_it_says),
         cmocka_unit_test(a_copy_from_before_a_raise_raises_again),
-        cmocka_unit_test(a_job_that_outlives_its_maker_keeps_the_lease),
+        cmocka_unit_test(a_job_that_outlives_its_client_keeps_the_lease),
         cmocka_unit_test(one_seed_gives_one_history),
     };
 

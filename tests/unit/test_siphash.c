@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/siphash.h against the published test vectors. */
 #include "base/siphash.h"
 #include "tests/lib/cmocka_all.h"
 
-/* From the reference implementation: key 00..0f, texts 00, 00 01, ... */
+/*
+ * The vectors of the reference implementation. The key is the bytes 00 to 0f,
+ * and a text of length n is the bytes 00 to n-1.
+ */
 static void the_published_results(void **state)
 {
     uint8_t key[HF_SIPHASH_KEY_SIZE];

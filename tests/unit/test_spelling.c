@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests base/spelling.h: the edit distance behind "did you mean" suggestions.
+ */
 #include "base/spelling.h"
 
 #include <string.h>
@@ -20,7 +23,7 @@ static void distance(const char *a, const char *b, unsigned int wanted)
     assert_int_equal(edits(b, a, 9), wanted);
 }
 
-static void slips_of_the_finger_count_one_each(void **state)
+static void each_typo_counts_as_one_edit(void **state)
 {
     (void)state;
     distance("", "", 0);
@@ -35,7 +38,7 @@ static void slips_of_the_finger_count_one_each(void **state)
     distance("abcdef", "badcfe", 3);
 }
 
-static void a_distance_beyond_the_limit_is_not_counted_out(void **state)
+static void a_distance_is_counted_only_up_to_the_limit(void **state)
 {
     (void)state;
     assert_int_equal(edits("abc", "xyz", 2), 3);
@@ -90,8 +93,8 @@ static void the_nearest_word_is_suggested_if_it_is_near(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slips_of_the_finger_count_one_each),
-        cmocka_unit_test(a_distance_beyond_the_limit_is_not_counted_out),
+        cmocka_unit_test(each_typo_counts_as_one_edit),
+        cmocka_unit_test(a_distance_is_counted_only_up_to_the_limit),
         cmocka_unit_test(very_long_words_are_near_nothing),
         cmocka_unit_test(the_nearest_word_is_suggested_if_it_is_near),
     };

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Containers on one kernel that share the directory of a store. Each has its
- * own processes, mounts, /run, /dev/shm and clock offset. Needs root.
+ * Tests the embedded store when containers on one kernel share its directory.
+ * Each container has its own pids, mounts, /run, /dev/shm and clock offset.
+ * Needs root.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +24,7 @@
 
 enum { TTL_MS = 60000, CANNOT = 2 };
 
-/* Runs as process 1 of a container; returns 0 on success. */
+/* A function that runs as process 1 of a container. It returns 0 on success. */
 typedef int inside(struct lab *lab);
 
 static void use_real_clocks(struct lab *lab)
@@ -61,7 +62,10 @@ static bool fill_container(void)
            !mount("none", "/dev/shm", "tmpfs", 0, NULL);
 }
 
-/* The parent of the container. It dies with the test, and process 1 with it. */
+/*
+ * The parent process of a container. It is killed when the test ends, and so is
+ * the container's process 1.
+ */
 static int be_container(struct lab *lab, inside *what, int64_t seconds)
 {
     int status = 0;
@@ -95,7 +99,7 @@ static void run_container(struct lab *lab, inside *what, int64_t seconds)
         _exit(be_container(lab, what, seconds));
     must(waitpid(pid, &status, 0) == pid);
     must(WIFEXITED(status));
-    /* skip() does not return, so clean up first. */
+    /* skip() does not return, so the child has to be reaped before this. */
     if (WEXITSTATUS(status) == CANNOT)
         skip();
     assert_int_equal(WEXITSTATUS(status), 0);
@@ -115,7 +119,7 @@ static void need_containers(struct lab *lab)
     run_container(lab, does_nothing, 1);
 }
 
-/* ---- ---- */
+/* ---- the tests ---- */
 
 static int finds_it_held(struct lab *lab)
 {
@@ -156,13 +160,19 @@ static void a_hold_counts_in_every_container(void **state)
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_release(lab, store, "held"), HF_OUTCOME_COMMITTED);
     run_container(lab, takes_it, 0);
-    /* Process 1 of that container is dead, while ours is alive. */
+    /*
+     * The holder was process 1 of its container and is dead. The store must not
+     * mistake this machine's process 1 for that holder.
+     */
     assert_true(lab_take(lab, store, "held", lease));
     run_container(lab, finds_it_held, 0);
     lab_close(store);
 }
 
-/* Their clocks differ by more than an hour. */
+/*
+ * The steady clocks of the container and of the host differ by far more than
+ * the TTL.
+ */
 static void a_clock_with_an_offset_ends_no_lease(void **state)
 {
     struct lab *lab = *state;
@@ -178,7 +188,10 @@ static void a_clock_with_an_offset_ends_no_lease(void **state)
                      HF_OUTCOME_COMMITTED);
     run_container(lab, finds_it_held, 100000);
     lab_close(store);
-    /* Nothing proves that it is dead, and its lease has not expired yet. */
+    /*
+     * The key is still taken: nothing proves that the job is dead, and its
+     * lease has not expired.
+     */
     run_container(lab, finds_it_held, 100000);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Damaged files of the store, and how it repairs itself. */
+/* Tests how the embedded store repairs itself when its files are damaged. */
 #include <fcntl.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 
 #include "tests/unit/sqlite_lab.h"
 
-/* Create some history, and one record without a lease. */
+/* Put the key "plain" and `rows` more keys, all without a lease. */
 static void fill(struct lab *lab, struct hf_store *store, unsigned int rows)
 {
     char key[32];
@@ -59,8 +59,10 @@ static void damage_by_zeros(struct lab *lab)
     lab_scribble(lab->path, 0, zeros, sizeof(zeros));
 }
 
-/* SQLite reports these two bytes of the header differently: the file format for
- * writers, and the schema format. */
+/*
+ * The next two functions each damage one byte of the header for which SQLite
+ * reports a different error: the write version, and the schema format.
+ */
 static void damage_write_version(struct lab *lab)
 {
     lab_scribble(lab->path, 18, "U", 1);
@@ -96,7 +98,7 @@ static void check_damage(struct lab *lab, damage_fn *damage, bool in_use)
     lab_close(holder);
 }
 
-static void one_handle_mends_the_store_again_and_again(void **state)
+static void one_handle_repairs_the_store_repeatedly(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
@@ -183,7 +185,10 @@ static void a_flipped_bit_in_a_record_is_found(void **state)
     assert_non_null(file);
     size = fread(bytes, 1, sizeof(bytes), file);
     fclose(file);
-    /* "value" is next to "held", in the page of rows. */
+    /*
+     * Find the record's value, the text "value", in the second page of the
+     * file.
+     */
     for (size_t i = 4096; i + 5 < size && i < 8192; i++) {
         if (!memcmp(bytes + i, "value", 5))
             at = (off_t)i;
@@ -218,8 +223,10 @@ static int history_leaf(struct lab *lab, const char *order)
     return page;
 }
 
-/* Put the first leaf of the history in the place of the last one, and perhaps
- * the last one in its place. Every page is intact. */
+/*
+ * Copy the first leaf page of the history table over the last one. With `both`,
+ * swap the two instead. Each page on its own remains valid.
+ */
 static void mix_up_history(struct lab *lab, bool both)
 {
     char pages[64][4096];
@@ -236,7 +243,10 @@ static void mix_up_history(struct lab *lab, bool both)
     close(fd);
 }
 
-/* Otherwise a reader who continues after the last change never ends. */
+/*
+ * Check that a history in the wrong order is reported as damage. Otherwise a
+ * reader that resumes after the last change it has seen would loop forever.
+ */
 static void check_history(struct lab *lab, bool both)
 {
     struct hf_store *store = lab_open(lab);
@@ -245,12 +255,14 @@ static void check_history(struct lab *lab, bool both)
     fill(lab, store, 300);
     lab_close(store);
     mix_up_history(lab, both);
-    store = lab_look(lab);
+    store = lab_open_read_only(lab);
     assert_int_equal(lab_run(lab, store, &watch), HF_OUTCOME_FAILED);
     assert_int_equal(lab->error.code, HF_ERR_DAMAGED);
     hf_store_request_clear(&watch);
     lab_close(store);
-    /* A process that may write replaces the file, once. */
+    /*
+     * A handle that may write replaces the damaged file, and does so only once.
+     */
     store = lab_open(lab);
     assert_int_equal(lab_run(lab, store, &watch), HF_OUTCOME_FAILED);
     hf_store_request_clear(&watch);
@@ -334,8 +346,10 @@ static void killed_before_commit_ends(struct lab *lab, void *argument)
     (void)lab_try_take(lab, store, "cut", 0, NULL, NULL);
 }
 
-/* An older copy of the file is restored, together with the journal that a
- * killed process left for the newer one. */
+/*
+ * An older copy of the database is restored next to a journal that a killed
+ * process has left for the newer database.
+ */
 static void a_journal_of_another_state_is_not_played_back(void **state)
 {
     struct lab *lab = *state;
@@ -374,7 +388,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         LAB_TEST(a_damaged_header_is_quarantined_and_holds_go_on),
         LAB_TEST(a_handle_in_use_finds_a_damaged_header),
-        LAB_TEST(one_handle_mends_the_store_again_and_again),
+        LAB_TEST(one_handle_repairs_the_store_repeatedly),
         LAB_TEST(a_damaged_write_version_is_quarantined),
         LAB_TEST(a_damaged_schema_format_is_quarantined),
         LAB_TEST(a_damaged_first_page_is_quarantined),

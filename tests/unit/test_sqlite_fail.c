@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Each system call of the embedded store fails once, or is the last one before
+ * Tests the embedded store under failures. A job's requests are repeated so
+ * that each system call fails once, each system call is once the last before
  * the process dies, and each allocation fails once. Every answer must still be
  * true.
  */
@@ -17,7 +18,7 @@
 
 enum { TTL_MS = 60000, CALLS_MIN = 100 };
 
-/* The answers that a run got. */
+/* The outcomes of the requests of one job. */
 struct trace {
     bool opened;
     enum hf_outcome took;
@@ -46,7 +47,7 @@ static hf_lease_id try_grant(struct lab *lab, struct hf_store *store)
     return request.outcome == HF_OUTCOME_COMMITTED ? request.lease : 0;
 }
 
-/* One job from beginning to end. */
+/* Make the store requests of one job, and record their outcomes in `trace`. */
 static void live(struct lab *lab, struct trace *trace)
 {
     struct hf_store *store = lab_try_open(lab);
@@ -88,7 +89,10 @@ static bool maybe(enum hf_outcome outcome)
     return outcome == HF_OUTCOME_COMMITTED || outcome == HF_OUTCOME_UNKNOWN;
 }
 
-/* Check that the answers are true, and that the store works normally. */
+/*
+ * Check that the store's keys agree with the outcomes in `trace`, and that the
+ * store still works.
+ */
 static void check(struct lab *lab, const struct trace *trace)
 {
     struct hf_store *store = lab_open(lab);
@@ -102,7 +106,10 @@ static void check(struct lab *lab, const struct trace *trace)
               maybe(trace->revoked), gone);
     assert_null(hf_sqlite_notice(store));
     assert_int_equal(lab_identity(lab, store).epoch_min, 1);
-    /* The process is dead, and it had started nothing. */
+    /*
+     * The job's handle is closed and it had started no process, so its keys can
+     * be taken at once.
+     */
     lease = lab_grant(lab, store, TTL_MS);
     assert_true(lab_put(lab, store, "one", lease) > trace->newest);
     assert_true(lab_take(lab, store, "two", lease));
@@ -111,7 +118,10 @@ static void check(struct lab *lab, const struct trace *trace)
     assert_int_equal(lab_count_files(lab, "damaged"), 0);
 }
 
-/* The store already exists, and another handle uses it. */
+/*
+ * Create the store with one key, so that the test does not begin with a new
+ * one.
+ */
 static void make_first(struct lab *lab)
 {
     struct hf_store *store = lab_open(lab);
@@ -168,8 +178,8 @@ static void any_call_may_fail_while_a_store_is_created(void **state)
 }
 
 /*
- * Put the first key of a lease while one call fails, and let `then` go on if
- * the outcome is unknown but the key is there.
+ * Put the first key of a lease, failing each system call in turn. Call `then`
+ * whenever the outcome is UNKNOWN although the key was put.
  */
 static void walk_unknown_puts(struct lab *lab,
                               void (*then)(struct lab *, struct hf_store *,
@@ -220,7 +230,8 @@ static void lose_it(struct lab *lab, struct hf_store *store, hf_lease_id lease)
     assert_true(lab_take(lab, other, "one", 0));
     assert_int_equal(lab_release(lab, other, "one"), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
-    assert_false(lab_exists(lab, store, "one")); /* this empties its cache */
+    /* This read removes the key from the handle's cache. */
+    assert_false(lab_exists(lab, store, "one"));
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
     lab_close(other);
 }
@@ -262,7 +273,7 @@ static void the_process_may_die_while_it_creates_a_store(void **state)
     walk_deaths(*state, true);
 }
 
-/* An interrupted repair is done again. */
+/* A repair that was interrupted is done again by the next process. */
 static void the_process_may_die_during_a_repair(void **state)
 {
     struct lab *lab = *state;
@@ -298,7 +309,10 @@ static void the_process_may_die_during_a_repair(void **state)
     }
 }
 
-/* A process uses the store, and dies at its nth call. False: it made fewer. */
+/*
+ * Let a process use the store, which may start a repair, and die at its nth
+ * system call. Returns false if it makes fewer calls than that.
+ */
 static bool cut_repair(struct lab *lab, unsigned int n)
 {
     struct hf_store *store;
@@ -312,7 +326,10 @@ static bool cut_repair(struct lab *lab, unsigned int n)
     return sys_fake_end(&lab->fake);
 }
 
-/* The session file is the proof, so it must outlast the keys. */
+/*
+ * The session file proves that its holder is dead, so a repair must delete that
+ * file only after the holder's keys.
+ */
 static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
 {
     struct lab *lab = *state;
@@ -329,7 +346,8 @@ static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
         lab_copy(lab->path, lab_file(lab, "-newer"));
         lab_put_back(lab, "-older");
         was_cut = cut_repair(lab, n);
-        if (!was_cut) /* ".", ".." and the commit record */
+        /* The directory contains only ".", ".." and the commit record. */
+        if (!was_cut)
             assert_int_equal(folder_count(lab_file(lab, ".run")), 3);
         lab_put_back(lab, "-newer");
         store = lab_open(lab);
@@ -339,8 +357,11 @@ static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
     }
 }
 
-/* Run `step` for n = 1, 2, ..., each on a new store with a holder whose lease
- * has no keys yet, until it says that there was no nth call. */
+/*
+ * Call `step` for n = 1, 2, ... until it returns false, which means that there
+ * was no nth system call to fail. Each call gets a new store, and a holder
+ * whose lease has no keys yet.
+ */
 static void walk(bool (*step)(struct lab *, struct hf_store *, hf_lease_id,
                               unsigned int))
 {
@@ -359,7 +380,10 @@ static void walk(bool (*step)(struct lab *, struct hf_store *, hf_lease_id,
     }
 }
 
-/* If the holder is told that it has the key, a loss must not give it away. */
+/*
+ * If the store tells the holder that it has the key, check that nobody else
+ * gets the key even after the database is deleted.
+ */
 static void check_is_protected(struct lab *lab, struct hf_store *holder,
                                hf_lease_id lease)
 {
@@ -399,7 +423,10 @@ static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
     walk(renew_after_cut_repair);
 }
 
-/* An outage: all calls fail from the nth on, until the store is unlocked. */
+/*
+ * Simulates an outage: all system calls fail from the nth one on, until the
+ * store lock is released.
+ */
 static struct {
     struct lab *lab;
     struct hf_sys sys;
@@ -438,7 +465,10 @@ static bool put_in_outage(struct lab *lab, struct hf_store *holder,
     begin_outage(lab, n);
     (void)lab_try_take(lab, holder, "held", lease, NULL, NULL);
     was_cut = end_outage(lab);
-    (void)lab_proof(lab, holder, lease); /* locks, but leaves the cache */
+    /*
+     * This request takes the store lock, but does not update the cache of keys.
+     */
+    (void)lab_proof(lab, holder, lease);
     (void)lab_try_take(lab, other, "held", 0, &held, &revision);
     if (held && lab_renew(lab, holder, lease) == HF_OUTCOME_COMMITTED)
         assert_int_equal(lab_changed(lab, holder, "held"), revision);
@@ -452,7 +482,10 @@ static void a_put_that_cannot_be_undone_leaves_no_key_in_the_cache(void **state)
     walk(put_in_outage);
 }
 
-/* Once others have seen it absent, they may hold what conflicts with it. */
+/*
+ * Once another handle has seen that the key is absent, it may hold a
+ * conflicting lock. So a later repair must not bring the key back.
+ */
 static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
                                 hf_lease_id lease, unsigned int n)
 {
@@ -523,7 +556,10 @@ static void a_copy_does_not_bring_back_a_revoked_key(void **state)
     walk(revoke_and_put_back);
 }
 
-/* A newcomer whose session file is still empty when a repair tidies up. */
+/*
+ * A new client that arrives during a repair. The repair deletes its session
+ * file, which is still empty, and the repairing process then dies.
+ */
 static struct {
     struct lab *lab;
     struct sys_fake repairer;
@@ -557,7 +593,11 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
     struct hf_store *dying, *store;
     hf_lease_id lease;
 
-    /* Its liveness lock outlasts its store lock, which causes the repair. */
+    /*
+     * Let a process die in the middle of a commit. It still holds its liveness
+     * lock when its store lock is released, which makes the next process repair
+     * the store.
+     */
     make_first(lab);
     dying = lab_open(lab);
     lease = lab_grant(lab, dying, TTL_MS);
@@ -599,8 +639,10 @@ static void any_allocation_may_fail(void **state)
     }
 }
 
-/* SQLite restores its page cache from the journal, which is written in the
- * middle of a large transaction. */
+/*
+ * A large transaction makes SQLite write to the journal before the commit. If
+ * that write fails, SQLite must restore its page cache.
+ */
 static void a_failed_write_to_the_journal_is_rolled_back(void **state)
 {
     struct lab *lab = *state;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Full disks: a job starts with its lease or not at all, and every lease can be
- * released. */
+/*
+ * Tests the embedded store on a full disk: a job either starts with its lease
+ * or does not start, and every lease can still be released.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -25,7 +27,7 @@ static hf_lease_id try_grant(struct lab *lab, struct hf_store *store)
     return outcome == HF_OUTCOME_COMMITTED ? request.lease : 0;
 }
 
-/* ---- limited by the byte, where overwriting also needs space ---- */
+/* ---- a simulated disk, on which even overwriting needs space ---- */
 
 static void check_bytes(struct lab *lab, int64_t space)
 {
@@ -79,9 +81,12 @@ static void the_disk_may_become_full_while_a_store_is_created(void **state)
     }
 }
 
-/* ---- a real file system: C15 ---- */
+/* ---- a real file system that is full ---- */
 
-/* Run in a child process with its own mounts. Returns its exit status. */
+/*
+ * Run `what` in a child process, on a tmpfs of 512 KiB in a mount namespace of
+ * its own. Returns the child's exit status.
+ */
 static int run_apart(struct lab *lab, int (*what)(struct lab *lab))
 {
     int status = 0;
@@ -122,7 +127,7 @@ static void empty(struct lab *lab)
     must(unlink(lab_file(lab, "-filler")) == 0);
 }
 
-/* The disk becomes full after the grant. */
+/* The disk becomes full while the key is held. */
 static int let_go_on_a_full_disk(struct lab *lab)
 {
     for (int i = 0; i < 40; i++) {
@@ -144,7 +149,7 @@ static int let_go_on_a_full_disk(struct lab *lab)
     return 0;
 }
 
-/* The session ends and revokes its lease with many keys. */
+/* Revoke a lease that has many keys while the disk is full. */
 static int revoke_on_a_full_disk(struct lab *lab)
 {
     struct hf_store *store = lab_open(lab);
@@ -163,7 +168,10 @@ static int revoke_on_a_full_disk(struct lab *lab)
     return 0;
 }
 
-/* The holder died on a full disk, and another client takes its key. */
+/*
+ * The script of a holder that takes a key and is then killed. Another client
+ * tries to take that key on a full disk.
+ */
 static void hold(struct lab *lab, void *argument)
 {
     struct hf_store *store = lab_open(lab);
@@ -192,8 +200,10 @@ static int take_from_the_dead(struct lab *lab)
     return 0;
 }
 
-/* Start without any space, and add some until it works. Each failure must be
- * reported and must leave nothing behind. */
+/*
+ * Start with no free space, and free more until the key can be taken. Each
+ * failure must be reported, and must leave nothing behind.
+ */
 static int begin_on_a_full_disk(struct lab *lab)
 {
     bool worked = false;
@@ -222,8 +232,11 @@ static int begin_on_a_full_disk(struct lab *lab)
     return 0;
 }
 
-/* There is no space to copy a damaged file, so it is renamed instead. */
-static int mend_on_a_full_disk(struct lab *lab)
+/*
+ * There is no space to keep a copy of the damaged database, so the store
+ * renames the file instead.
+ */
+static int repair_on_a_full_disk(struct lab *lab)
 {
     struct hf_store *store = lab_open(lab);
     hf_lease_id lease = lab_grant(lab, store, TTL_MS);
@@ -247,7 +260,7 @@ static int mend_on_a_full_disk(struct lab *lab)
     return 0;
 }
 
-static int look_at_a_read_only_disk(struct lab *lab)
+static int read_a_read_only_disk(struct lab *lab)
 {
     struct hf_store *store = lab_open(lab);
     uint64_t revision = lab_put(lab, store, "held", 0);
@@ -258,7 +271,7 @@ static int look_at_a_read_only_disk(struct lab *lab)
     must(lab->error.code == HF_ERR_UNAVAILABLE);
     must(strstr(lab->error.text, lab->path) != NULL);
     must(strstr(lab->error.text, "Read-only") != NULL);
-    store = lab_look(lab);
+    store = lab_open_read_only(lab);
     must(lab_changed(lab, store, "held") == revision);
     lab_close(store);
     return 0;
@@ -298,12 +311,12 @@ static void on_a_full_disk_nothing_starts_partially(void **state)
 
 static void on_a_full_disk_a_damaged_file_is_kept_all_the_same(void **state)
 {
-    check_apart(*state, mend_on_a_full_disk);
+    check_apart(*state, repair_on_a_full_disk);
 }
 
-static void a_read_only_disk_can_be_looked_at(void **state)
+static void a_store_on_a_read_only_disk_can_be_read(void **state)
 {
-    check_apart(*state, look_at_a_read_only_disk);
+    check_apart(*state, read_a_read_only_disk);
 }
 
 int main(void)
@@ -316,7 +329,7 @@ int main(void)
         LAB_TEST(on_a_full_disk_a_dead_holder_is_replaced_or_reported),
         LAB_TEST(on_a_full_disk_nothing_starts_partially),
         LAB_TEST(on_a_full_disk_a_damaged_file_is_kept_all_the_same),
-        LAB_TEST(a_read_only_disk_can_be_looked_at),
+        LAB_TEST(a_store_on_a_read_only_disk_can_be_read),
     };
 
     return cmocka_run_group_tests_name("embedded store, full disks", tests,

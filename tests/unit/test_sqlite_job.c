@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How others see the job of a lease: what a process can learn from the session
- * file alone, and which cgroup the next holder kills.
+ * Tests how other processes see the job of a lease in the embedded store: what
+ * they can learn from the session file alone, and which cgroup the next holder
+ * kills.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -42,7 +43,7 @@ static void a_taken_lease_is_known_to_have_ended(void **state)
     assert_int_equal(hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended),
                      0);
     assert_false(has_ended);
-    /* An expired lease has not ended until somebody takes the key. */
+    /* A lease that has merely expired ends only when somebody takes its key. */
     lab->fake.steady.ns += INT64_C(1000000) * (TTL_MS + 1);
     assert_int_equal(hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended),
                      0);
@@ -56,7 +57,7 @@ static void a_taken_lease_is_known_to_have_ended(void **state)
     lab_close(store);
 }
 
-static void a_file_that_was_removed_or_spoilt_tells_nothing(void **state)
+static void a_removed_or_corrupt_session_file_proves_nothing(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
@@ -117,7 +118,10 @@ static void the_phase_of_the_job_counts_when_its_client_is_dead(void **state)
     lab_close(store);
 }
 
-/* An expired lease, for the functions that act between two tries. */
+/*
+ * The state that the lock hooks below share. They act on an expired lease
+ * between two attempts of another handle to take its key.
+ */
 static struct {
     struct lab *lab;
     struct hf_store *holder;
@@ -130,13 +134,16 @@ static struct {
 static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                             struct hf_span limit)
 {
-    /* The store lock has two halves. */
+    /* Each attempt takes two locks, so this is the end of the third attempt. */
     if (++late.locks == 6)
         must(!hf_sqlite_job_phase(sys, late.fd, HF_PHASE_GONE));
     return late.lock(sys, fd, mode, limit);
 }
 
-/* C29: on a busy machine the guardian may still be killing the job. */
+/*
+ * On a busy machine, the guardian process may still be killing the job when the
+ * lease expires.
+ */
 static void
 the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
 {
@@ -161,7 +168,10 @@ the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
     lab_close(holder);
 }
 
-/* Before the second try of `other`, the holder renews after all. */
+/*
+ * A lock hook that lets the holder renew just before the second attempt of
+ * `other`.
+ */
 static int lock_and_renew(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                           struct hf_span limit)
 {
@@ -222,7 +232,8 @@ static void a_minimum_hold_has_no_guardian_to_wait_for(void **state)
 
 /* ---- which cgroup is killed ---- */
 
-/* A directory that looks like a cgroup, and the entry in a session file for it.
+/*
+ * A directory that imitates a cgroup, and the record of it in a session file.
  */
 struct group {
     struct hf_sqlite sq;
@@ -341,7 +352,9 @@ static void without_a_cgroup_nothing_is_killed(void **state)
     assert_false(was_killed(&group));
 }
 
-/* The error for reading a file of a cgroup that has been removed. */
+/*
+ * Fail with ENODEV, as the kernel does for a file of a cgroup that was removed.
+ */
 static ssize_t reads_no_device(struct hf_sys *sys, int fd, void *to,
                                size_t size, off_t at)
 {
@@ -373,14 +386,14 @@ static void the_wait_for_an_empty_cgroup_is_limited(void **state)
 
     make_group(lab, &group, "holdfast-one");
     write_file(&group, "cgroup.events", "populated 1\nfrozen 0\n");
-    /* Each reading of the clock takes half of the limit. */
+    /* Each reading of the clock uses up half of the time limit. */
     lab->fake.tick = hf_span_ms(500);
     assert_false(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                                        &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
 }
 
-/* G04 */
+/* Another user could have written any cgroup into such a session file. */
 static void a_file_that_others_can_write_gets_nothing_killed(void **state)
 {
     struct stat file = {.st_uid = getuid(), .st_mode = 0660};
@@ -416,7 +429,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         LAB_TEST(a_repair_kills_the_job_of_an_expired_lease),
         LAB_TEST(a_taken_lease_is_known_to_have_ended),
-        LAB_TEST(a_file_that_was_removed_or_spoilt_tells_nothing),
+        LAB_TEST(a_removed_or_corrupt_session_file_proves_nothing),
         LAB_TEST(the_phase_of_the_job_counts_when_its_client_is_dead),
         LAB_TEST(the_next_holder_waits_for_a_running_job_but_not_forever),
         LAB_TEST(the_guardian_is_told_until_a_renewal_that_the_key_is_wanted),

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Many processes use one store and are killed at random moments, while its
- * files are deleted and replaced. Two processes never hold the same key, and
- * tokens rise.
+ * A stress test of the embedded store. Several processes compete for one key
+ * and are killed at random moments, while the store's files are deleted or
+ * replaced. Two processes must never hold the key together, and tokens must
+ * rise.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,9 +23,10 @@ enum { WORKERS = 4, KILLS = 150, TTL_MS = 60000 };
 
 /* Memory that all processes share. */
 struct board {
-    int holder;  /* its pid; 0: no living process */
-    int broken;  /* two holders, or a token that was too low */
-    int unlucky; /* requests without a definite answer */
+    int holder; /* The pid of the process that holds the key, or 0. */
+    /* Nonzero after two simultaneous holders, or a token that did not rise. */
+    int broken;
+    int indefinite; /* The number of requests that got no definite answer. */
     uint64_t token;
     uint64_t jobs;
 };
@@ -38,8 +40,10 @@ static struct board *board_new(void)
     return board;
 }
 
-/* A killed process runs nothing any more, even if its pid still exists for a
- * moment. */
+/*
+ * Is the process gone or a zombie? A killed process may keep its pid for a
+ * moment, but it runs no more code.
+ */
 static bool is_dead(int pid)
 {
     char path[64];
@@ -75,7 +79,10 @@ static void end_hold(struct board *board)
 {
     int own = getpid();
 
-    /* If another one has become the holder meanwhile, that was too early. */
+    /*
+     * If another process has become the holder meanwhile, the two have
+     * overlapped.
+     */
     if (!__atomic_compare_exchange_n(&board->holder, &own, 0, false,
                                      __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST))
         __atomic_store_n(&board->broken, 3, __ATOMIC_SEQ_CST);
@@ -92,8 +99,10 @@ static hf_lease_id try_grant(struct lab *lab, struct hf_store *store)
     return outcome == HF_OUTCOME_COMMITTED ? request.lease : 0;
 }
 
-/* Run one job after the other, as fast as possible. */
-static void work(struct lab *lab, struct board *board)
+/*
+ * Run one short job under the lock. The workers call this in an endless loop.
+ */
+static void run_job(struct lab *lab, struct board *board)
 {
     struct hf_store *store = lab_try_open(lab);
     hf_lease_id lease = store ? try_grant(lab, store) : 0;
@@ -101,15 +110,17 @@ static void work(struct lab *lab, struct board *board)
     uint64_t token = 0;
 
     if (!lease) {
-        __atomic_fetch_add(&board->unlucky, 1, __ATOMIC_SEQ_CST);
+        __atomic_fetch_add(&board->indefinite, 1, __ATOMIC_SEQ_CST);
         if (store)
             lab_close(store);
         return;
     }
     if (lab_try_take(lab, store, "held", lease, &held, &token) !=
         HF_OUTCOME_COMMITTED) {
-        /* It may have succeeded, so release the key in any case. */
-        __atomic_fetch_add(&board->unlucky, 1, __ATOMIC_SEQ_CST);
+        /*
+         * The put may have succeeded, so revoke the lease to release the key.
+         */
+        __atomic_fetch_add(&board->indefinite, 1, __ATOMIC_SEQ_CST);
         (void)lab_revoke(lab, store, lease);
         lab_close(store);
         return;
@@ -120,7 +131,7 @@ static void work(struct lab *lab, struct board *board)
         end_hold(board);
     }
     if (lab_revoke(lab, store, lease) != HF_OUTCOME_COMMITTED && held)
-        __atomic_fetch_add(&board->unlucky, 1, __ATOMIC_SEQ_CST);
+        __atomic_fetch_add(&board->indefinite, 1, __ATOMIC_SEQ_CST);
     lab_close(store);
 }
 
@@ -130,12 +141,12 @@ static pid_t start_worker(struct lab *lab, struct board *board)
 
     assert_true(pid >= 0);
     if (pid == 0) {
-        /* Do not outlive a test that fails. */
+        /* Kill the worker if the test program exits early after a failure. */
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         srand((unsigned int)getpid());
         lab->fake.seed ^= (uint64_t)getpid() << 20;
         for (;;)
-            work(lab, board);
+            run_job(lab, board);
     }
     return pid;
 }
@@ -166,7 +177,10 @@ static void copy_at_once(struct lab *lab)
     lab_copy(lab->path, lab_file(lab, "-older"));
 }
 
-/* Under the store lock, and not if a killed worker has left half a commit. */
+/*
+ * Take a consistent copy of the database: under the store lock, and only if no
+ * killed worker has left a hot journal.
+ */
 static void copy_between_commits(struct lab *lab)
 {
     int database = open(lab->path, O_RDONLY | O_CLOEXEC);
@@ -186,7 +200,10 @@ static void put_back_older(struct lab *lab)
     put_back(lab, copy_between_commits);
 }
 
-/* A copy that was made during a commit may be damaged, and is quarantined. */
+/*
+ * Restore copies that were taken without the store lock. Such a copy may be
+ * torn by a commit, in which case the store quarantines it.
+ */
 static void put_back_torn(struct lab *lab)
 {
     put_back(lab, copy_at_once);
@@ -199,7 +216,7 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     struct hf_store *store;
     uint64_t jobs, token = 0;
     bool held = false;
-    /* Workers are much slower under valgrind. */
+    /* The workers are much slower under valgrind, so kill them less often. */
     int pace = getenv("HF_SANITIZED") ? 20 : 1;
 
     jobs_min /= (uint64_t)pace;
@@ -224,9 +241,11 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     assert_int_equal(board->broken, 0);
     assert_true(jobs >= jobs_min);
     if (!make_trouble)
-        assert_int_equal(board->unlucky, 0);
-    /* Without its session file a holder cannot be proved dead: wait for its
-     * TTL, which counts from when somebody first wants its key. */
+        assert_int_equal(board->indefinite, 0);
+    /*
+     * A holder whose session file was deleted cannot be proved dead. So wait
+     * for its TTL, which begins when another client first asks for its key.
+     */
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
     store = lab_open(lab);
     (void)lab_try_take(lab, store, "held", 0, &held, &token);
@@ -241,7 +260,7 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     munmap(board, sizeof(*board));
 }
 
-static void kill_at_any_moment_leaves_it_right(void **state)
+static void exclusion_survives_kills_at_any_moment(void **state)
 {
     run(*state, NULL, KILLS);
 }
@@ -251,17 +270,17 @@ static void delete_database(struct lab *lab)
     (void)unlink(lab->path);
 }
 
-static void deleted_again_and_again_it_stays_right(void **state)
+static void exclusion_survives_deletions_of_the_database(void **state)
 {
     run(*state, delete_database, KILLS);
 }
 
-static void replaced_again_and_again_it_stays_right(void **state)
+static void exclusion_survives_restores_of_older_copies(void **state)
 {
     run(*state, put_back_older, KILLS);
 }
 
-static void replaced_by_torn_copies_it_stays_right(void **state)
+static void exclusion_survives_restores_of_torn_copies(void **state)
 {
     run(*state, put_back_torn, KILLS);
 }
@@ -271,7 +290,7 @@ static void delete_superblock(struct lab *lab)
     (void)unlink(lab_file(lab, ".mark"));
 }
 
-static void without_a_superblock_it_stays_right(void **state)
+static void exclusion_survives_deletions_of_the_superblock(void **state)
 {
     run(*state, delete_superblock, KILLS);
 }
@@ -285,7 +304,7 @@ static void delete_sessions(struct lab *lab)
     (void)!system(command);
 }
 
-static void without_its_session_folder_it_stays_right(void **state)
+static void exclusion_survives_deletions_of_the_session_files(void **state)
 {
     run(*state, delete_sessions, 1);
 }
@@ -293,12 +312,12 @@ static void without_its_session_folder_it_stays_right(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        LAB_TEST(kill_at_any_moment_leaves_it_right),
-        LAB_TEST(deleted_again_and_again_it_stays_right),
-        LAB_TEST(replaced_again_and_again_it_stays_right),
-        LAB_TEST(replaced_by_torn_copies_it_stays_right),
-        LAB_TEST(without_a_superblock_it_stays_right),
-        LAB_TEST(without_its_session_folder_it_stays_right),
+        LAB_TEST(exclusion_survives_kills_at_any_moment),
+        LAB_TEST(exclusion_survives_deletions_of_the_database),
+        LAB_TEST(exclusion_survives_restores_of_older_copies),
+        LAB_TEST(exclusion_survives_restores_of_torn_copies),
+        LAB_TEST(exclusion_survives_deletions_of_the_superblock),
+        LAB_TEST(exclusion_survives_deletions_of_the_session_files),
     };
 
     return cmocka_run_group_tests_name("embedded store, kill -9", tests, NULL,

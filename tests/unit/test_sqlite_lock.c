@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Locks that do not exclude others or are held for too long, and handles that
- * must not do what is requested. */
+/*
+ * Tests the file locks of the embedded store: locks that do not work, locks
+ * that are held for too long, and handles that must refuse requests because
+ * they are read-only or were inherited.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -26,7 +29,7 @@ static void expect_no_open(struct lab *lab, enum hf_err code, const char *part)
     assert_null(strchr(lab->error.text, '\n'));
 }
 
-/* ---- locks that do not work: F12 ---- */
+/* ---- file locks that do not work ---- */
 
 static int lock_nothing(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                         struct hf_span limit)
@@ -188,7 +191,10 @@ static void a_commit_record_held_too_long_is_named_itself(void **state)
     lab_close(store);
 }
 
-/* Files of different file systems may have the same inode number. */
+/*
+ * The next two functions report every file as being on another device, because
+ * files on different file systems may have the same inode number.
+ */
 static struct sys_fake elsewhere;
 
 static int fstat_elsewhere(struct hf_sys *sys, int fd, struct stat *about)
@@ -282,7 +288,10 @@ static void a_request_waits_no_longer_than_it_may(void **state)
     longest_wait_ms = 0;
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_COMMITTED);
     assert_int_equal(longest_wait_ms, 70);
-    /* The time is over, so it only tries once. */
+    /*
+     * The time limit has passed, so the store tries the lock once without
+     * waiting.
+     */
     request.stand_until.ns -= INT64_C(100000000);
     longest_wait_ms = -1;
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_COMMITTED);
@@ -301,8 +310,10 @@ static int64_t real_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* It does not wait for longer at SQLite's own lock either, and later requests
- * have their full time again. */
+/*
+ * The request's time limit also applies to SQLite's own lock. Later requests
+ * without a limit wait for the full time again.
+ */
 static void
 another_program_is_waited_for_as_long_as_the_store_lock(void **state)
 {
@@ -387,19 +398,23 @@ static void the_store_lock_is_kept_between_a_read_and_its_write(void **state)
     lab->fake.sys.lock = count_lock;
     store_lock_takings = 0;
     read_more_will_follow(lab, store);
-    /* The lock of the database, and that of the commit record. */
+    /*
+     * The store lock consists of two locks: on the database and on the commit
+     * record.
+     */
     assert_int_equal(store_lock_takings, 2);
     assert_true(lab_take(lab, store, "key", 0));
     assert_int_equal(store_lock_takings, 2);
-    /* After a write the store lock is not kept. */
+    /* The write has released the store lock, so the other handle gets it. */
     assert_false(lab_take(lab, other, "key", 0));
     assert_int_equal(store_lock_takings, 4);
     lab_close(other);
     lab_close(store);
 }
 
-/* Another file system was mounted over RUN, and its commit record has the same
- * number.
+/*
+ * Simulates a file system that was mounted over the directory DB.run, and whose
+ * commit record has the same inode number as the old one.
  */
 static char commit_record_elsewhere[PATH_MAX];
 
@@ -429,8 +444,10 @@ a_commit_record_of_another_file_system_is_another_commit_record(void **state)
     snprintf(commit_record_elsewhere, sizeof(commit_record_elsewhere),
              "%s/head", lab_file(lab, ".run"));
     assert_true(lab_take(lab, store, "key", 0));
-    /* Both halves of the store lock, of the old commit record and then of the
-     * new one. */
+    /*
+     * The store lock, which is two locks, is taken twice: with the old commit
+     * record, and then with the new one.
+     */
     assert_int_equal(store_lock_takings, 4);
     lab_close(store);
 }
@@ -468,7 +485,10 @@ static int note_mkdir(struct hf_sys *sys, int folder, const char *name,
     return folders.mkdir(sys, folder, name, mode);
 }
 
-/* Another process would refuse an incomplete directory. */
+/*
+ * Without the store lock, another process could see the directory before it is
+ * complete, and would refuse it.
+ */
 static void a_session_folder_is_made_inside_the_store_lock_alone(void **state)
 {
     struct lab *lab = *state;
@@ -484,7 +504,7 @@ static void a_session_folder_is_made_inside_the_store_lock_alone(void **state)
     assert_int_equal(folders.made_outside, 0);
 }
 
-static void what_is_in_order_is_opened_without_the_store_lock(void **state)
+static void an_intact_store_is_opened_without_the_store_lock(void **state)
 {
     struct lab *lab = *state;
 
@@ -497,7 +517,9 @@ static void what_is_in_order_is_opened_without_the_store_lock(void **state)
 
 /* ---- the file is replaced while somebody uses it ---- */
 
-/* The moment after a commit when the store checks that its file is still there.
+/*
+ * The state of a hook that replaces the database right after a commit, when the
+ * store checks that its file is still in place.
  */
 static struct {
     struct lab *lab;
@@ -514,7 +536,10 @@ static int lstat_then_replace(struct hf_sys *sys, int folder, const char *name,
     int got = meanwhile.lstat(sys, folder, name, about);
     struct hf_store *other;
 
-    /* The first check is at the beginning of the transaction. */
+    /*
+     * Act on the second lstat of the database. The first is before the
+     * transaction.
+     */
     if (strcmp(name, lab->path) != 0 || ++meanwhile.looks != 2)
         return got;
     lab->fake.sys.lstat = meanwhile.lstat;
@@ -579,7 +604,10 @@ static void a_handle_is_of_no_use_to_a_child(void **state)
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_int_equal(status, 0);
-    /* Closing it in the child has not affected the parent. */
+    /*
+     * The child has closed its copy of the handle, which must not affect the
+     * parent.
+     */
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_proof(lab, store, lease), HF_PROOF_LIVES);
     lab_close(store);
@@ -590,7 +618,7 @@ static void a_handle_is_of_no_use_to_a_child(void **state)
 static void reading_a_missing_store_creates_nothing(void **state)
 {
     struct lab *lab = *state;
-    struct hf_store *store = lab_look(lab);
+    struct hf_store *store = lab_open_read_only(lab);
 
     assert_false(lab_exists(lab, store, "held"));
     assert_int_equal(lab_revision(lab, store), 0);
@@ -606,7 +634,7 @@ static void a_reader_changes_nothing(void **state)
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
     hf_lease_id lease = lab_grant(lab, store, TTL_MS);
-    struct hf_store *look = lab_look(lab);
+    struct hf_store *look = lab_open_read_only(lab);
     uint64_t revision = lab_put(lab, store, "held", lease);
 
     assert_int_equal(lab_changed(lab, look, "held"), revision);
@@ -614,11 +642,14 @@ static void a_reader_changes_nothing(void **state)
     assert_int_equal(lab_renew(lab, look, lease), HF_OUTCOME_FAILED);
     assert_int_equal(lab_release(lab, look, "held"), HF_OUTCOME_FAILED);
     lab_close(store);
-    /* The holder is from before a reboot: it is reported, not removed. */
+    /*
+     * Simulate a reboot. A reader reports the holder as dead, but does not
+     * remove it.
+     */
     lab->fake.boot_id[1] ^= 1;
     lab->fake.steady.ns = 5;
     lab_close(look);
-    look = lab_look(lab);
+    look = lab_open_read_only(lab);
     assert_true(lab_exists(lab, look, "held"));
     assert_int_equal(lab_proof(lab, look, lease), HF_PROOF_DEAD);
     lab_close(look);
@@ -636,7 +667,7 @@ static void a_reader_reports_a_damaged_store_and_keeps_it(void **state)
     assert_true(lab_take(lab, store, "held", 0));
     lab_close(store);
     lab_scribble(lab->path, 0, "rubbish", 7);
-    store = lab_look(lab);
+    store = lab_open_read_only(lab);
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_FAILED);
     assert_int_equal(lab->error.code, HF_ERR_DAMAGED);
     hf_store_request_clear(&request);
@@ -644,7 +675,9 @@ static void a_reader_reports_a_damaged_store_and_keeps_it(void **state)
     assert_int_equal(lab_count_files(lab, "damaged"), 0);
 }
 
-/* Dies after its first write to the database. */
+/*
+ * Fail each write of a commit in turn, until one leaves a hot journal behind.
+ */
 static void die_in_commit(struct lab *lab, void *argument)
 {
     struct hf_store *store = lab_open(lab);
@@ -663,7 +696,8 @@ static void die_in_commit(struct lab *lab, void *argument)
         (void)lab_try_take(lab, store, "cut", 0, NULL, NULL);
         if (!sys_fake_end(&lab->fake))
             abort();
-        /* Close the handle of the dead process, which would be gone in reality.
+        /*
+         * The next round closes this handle, as the death of its process would.
          */
     }
     (void)argument;
@@ -678,7 +712,7 @@ static void a_reader_reports_an_interrupted_commit(void **state)
     assert_true(lab_take(lab, store, "held", 0));
     lab_close(store);
     lab_die(lab, die_in_commit, NULL);
-    store = lab_look(lab);
+    store = lab_open_read_only(lab);
     assert_int_equal(lab_run(lab, store, &request), HF_OUTCOME_FAILED);
     assert_int_equal(lab->error.code, HF_ERR_UNAVAILABLE);
     assert_non_null(strstr(lab->error.text, "has an unfinished transaction"));
@@ -691,7 +725,6 @@ static void a_reader_reports_an_interrupted_commit(void **state)
     lab_close(store);
 }
 
-/* G06 */
 static void
 a_renewal_and_its_read_need_no_store_lock_but_miss_nothing(void **state)
 {
@@ -737,7 +770,7 @@ int main(void)
         LAB_TEST(
             a_commit_record_of_another_file_system_is_another_commit_record),
         LAB_TEST(a_session_folder_is_made_inside_the_store_lock_alone),
-        LAB_TEST(what_is_in_order_is_opened_without_the_store_lock),
+        LAB_TEST(an_intact_store_is_opened_without_the_store_lock),
         LAB_TEST(a_replaced_file_is_used_after_the_writer_has_finished),
         LAB_TEST(another_program_that_uses_sqlite_is_kept_out),
         LAB_TEST(a_handle_is_of_no_use_to_a_child),

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lost and outdated files of the store, and how it repairs itself. */
+/*
+ * Tests how the embedded store repairs itself when its files are deleted or
+ * replaced with older copies. If holds may have been lost, the store has a
+ * grace period in which it grants no new locks.
+ */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,7 +46,9 @@ static void check_older(struct lab *lab, enum way way, unsigned int later,
     } else {
         struct hf_store *other = lab_open(lab);
 
-        /* Its token has not changed. */
+        /*
+         * The restored hold has its original revision, and so the same token.
+         */
         assert_int_equal(lab_changed(lab, other, "held"), before);
         assert_true(lab_exists(lab, other, "plain"));
         lab_expect_notice(other, "older copy");
@@ -77,7 +83,10 @@ static void the_holder_itself_finds_the_copy_moved_there(void **state)
     check_older(*state, BY_RENAME, 3, true);
 }
 
-/* In the copy a lease seems to have lapsed, although it was renewed since. */
+/*
+ * According to the old copy the lease has expired, but it was renewed after the
+ * copy was taken.
+ */
 static void an_older_copy_knows_of_no_renewal_and_frees_nothing(void **state)
 {
     struct lab *lab = *state;
@@ -98,7 +107,6 @@ static void an_older_copy_knows_of_no_renewal_and_frees_nothing(void **state)
     lab_close(holder);
 }
 
-/* A hold that was released after the copy was made does not come back. */
 static void an_older_copy_brings_back_no_released_hold(void **state)
 {
     struct lab *lab = *state;
@@ -143,7 +151,7 @@ static void the_file_of_another_store_is_quarantined(void **state)
     lab_close(holder);
 }
 
-/* ---- deleted files: C14 ---- */
+/* ---- deleted files ---- */
 
 static void check_deleted(struct lab *lab, bool holder_finds_it)
 {
@@ -193,8 +201,10 @@ static void a_store_deleted_when_nothing_ran_goes_on_rising(void **state)
     lab_close(store);
 }
 
-/* Delete db, superblock and journal, but not the directory with the session
- * files. */
+/*
+ * Delete the database, the superblock and the journal, but keep the directory
+ * with the session files.
+ */
 static void wipe_state(struct lab *lab)
 {
     assert_int_equal(unlink(lab->path), 0);
@@ -214,7 +224,9 @@ static void a_wiped_state_folder_loses_no_hold(void **state)
     wipe_state(lab);
     other = lab_open(lab);
     assert_int_equal(lab_changed(lab, other, "held"), before);
-    /* The commit record has the last revision, so no new epoch is needed. */
+    /*
+     * The commit record still has the last revision, so no new epoch is needed.
+     */
     assert_int_equal(lab_identity(lab, other).epoch_min, 1);
     lab_close(other);
     lab_check_goes_on(lab, holder, lease, before);
@@ -232,7 +244,7 @@ static void a_wiped_session_folder_frees_no_key(void **state)
     lab_remove_tree(lab_file(lab, ".run"));
     other = lab_open(lab);
     assert_false(lab_take(lab, other, "held", 0));
-    /* The database still has everything, so nothing was lost. */
+    /* The database is intact, so there is no grace period. */
     assert_true(lab_take(lab, other, "free at once", 0));
     assert_int_equal(lab_proof(lab, other, lease), HF_PROOF_NONE);
     lab_close(other);
@@ -255,7 +267,10 @@ static void the_holder_puts_its_session_file_back(void **state)
     assert_int_equal(pwrite(fd, "client", 6, 0), 6);
     lab_remove_tree(lab_file(lab, ".run"));
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
-    /* It has the same inode, contents and lock, and a complete key cache. */
+    /*
+     * The restored session file has the same inode, contents and lock as
+     * before, and its cache of keys is complete.
+     */
     assert_int_equal(pread(fd, text, 6, 0), 6);
     assert_string_equal(text, "client");
     other = lab_open(lab);
@@ -266,7 +281,7 @@ static void the_holder_puts_its_session_file_back(void **state)
     lab_close(holder);
 }
 
-/* Only one session file is deleted. */
+/* Here only one session file is deleted, not the whole directory. */
 static void a_removed_session_file_frees_no_key(void **state)
 {
     struct lab *lab = *state;
@@ -304,8 +319,10 @@ static void put_long(struct lab *lab, struct hf_store *store, const char *key,
     hf_store_request_clear(&request);
 }
 
-/* After days of taking and releasing keys, a key cache has only the current
- * ones. */
+/*
+ * However many keys a session has taken and released, the cache in its session
+ * file must stay small and contain exactly the current keys.
+ */
 static void a_long_session_is_put_back_whole(void **state)
 {
     struct lab *lab = *state;
@@ -340,7 +357,9 @@ static void a_long_session_is_put_back_whole(void **state)
     lab_close(holder);
 }
 
-/* Session file and database are lost, but commit record and superblock show it.
+/*
+ * Both the session file and the database are lost. The commit record and the
+ * superblock reveal the loss.
  */
 static void lost_rows_and_files_mean_a_grace_period(void **state)
 {
@@ -358,10 +377,10 @@ static void lost_rows_and_files_mean_a_grace_period(void **state)
                      HF_OUTCOME_FAILED);
     assert_int_equal(lab->error.code, HF_ERR_SUSPENDED);
     assert_non_null(strstr(lab->error.text, "new locks are granted in 60 s"));
-    /* The holder restores itself, and keeps its key. */
+    /* The holder's next renewal restores its lease and its key. */
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     assert_false(lab_take(lab, other, "held", 0));
-    /* Nobody else has anything to claim. */
+    /* No other holder is missing, so the grace period is over. */
     assert_true(lab_take(lab, other, "free", 0));
     assert_false(lab_take(lab, other, "held", 0));
     assert_int_equal(lab_release(lab, holder, "held"), HF_OUTCOME_COMMITTED);
@@ -370,7 +389,10 @@ static void lost_rows_and_files_mean_a_grace_period(void **state)
     lab_close(holder);
 }
 
-/* Without the record of the epoch, no running job could renew its lease. */
+/*
+ * The epoch record must be writable during a grace period, because no running
+ * job could renew its lease without it.
+ */
 static void an_epoch_can_be_put_into_use_in_a_grace_period(void **state)
 {
     struct lab *lab = *state;
@@ -401,7 +423,10 @@ static void find_all_lost(struct lab *lab, void *argument)
     must(lab_identity(lab, other).epoch_min == 1);
 }
 
-/* The superblock is lost, too, but whoever has seen an epoch remembers it. */
+/*
+ * Even the superblock is lost, but a running handle remembers the epoch that it
+ * has seen.
+ */
 static void check_epoch_after_all_is_lost(struct lab *lab, bool holder_is_first)
 {
     struct hf_store *holder = lab_open(lab);
@@ -416,7 +441,7 @@ static void check_epoch_after_all_is_lost(struct lab *lab, bool holder_is_first)
         lab_die(lab, find_all_lost, NULL);
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     other = lab_open(lab);
-    /* Revisions may repeat, so the next epoch is needed. */
+    /* Revisions may now be issued a second time, so the epoch must advance. */
     assert_int_equal(lab_identity(lab, other).epoch_min, 8);
     assert_true(lab_exists(lab, other, "held"));
     lab_close(other);
@@ -442,7 +467,9 @@ static void hold_and_wait(struct lab *lab, void *argument)
     lab_ready(lab);
 }
 
-/* Everything is deleted. Only the liveness locks of running processes show it.
+/*
+ * All files are deleted. Only the kernel locks that running holders keep (their
+ * liveness locks) reveal the loss.
  */
 static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
 {
@@ -461,7 +488,6 @@ static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
     lab_close(other);
 }
 
-/* G07 */
 static void there_is_no_grace_period_if_nothing_runs(void **state)
 {
     struct lab *lab = *state;
@@ -507,8 +533,10 @@ static void nobody_claims_after_the_end_of_the_lease(void **state)
     lab_close(holder);
 }
 
-/* Only the session file knows of a renewal. It is overwritten by an older copy,
- * replaced by one, or deleted. */
+/*
+ * A renewal is recorded only in the session file. The three rounds overwrite
+ * that file with an older copy, replace it with one, and delete it.
+ */
 static void a_renewal_outlasts_its_session_file(void **state)
 {
     struct lab *lab = *state;
@@ -581,7 +609,10 @@ static void a_leftover_session_file_does_not_hide_a_lost_one(void **state)
     struct hf_store *other = lab_open(lab);
     char name[64];
 
-    /* As if the writer was killed before it could delete the file. */
+    /*
+     * Leave a stale session file, as if its writer was killed before deleting
+     * it.
+     */
     snprintf(name, sizeof(name), ".run/s-%016llx",
              (unsigned long long)lab_hold(lab, other, "old"));
     lab_copy(lab_file(lab, name), lab_file(lab, "-copy"));

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The place of a store, and the files and directories that are refused there.
+/*
+ * Tests where the embedded store keeps its files, and which files and
+ * directories it refuses as unsafe.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -114,7 +116,9 @@ static void all_files_are_private_to_the_user(void **state)
     (void)lab_grant(lab, store, TTL_MS);
     umask(former);
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        /* The first transaction creates the journal. */
+        /*
+         * The journal exists too, because the first transaction has created it.
+         */
         assert_int_equal(stat(lab_file(lab, files[i]), &about), 0);
         assert_int_equal(about.st_mode & 07777, 0600);
     }
@@ -123,7 +127,7 @@ static void all_files_are_private_to_the_user(void **state)
     lab_close(store);
 }
 
-/* ---- files planted by others: C17 ---- */
+/* ---- files planted by others ---- */
 
 static void a_link_is_never_followed(void **state)
 {
@@ -178,7 +182,7 @@ static void a_file_with_a_second_name_is_refused(void **state)
     assert_true(has_text(lab_file(lab, "-other"), "untouched"));
 }
 
-static void a_planted_log_is_not_looked_at(void **state)
+static void a_planted_write_ahead_log_is_ignored(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store;
@@ -206,13 +210,15 @@ a_folder_open_to_all_is_refused_but_a_sticky_one_is_not(void **state)
     {
         struct stat about;
 
-        /* The store does not belong to a group. */
+        /*
+         * In a world-writable directory the store is private, not shared with a
+         * group.
+         */
         assert_int_equal(stat(lab->path, &about), 0);
         assert_int_equal(about.st_mode & 07777, 0600);
     }
 }
 
-/* G31 */
 static void in_a_folder_open_to_all_only_a_private_one_is_used(void **state)
 {
     struct lab *lab = *state;
@@ -243,7 +249,9 @@ static void a_link_on_the_way_is_followed_if_it_is_ours(void **state)
     lab_close(lab_open(lab));
     if (geteuid() != 0)
         return;
-    /* In a directory that is open to all, files of others are refused. */
+    /*
+     * In a world-writable directory, a link that another user owns is refused.
+     */
     assert_int_equal(chmod(lab->folder, 01777), 0);
     assert_int_equal(lchown(way, STRANGER, STRANGER), 0);
     expect_no_open(lab, HF_ERR_DENIED, "another user's symbolic link");
@@ -266,7 +274,10 @@ static void what_a_stranger_made_is_refused(void **state)
 
         assert_int_equal(chown(name, STRANGER, STRANGER), 0);
         store = lab_try_open(lab);
-        /* The first transaction finds the journal. */
+        /*
+         * A foreign journal is noticed only by the first transaction, not by
+         * the open.
+         */
         if (store) {
             assert_int_equal(lab_try_take(lab, store, "b", 0, NULL, NULL),
                              HF_OUTCOME_FAILED);
@@ -279,15 +290,18 @@ static void what_a_stranger_made_is_refused(void **state)
     }
     assert_int_equal(chown(lab->folder, STRANGER, STRANGER), 0);
     expect_no_open(lab, HF_ERR_DENIED, "belongs to another user");
-    /* Reading is still possible. */
-    store = lab_look(lab);
+    /* A read-only handle can still be opened. */
+    store = lab_open_read_only(lab);
     assert_true(lab_exists(lab, store, "a"));
     lab_close(store);
 }
 
 /* ---- mounts ---- */
 
-/* Any access to a file system whose server never answers would hang. */
+/*
+ * Try to open a store on a FUSE mount whose server never answers, so that any
+ * access to the mount would hang.
+ */
 static int open_on_hung_mount(struct lab *lab)
 {
     char options[128];
@@ -362,7 +376,7 @@ int main(void)
         LAB_TEST(a_link_is_never_followed),
         LAB_TEST(what_is_no_file_is_refused),
         LAB_TEST(a_file_with_a_second_name_is_refused),
-        LAB_TEST(a_planted_log_is_not_looked_at),
+        LAB_TEST(a_planted_write_ahead_log_is_ignored),
         LAB_TEST(a_folder_open_to_all_is_refused_but_a_sticky_one_is_not),
         LAB_TEST(in_a_folder_open_to_all_only_a_private_one_is_used),
         LAB_TEST(a_link_on_the_way_is_followed_if_it_is_ours),

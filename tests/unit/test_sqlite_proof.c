@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the kernel proves about the processes of a lease, and what a reboot
- * ends. */
+/*
+ * Tests when the embedded store can prove that a holder is dead, from file
+ * locks, cgroups and reboots, and so frees its key before the TTL has passed.
+ */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -22,11 +24,15 @@ enum { TTL_MS = 60000 };
 struct script {
     enum hf_lease_phase phase;
     const char *cgroup;
-    bool leaves_job; /* a child survives, with the session file open */
+    /* A child process survives the holder, and keeps the session file open. */
+    bool leaves_job;
     pid_t job;
 };
 
-/* The job of the holder inherits the descriptor, like a real one. */
+/*
+ * Start a job that inherits the descriptor of the session file, as real jobs
+ * do.
+ */
 static pid_t start_job(int fd)
 {
     pid_t pid = fork();
@@ -118,7 +124,9 @@ killed_after_starting_a_job_the_key_is_taken_until_the_ttl(void **state)
     struct hf_store *store = lab_open(lab);
 
     lab_die(lab, hold, &script);
-    /* The free lock proves nothing, because jobs may close what they inherit.
+    /*
+     * Nobody has the session file locked, but that proves nothing: a job may
+     * close the descriptors that it inherits.
      */
     assert_int_equal(lab_proof(lab, store, lease_of(lab, store)),
                      HF_PROOF_NONE);
@@ -148,7 +156,9 @@ static void a_job_that_is_still_running_is_noticed(void **state)
                      HF_PROOF_LIVES);
     assert_false(lab_take(lab, store, "held", 0));
     kill(job, SIGKILL);
-    /* It is not our child: wait until the kernel has closed its files. */
+    /*
+     * The job is not our child, so poll until the kernel has closed its files.
+     */
     for (int i = 0; i < 500 && lab_proof(lab, store, lease_of(lab, store)) ==
                                    HF_PROOF_LIVES;
          i++)
@@ -169,7 +179,9 @@ static void a_living_holder_is_never_dead(void **state)
     assert_int_equal(lab_proof(lab, other, lease), HF_PROOF_LIVES);
     assert_int_equal(lab_proof(lab, holder, lease), HF_PROOF_LIVES);
     assert_false(lab_take(lab, other, "held", 0));
-    /* After closing, none of its processes is alive. */
+    /*
+     * Closing the handle is like the death of a holder that has started no job.
+     */
     lab_close(holder);
     assert_true(lab_take(lab, other, "held", 0));
     lab_close(other);
@@ -243,7 +255,10 @@ static void an_empty_cgroup_proves_death(void **state)
     job = start_sleeper();
     move_to_cgroup(cgroup, job);
     lab_die(lab, hold, &script);
-    /* The lock is free, but a process of the job is still alive. */
+    /*
+     * Nobody has the session file locked, but the cgroup still has a live
+     * process.
+     */
     assert_int_equal(lab_proof(lab, store, lease_of(lab, store)),
                      HF_PROOF_NONE);
     assert_false(lab_take(lab, store, "held", 0));
@@ -257,7 +272,9 @@ static void an_empty_cgroup_proves_death(void **state)
     lab_close(store);
 }
 
-/* The same path is another cgroup in a container, or on another machine. */
+/*
+ * In a container or on another machine, the same path can name another cgroup.
+ */
 static void a_cgroup_of_the_same_path_proves_nothing(void **state)
 {
     struct lab *lab = *state;
@@ -299,7 +316,7 @@ static void a_folder_that_is_no_cgroup_proves_nothing(void **state)
     lab_close(store);
 }
 
-/* ---- reboots: C13 ---- */
+/* ---- reboots ---- */
 
 static void a_boot_ends_every_lease(void **state)
 {
@@ -317,7 +334,7 @@ static void a_boot_ends_every_lease(void **state)
     store = lab_open(lab);
     watch.after = lab_put(lab, store, "held", 0) - 1;
     assert_true(watch.after > 0);
-    /* The end of the lease has its own entry in the history. */
+    /* The history records the end of the lease as a change of its own. */
     watch.after = 0;
     assert_int_equal(lab_run(lab, store, &watch), HF_OUTCOME_COMMITTED);
     assert_int_equal(watch.change_count, 3);
@@ -338,7 +355,10 @@ static void a_boot_leaves_no_session_files(void **state)
 
     lab_close(lab_open(lab));
     lab_die(lab, hold, &script);
-    /* The new boot has lasted as long as the old one. */
+    /*
+     * Simulate a reboot after which the uptime happens to be the same as
+     * before.
+     */
     lab->fake.boot_id[5] ^= 1;
     lab->fake.wall.ns += lab->fake.steady.ns;
     lab_close(lab_open(lab));
@@ -351,8 +371,8 @@ static void a_boot_leaves_no_session_files(void **state)
 }
 
 /*
- * Two containers on one kernel may have different boot ids. A lock that is held
- * proves that there was no reboot.
+ * Two containers on one kernel may see different boot ids. If the lock on a
+ * session file is still held, there has been no reboot.
  */
 static void a_boot_id_of_a_containers_own_ends_nothing_that_lives(void **state)
 {
@@ -391,12 +411,15 @@ static void a_boot_id_of_a_containers_own_ends_nothing_that_lives(void **state)
 
 /* ---- prefixes ---- */
 
-/* The number of calls to find out that keys exist with a prefix. */
+/*
+ * Test whether the prefix "q/" is empty, and set *held if it is. Returns the
+ * number of system calls that the request has made.
+ */
 static unsigned int ask_for_none(struct lab *lab, struct hf_store *store,
                                  bool *held)
 {
     struct hf_condition none = {.kind = HF_IF_PREFIX_ABSENT, .key = {"q/", 2}};
-    /* Only requests that would write remove dead leases. */
+    /* Add a write, because only a request that writes removes dead leases. */
     struct hf_action write = {.kind = HF_DO_DELETE, .key = {"nothing", 7}};
     struct hf_branch branch = {.conditions = &none,
                                .condition_count = 1,
@@ -412,7 +435,10 @@ static unsigned int ask_for_none(struct lab *lab, struct hf_store *store,
     return lab->fake.count[FAKE_ANY];
 }
 
-/* Otherwise each new waiter in a queue of a thousand would check a thousand. */
+/*
+ * The store stops at the first key with a live holder. Otherwise each new
+ * waiter in a queue of a thousand would check a thousand leases.
+ */
 static void one_live_key_is_enough_to_know_that_a_prefix_is_used(void **state)
 {
     struct lab *lab = *state;
@@ -431,7 +457,9 @@ static void one_live_key_is_enough_to_know_that_a_prefix_is_used(void **state)
         snprintf(key, sizeof(key), "q/%d", i);
         lab_put(lab, holder, key, lab_grant(lab, holder, TTL_MS));
     }
-    /* The first request also reads the changes. */
+    /*
+     * Do not count the first request, which also has to read the new changes.
+     */
     (void)ask_for_none(lab, asker, &held);
     assert_int_equal(ask_for_none(lab, asker, &held), with_one);
     assert_false(held);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Rows of the database with correct checksums but wrong contents. Whoever may
- * write the file, such as another member of a group, can create them. No
- * process may crash because of them, nobody may get the key of a running job,
- * and revisions must rise.
+ * Tests the embedded store with rows that have correct checksums but random
+ * contents. Anybody who may write the database, such as another member of its
+ * group, can create such rows. They must not crash any process or give away the
+ * key of a running job, and revisions must still rise.
  */
 #include <sqlite3.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@ struct maker {
     hf_lease_id lease;
 };
 
-/* xorshift64* by Vigna. */
+/* Return a random number below `limit`, from Vigna's xorshift64* generator. */
 static uint64_t below(struct maker *maker, uint64_t limit)
 {
     maker->seed ^= maker->seed >> 12;
@@ -35,7 +35,7 @@ static void scribble(struct maker *maker, uint8_t *to, size_t size)
         to[i] = (uint8_t)below(maker, 256);
 }
 
-/* A number that is small, near the right one, or anything. */
+/* Return a random number of a random magnitude. */
 static uint64_t number(struct maker *maker)
 {
     uint64_t any = below(maker, UINT64_MAX);
@@ -43,7 +43,10 @@ static uint64_t number(struct maker *maker)
     return any >> below(maker, 64);
 }
 
-/* The store's own functions write the checksums, and check nothing. */
+/*
+ * Add a random row with the store's own functions, which compute its checksum
+ * but do not validate it.
+ */
 static void add_row(struct maker *maker)
 {
     static const size_t sizes[] = {0, 1, 3, 40, 600, 1024, 1025, 2000, 5000};
@@ -53,7 +56,8 @@ static void add_row(struct maker *maker)
                                .value.data = (char *)bytes};
 
     scribble(maker, bytes, sizeof(bytes));
-    if (below(maker, 2)) /* it is read by whoever changes "one" */
+    /* With this prefix, the row is read whenever the key "one" is changed. */
+    if (below(maker, 2))
         memcpy(bytes, "one//", 5);
     record.key.size = sizes[below(maker, sizeof(sizes) / sizeof(sizes[0]))];
     record.value.size = below(maker, below(maker, 4) ? 200 : BYTES_MAX);
@@ -69,7 +73,11 @@ static void add_row(struct maker *maker)
                    HF_INT(record.created));
         db->meta.watchers++;
     }
-    hf_db_clear_error(db); /* it may have read an earlier row */
+    /*
+     * The write may have failed on reading an invalid row that was added
+     * earlier.
+     */
+    hf_db_clear_error(db);
 }
 
 static void plant(struct lab *lab, struct maker *maker)
@@ -89,7 +97,10 @@ static void plant(struct lab *lab, struct maker *maker)
     hf_db_disconnect(db);
 }
 
-/* All requests of a client. Any answer is acceptable. */
+/*
+ * Make each kind of request that a client makes. They may fail, but must not
+ * crash or give away the key "held".
+ */
 static void live(struct lab *lab)
 {
     struct hf_store *store = lab_try_open(lab);

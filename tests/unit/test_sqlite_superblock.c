@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Revisions rise, whatever the clock says, and whichever file is lost. */
+/*
+ * Tests that the revisions of the embedded store always rise, whatever the
+ * clock does and whichever file is lost. The superblock is the small synced
+ * file that records an upper bound on the revisions issued so far.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -55,7 +59,7 @@ static uint32_t epoch(struct lab *lab)
     return epoch_min;
 }
 
-/* The valid copy of the superblock. */
+/* Return the newer of the superblock's two copies. */
 static struct hf_sqlite_superblock read_superblock(struct lab *lab)
 {
     struct hf_sqlite_superblock slots[2];
@@ -101,7 +105,7 @@ static void the_bound_is_raised_once_an_hour(void **state)
     assert_in_range(lab->fake.count[FAKE_FSYNC], 8, 10);
 }
 
-/* ---- clocks: C18, F20 ---- */
+/* ---- wrong clocks ---- */
 
 static void check_clock(struct lab *lab, int64_t by_ns)
 {
@@ -110,7 +114,10 @@ static void check_clock(struct lab *lab, int64_t by_ns)
     uint64_t next;
 
     set_clock(lab, by_ns);
-    /* The clock changes between runs, and during one. */
+    /*
+     * Test a change of the clock both between two jobs and while a handle is
+     * open.
+     */
     next = job_alone(lab);
     assert_true(next > before);
     assert_true(job(lab, store) > next);
@@ -121,27 +128,27 @@ static void check_clock(struct lab *lab, int64_t by_ns)
     lab_close(store);
 }
 
-static void a_clock_an_hour_behind(void **state)
+static void revisions_rise_with_a_clock_an_hour_behind(void **state)
 {
     check_clock(*state, -HOUR);
 }
 
-static void a_clock_ten_years_behind(void **state)
+static void revisions_rise_with_a_clock_ten_years_behind(void **state)
 {
     check_clock(*state, -10 * YEAR);
 }
 
-static void a_clock_an_hour_ahead(void **state)
+static void revisions_rise_with_a_clock_an_hour_ahead(void **state)
 {
     check_clock(*state, HOUR);
 }
 
-static void a_clock_ten_years_ahead(void **state)
+static void revisions_rise_with_a_clock_ten_years_ahead(void **state)
 {
     check_clock(*state, 10 * YEAR);
 }
 
-static void a_clock_before_2026_is_no_clock(void **state)
+static void a_clock_before_2026_is_ignored(void **state)
 {
     struct lab *lab = *state;
 
@@ -157,8 +164,10 @@ static void a_clock_centuries_ahead_is_refused(void **state)
     struct hf_store *store;
 
     (void)job_alone(lab);
-    /* 64 bits of nanoseconds end in the year 2262, long before revisions do.
-     * The superblock makes them end earlier here. */
+    /*
+     * No clock can exhaust the revisions, because 64 bits of nanoseconds end in
+     * the year 2262. So write a superblock whose bound is already at the end.
+     */
     store = lab_open(lab);
     (void)job(lab, store);
     {
@@ -185,7 +194,7 @@ static void a_clock_centuries_ahead_is_refused(void **state)
 
 /* ---- after a power cut ---- */
 
-/* The last commits are lost, and the clock stands still or goes back. */
+/* A power cut loses the last commits, and the clock is then far behind. */
 static void after_a_power_cut_no_revision_is_issued_again(void **state)
 {
     struct lab *lab = *state;
@@ -203,7 +212,7 @@ static void after_a_power_cut_no_revision_is_issued_again(void **state)
     assert_int_equal(epoch(lab), 1);
 }
 
-static void with_the_database_gone_too(void **state)
+static void revisions_rise_after_a_power_cut_without_the_database(void **state)
 {
     struct lab *lab = *state;
     uint64_t before = job_alone(lab);
@@ -227,7 +236,10 @@ static void many_reboots_do_not_use_revisions_up(void **state)
         reboot(lab);
         last = job_alone(lab);
     }
-    /* An hour, and a little more than a minute for each reboot. */
+    /*
+     * In all, the revisions may advance by what the clock would add in an hour
+     * plus 70 s for each reboot, at 2^14 revisions a second.
+     */
     assert_true(last - first < (UINT64_C(3600) + 200 * 70) << 14);
 }
 
@@ -252,7 +264,9 @@ static void a_lost_superblock_and_a_doubtful_clock_raise_the_epoch(void **state)
         store = lab_open(lab);
         assert_int_equal(lab_identity(lab, store).epoch_min, i);
         assert_non_null(strstr(hf_sqlite_notice(store), "raised the epoch to"));
-        /* The superblock was written before the answer. */
+        /*
+         * The new epoch was written to the superblock before it was reported.
+         */
         assert_int_equal(read_superblock(lab).epoch_min, i);
         (void)job(lab, store);
         lab_close(store);
@@ -359,8 +373,11 @@ static void a_superblock_that_cannot_be_raised_stops_no_job(void **state)
     lab_close(store);
 }
 
-/* Nothing is left, not even a process. Reboots have not taken the store ahead
- * of the clock. */
+/*
+ * All files are lost and no process survives, so the clock is the only source
+ * of revisions. The reboots must not have pushed the revisions ahead of the
+ * clock.
+ */
 static void after_the_loss_of_everything_tokens_still_rise(void **state)
 {
     struct lab *lab = *state;
@@ -395,7 +412,10 @@ static void an_epoch_in_use_is_remembered_when_all_else_is_lost(void **state)
     lab_close(store);
     assert_int_equal(unlink(lab->path), 0);
     assert_int_equal(epoch(lab), 7);
-    /* The next epoch is above it. */
+    /*
+     * When the superblock is lost too, the new epoch is above the one that was
+     * used.
+     */
     lose_superblock(lab);
     reboot(lab);
     lab->fake.wall_is_trusted = false;
@@ -452,7 +472,7 @@ static void a_state_from_before_a_raise_raises_it_again(void **state)
     lab_close(store);
 }
 
-/* G02: all files are put back, soon after a boot. */
+/* Older copies of all files are restored soon after a boot. */
 static void revisions_never_stand_still(void **state)
 {
     static const char *const files[][2] = {
@@ -483,14 +503,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         LAB_TEST(a_grant_syncs_nothing_while_the_bound_holds),
         LAB_TEST(the_bound_is_raised_once_an_hour),
-        LAB_TEST(a_clock_an_hour_behind),
-        LAB_TEST(a_clock_ten_years_behind),
-        LAB_TEST(a_clock_an_hour_ahead),
-        LAB_TEST(a_clock_ten_years_ahead),
-        LAB_TEST(a_clock_before_2026_is_no_clock),
+        LAB_TEST(revisions_rise_with_a_clock_an_hour_behind),
+        LAB_TEST(revisions_rise_with_a_clock_ten_years_behind),
+        LAB_TEST(revisions_rise_with_a_clock_an_hour_ahead),
+        LAB_TEST(revisions_rise_with_a_clock_ten_years_ahead),
+        LAB_TEST(a_clock_before_2026_is_ignored),
         LAB_TEST(a_clock_centuries_ahead_is_refused),
         LAB_TEST(after_a_power_cut_no_revision_is_issued_again),
-        LAB_TEST(with_the_database_gone_too),
+        LAB_TEST(revisions_rise_after_a_power_cut_without_the_database),
         LAB_TEST(many_reboots_do_not_use_revisions_up),
         LAB_TEST(a_lost_superblock_and_a_doubtful_clock_raise_the_epoch),
         LAB_TEST(a_clock_behind_raises_the_epoch_though_trusted),

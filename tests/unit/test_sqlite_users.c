@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Stores that several users share, and default places that others have tampered
- * with. The users have unused uids. Needs root, and namespaces for the places.
+ * Tests embedded stores that several users share, and default locations that
+ * another user has tampered with. The tests run under unused uids. They need
+ * root, and mount namespaces for the default locations.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +22,7 @@ enum {
     TTL_MS = 60000,
     FIRST = 60001,
     SECOND = 60002,
-    THIRD = 60003, /* not in the group */
+    THIRD = 60003, /* This user is not a member of GROUP. */
     GROUP = 60100
 };
 
@@ -44,10 +45,12 @@ static void become(uid_t uid)
     must(setresuid(uid, uid, uid) == 0);
 }
 
-/* Runs as a user; returns whether it succeeded. */
-typedef bool deed(struct lab *lab);
+/*
+ * An action that runs under another uid. It returns whether it has succeeded.
+ */
+typedef bool user_action(struct lab *lab);
 
-static bool does(struct lab *lab, uid_t uid, mode_t mask, deed *what)
+static bool does(struct lab *lab, uid_t uid, mode_t mask, user_action *what)
 {
     int status = 0;
     pid_t pid = fork();
@@ -87,7 +90,10 @@ static bool finds_it_busy(struct lab *lab)
     return !held;
 }
 
-/* Never to use another store for this one job. */
+/*
+ * Does the message give safe advice? It must never suggest another store for
+ * just this one job, which would then run without exclusion.
+ */
 static bool has_advice(const char *text)
 {
     return strstr(text, "see \"One lock for several users\"") ||
@@ -130,7 +136,7 @@ static void make_group_folder(struct lab *lab, uid_t owner, mode_t mode)
              sizeof(lab->path) - strlen(lab->path), "/db");
 }
 
-/* ---- a group's store: F29 ---- */
+/* ---- a store that a group shares ---- */
 
 static void check_group_store(struct lab *lab)
 {
@@ -147,7 +153,10 @@ static void check_group_store(struct lab *lab)
     for (size_t i = 0; i < sizeof(turns) / sizeof(turns[0]); i++) {
         assert_true(does(lab, turns[i], 077, runs_a_job));
         assert_true(does(lab, turns[i], 0, runs_a_job));
-        /* Every member may raise the superblock. */
+        /*
+         * Let hours pass, so that each user in turn has to write the
+         * superblock.
+         */
         sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
     }
     assert_true(does(lab, THIRD, 0, is_denied));
@@ -179,7 +188,7 @@ static void a_folder_that_a_member_made_serves_the_group(void **state)
     check_group_store(*state);
 }
 
-/* Others can read the directory, but not the store. */
+/* A user outside the group can read the directory, but not the store. */
 static void
 another_user_who_can_read_the_directory_changes_nothing(void **state)
 {
@@ -192,7 +201,7 @@ another_user_who_can_read_the_directory_changes_nothing(void **state)
     assert_true(does(lab, SECOND, 0, runs_a_job));
 }
 
-static bool mends_damage(struct lab *lab)
+static bool repairs_damage(struct lab *lab)
 {
     struct hf_store *store = lab_open(lab);
     bool held = lab_take(lab, store, "held", 0);
@@ -202,8 +211,11 @@ static bool mends_damage(struct lab *lab)
     return !held;
 }
 
-/* In a sticky directory nobody may rename or remove files of other members. */
-static void a_member_mends_another_members_damaged_store(void **state)
+/*
+ * The repair has to work in a sticky directory, where no member may rename or
+ * remove the files of another.
+ */
+static void a_member_repairs_another_members_damaged_store(void **state)
 {
     struct lab *lab = *state;
     pid_t pid;
@@ -212,7 +224,7 @@ static void a_member_mends_another_members_damaged_store(void **state)
     make_group_folder(lab, 0, 03770);
     pid = lab_start(lab, hold_as_first, NULL);
     lab_scribble(lab->path, 0, "rubbish", 7);
-    assert_true(does(lab, SECOND, 077, mends_damage));
+    assert_true(does(lab, SECOND, 077, repairs_damage));
     lab_end(pid);
     assert_true(does(lab, FIRST, 077, runs_a_job));
 }
@@ -259,9 +271,12 @@ static void wait_as_first(struct lab *lab, void *argument)
     lab_ready(lab);
 }
 
-/* The second user writes to the session file of the first one, who has not seen
- * the key yet and so still waits after a loss. */
-static void a_hand_over_between_users_is_noted(void **state)
+/*
+ * A hand-over makes the second user write to the first user's session file. The
+ * first user has not seen the new key yet, so after the database is lost, it
+ * must still be found waiting.
+ */
+static void a_waiter_survives_a_loss_after_another_users_hand_over(void **state)
 {
     struct lab *lab = *state;
     pid_t pid;
@@ -292,7 +307,10 @@ static void a_folder_made_by_a_third_is_not_used(void **state)
     assert_int_equal(chmod(folder, 0755), 0);
     assert_true(does(lab, FIRST, 022, is_denied));
     assert_true(does(lab, 0, 022, is_denied));
-    /* The directory gives its group to new files. */
+    /*
+     * Having the right group proves nothing here, because the setgid parent
+     * gives that group to anybody's directory.
+     */
     assert_int_equal(chown(lab->folder, 0, GROUP), 0);
     assert_int_equal(chmod(lab->folder, 03777), 0);
     assert_int_equal(chown(folder, THIRD, GROUP), 0);
@@ -354,7 +372,7 @@ static bool opens_default(struct lab *lab)
 {
     struct hf_store *store;
 
-    /* The environment has no influence. */
+    /* The default location must not depend on the environment. */
     setenv("HOME", "/nowhere", 1);
     setenv("TMPDIR", "/nowhere", 1);
     setenv("XDG_RUNTIME_DIR", "/nowhere", 1);
@@ -390,7 +408,7 @@ static bool all_of_the_default_places(struct lab *lab)
         return false;
     must(does(lab, 0, 022, opens_default));
     must(does(lab, FIRST, 0, opens_default));
-    /* Somebody else has created it in advance. */
+    /* Another user has created the default directory in advance. */
     must(mkdir("/var/tmp/holdfast-60002", 0777) == 0);
     must(chown("/var/tmp/holdfast-60002", THIRD, THIRD) == 0);
     must(does(lab, SECOND, 022, default_is_refused));
@@ -401,7 +419,7 @@ static bool all_of_the_default_places(struct lab *lab)
     must(mkdir("/dev/shm/holdfast-60002", 0700) == 0);
     must(chown("/dev/shm/holdfast-60002", THIRD, THIRD) == 0);
     must(does(lab, SECOND, 022, default_is_refused));
-    /* It is read-only, or does not exist. */
+    /* The parent of the default directory is read-only. */
     must(mount("none", "/var/tmp", "none", MS_REMOUNT | MS_RDONLY, NULL) == 0);
     must(does(lab, THIRD, 022, default_is_refused));
     must(umount("/run") == 0);
@@ -424,8 +442,8 @@ int main(void)
         LAB_TEST(a_plain_folder_of_a_group_serves_it_too),
         LAB_TEST(a_folder_that_a_member_made_serves_the_group),
         LAB_TEST(another_user_who_can_read_the_directory_changes_nothing),
-        LAB_TEST(a_member_mends_another_members_damaged_store),
-        LAB_TEST(a_hand_over_between_users_is_noted),
+        LAB_TEST(a_member_repairs_another_members_damaged_store),
+        LAB_TEST(a_waiter_survives_a_loss_after_another_users_hand_over),
         LAB_TEST(a_folder_made_by_a_third_is_not_used),
         LAB_TEST(session_folders_made_by_a_third_are_not_used),
         LAB_TEST(default_places_are_the_users_own),

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A write wakes the watchers of its keys, and nobody else. The clock stands
- * still unless a test changes it, so that the check about once a second cannot
- * hide a lost wake-up. */
+/*
+ * Tests that a write to the embedded store wakes the watchers of its keys, and
+ * nobody else. A watcher also polls the store about once a second. The clock
+ * advances only when a test says so, so that this poll cannot hide a lost
+ * wake-up.
+ */
 #include <dirent.h>
 #include <errno.h>
 #include <poll.h>
@@ -106,7 +109,10 @@ static void a_writer_wakes_a_watcher(void **state)
                          HF_OUTCOME_COMMITTED);
         expect_woken(lab, waiter, &request, "hold/a");
         after = request.revision;
-        /* It registers only once. */
+        /*
+         * The watcher stays registered once, however often it resumes its
+         * watch.
+         */
         assert_int_equal(count_registrations(lab), 1);
     }
     lab_close(waiter);
@@ -143,7 +149,7 @@ static void a_watcher_that_was_kept_out_is_woken_again(void **state)
     assert_int_equal(lab_renew(lab, waiter, lease), HF_OUTCOME_COMMITTED);
     lab->fake.sys.lock = lock;
     assert_int_equal(lab_renew(lab, waiter, lease), HF_OUTCOME_COMMITTED);
-    /* The check about once a second. */
+    /* Let time pass until the watcher's periodic poll. */
     lab->fake.steady = hf_time_add(lab->fake.steady, hf_span_ms(2000));
     assert_null(next(lab, waiter));
     assert_int_equal(count_fifos(lab), 1);
@@ -282,7 +288,10 @@ static void a_writer_removes_dead_watchers(void **state)
     lab_close(store);
 }
 
-/* Nobody writes to their keys any more. */
+/*
+ * These watchers die while watching keys that nobody writes, so no write cleans
+ * them up.
+ */
 static void many_dead_watchers_do_not_pile_up(void **state)
 {
     struct lab *lab = *state;
@@ -317,7 +326,7 @@ static void a_fifo_that_is_none_is_not_written_to(void **state)
     snprintf(command, sizeof(command), "test -z \"$(cat '%s'.run/w-*)\"",
              lab->path);
     assert_int_equal(system(command), 0);
-    /* The check about once a second finds it. */
+    /* The watcher's periodic poll still finds the change. */
     sys_fake_pass(&lab->fake, hf_span_ms(1300));
     assert_ptr_equal(next(lab, waiter), &request);
     hf_store_request_clear(&request);
@@ -326,17 +335,20 @@ static void a_fifo_that_is_none_is_not_written_to(void **state)
     lab_close(writer);
 }
 
-/* ---- the check about once a second ---- */
+/* ---- the periodic poll ---- */
 
 static void without_wakeups_the_store_is_checked_every_second(void **state)
 {
     struct lab *lab = *state;
-    struct hf_store *waiter = lab_look(lab);
+    struct hf_store *waiter = lab_open_read_only(lab);
     struct hf_store *writer;
     struct hf_store_request request;
     struct hf_time at;
 
-    /* A read-only handle registers nothing, and needs no store. */
+    /*
+     * A read-only handle cannot register for wake-ups. It can begin to watch
+     * before the store exists.
+     */
     watch(lab, waiter, &request, "a", 0);
     writer = lab_open(lab);
     (void)lab_put(lab, writer, "a", 0);
@@ -353,8 +365,8 @@ static void without_wakeups_the_store_is_checked_every_second(void **state)
     lab_close(writer);
 }
 
-/* If nothing was committed, a check costs two system calls. */
-static void a_check_without_news_is_cheap(void **state)
+/* If nothing was committed, a poll costs only two system calls. */
+static void a_poll_without_changes_is_cheap(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *waiter = lab_open(lab);
@@ -366,7 +378,9 @@ static void a_check_without_news_is_cheap(void **state)
         lab->fake.steady = waiter->ops->wake_at(waiter);
         sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
         assert_null(next(lab, waiter));
-        /* Plus a random number for the time of the next check. */
+        /*
+         * The third call draws a random number for the time of the next poll.
+         */
         assert_true(lab->fake.count[FAKE_ANY] <= 3);
     }
     lab_close(waiter);
@@ -429,7 +443,7 @@ static void a_waiter_is_woken_when_it_becomes_the_first(void **state)
     (void)lab_hold(lab, writer, "q//c");
     (void)lab_hold(lab, writer, "q//b");
     (void)lab_hold(lab, writer, "q//a");
-    /* The order outlasts a repair. */
+    /* The order of the queue survives a repair of the database. */
     assert_int_equal(unlink(lab->path), 0);
     request.after = lab_revision(lab, writer);
     hf_store_submit(waiter, &request, lab->fake.steady);
@@ -465,14 +479,16 @@ int main(void)
         LAB_TEST(many_dead_watchers_do_not_pile_up),
         LAB_TEST(a_fifo_that_is_none_is_not_written_to),
         LAB_TEST(without_wakeups_the_store_is_checked_every_second),
-        LAB_TEST(a_check_without_news_is_cheap),
+        LAB_TEST(a_poll_without_changes_is_cheap),
         LAB_TEST(a_watch_outlives_the_loss_of_the_session_folder),
         LAB_TEST(a_watch_ends_when_the_store_is_an_older_one),
     };
 
     struct rlimit files;
 
-    /* A thousand open stores need more files than many shells allow. */
+    /*
+     * A thousand open handles need more descriptors than the usual soft limit.
+     */
     if (getrlimit(RLIMIT_NOFILE, &files))
         return 1;
     files.rlim_cur = files.rlim_max;

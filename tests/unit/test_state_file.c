@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests client/state_file.h: the file in which lockrun tells its job whether
+ * the lock is still held.
+ */
 #include "client/state_file.h"
 
 #include <errno.h>
@@ -60,7 +64,9 @@ static enum hf_err read_back(struct bed *bed, struct hf_state_file *found)
     return hf_state_file_read(&bed->fake.sys, bed->fd, found, &error);
 }
 
-/* Check that the current file is refused, and that nothing is returned. */
+/*
+ * Check that the file is refused as damaged, and that the output is untouched.
+ */
 static void is_damaged(struct bed *bed)
 {
     struct hf_state_file found = {.token = 4711};
@@ -122,7 +128,7 @@ static void one_write_and_one_read_are_enough(void **state)
     assert_int_equal(bed->fake.count[FAKE_ANY], 2);
 }
 
-static void the_store_s_part_behind_it_is_left_alone(void **state)
+static void the_stores_part_of_the_file_is_left_alone(void **state)
 {
     struct bed *bed = *state;
     struct hf_state_file found;
@@ -233,7 +239,10 @@ static void invalid_formats_with_a_right_checksum_are_refused(void **state)
     }
 }
 
-/* The first read sees a half-written file, the second one a complete one. */
+/*
+ * torn_once makes the first read see a half-written file. Later reads are
+ * normal.
+ */
 static ssize_t (*real_pread)(struct hf_sys *, int, void *, size_t, off_t);
 
 static ssize_t torn_once(struct hf_sys *sys, int fd, void *to, size_t bytes,
@@ -260,7 +269,7 @@ static void a_read_torn_by_a_write_is_tried_again(void **state)
     assert_int_equal(bed->fake.count[FAKE_PREAD], 2);
 }
 
-static void failures_of_the_file_are_told(void **state)
+static void io_errors_are_reported(void **state)
 {
     struct bed *bed = *state;
     struct hf_state_file found = {.token = 4711};
@@ -293,7 +302,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(one_write_and_one_read_are_enough,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(
-            the_store_s_part_behind_it_is_left_alone, set_up, tear_down),
+            the_stores_part_of_the_file_is_left_alone, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_greatest_numbers_fit, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(
@@ -307,7 +316,7 @@ int main(void)
             tear_down),
         cmocka_unit_test_setup_teardown(a_read_torn_by_a_write_is_tried_again,
                                         set_up, tear_down),
-        cmocka_unit_test_setup_teardown(failures_of_the_file_are_told, set_up,
+        cmocka_unit_test_setup_teardown(io_errors_are_reported, set_up,
                                         tear_down),
     };
 

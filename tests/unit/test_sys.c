@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests the real implementation of struct hf_sys: clocks, files and file locks.
+ */
 #include "base/sys.h"
 
 #include <errno.h>
@@ -17,13 +20,19 @@
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 
-/* A struct hf_sys, a directory, and a file in it that is open twice. */
+/*
+ * The fixture: a real struct hf_sys, a directory, and one file that is open
+ * twice.
+ */
 struct place {
     struct hf_sys sys;
     char *folder;
     int dir;
     int file;
-    int other; /* opened separately, so it has its own lock */
+    /*
+     * A second open(2) of the file, whose flock conflicts with that of `file`.
+     */
+    int other;
 };
 
 static int setup(void **state)
@@ -69,8 +78,11 @@ static void the_steady_clock_is_monotonic_and_goes_on(void **state)
                 second.ns + place->sys.offset_ns);
 }
 
-/* Runs in a new time namespace: sends its steady clock to the parent. */
-static _Noreturn void tell_steady(int to)
+/*
+ * Write this process's steady clock to the descriptor `to`, and exit. This runs
+ * inside a new time namespace.
+ */
+static _Noreturn void write_steady_and_exit(int to)
 {
     struct hf_sys sys;
     struct hf_time now;
@@ -80,7 +92,10 @@ static _Noreturn void tell_steady(int to)
     _exit(write(to, &now, sizeof(now)) == (ssize_t)sizeof(now) ? 0 : 1);
 }
 
-/* Exits with 77 if time namespaces cannot be created. */
+/*
+ * Run write_steady_and_exit in a new time namespace with this offset. Exits
+ * with 77 if time namespaces cannot be created.
+ */
 static _Noreturn void enter_time_namespace(const char *offset, int to)
 {
     int flags = CLONE_NEWTIME | (geteuid() == 0 ? 0 : CLONE_NEWUSER);
@@ -95,7 +110,7 @@ static _Noreturn void enter_time_namespace(const char *offset, int to)
         _exit(77);
     child = fork();
     if (child == 0)
-        tell_steady(to);
+        write_steady_and_exit(to);
     waitpid(child, &status, 0);
     _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 1);
 }
@@ -130,7 +145,7 @@ static void reads_the_kernels_clock_behind(struct place *place,
 static void a_time_namespace_reads_the_same_steady_clock(void **state)
 {
     reads_the_kernels_clock_behind(*state, "monotonic 1000000 5\n");
-    /* The kernel prints this as -6 s and 999,999,995 ns. */
+    /* The kernel represents a negative offset as -6 s plus 999,999,995 ns. */
     reads_the_kernels_clock_behind(*state, "monotonic -6 999999995\n");
 }
 
@@ -145,7 +160,10 @@ static void the_wall_clock_is_the_systems(void **state)
     seconds = place->sys.wall(&place->sys).ns / 1000000000;
     clock_gettime(CLOCK_REALTIME, &after);
     assert_true(before.tv_sec <= seconds && seconds <= after.tv_sec);
-    /* Either answer may be true, but the call must not change anything. */
+    /*
+     * Either result is possible, depending on the machine, so only make the
+     * call.
+     */
     place->sys.wall_is_trusted(&place->sys);
 }
 
@@ -279,7 +297,7 @@ static void modes_and_owners_are_changed_on_what_is_open(void **state)
     assert_int_equal(sys->fstat(sys, -1, &about), -EBADF);
 }
 
-static void a_file_system_is_told_by_its_magic_number(void **state)
+static void a_file_system_is_identified_by_its_magic_number(void **state)
 {
     struct place *place = *state;
     struct hf_sys *sys = &place->sys;
@@ -340,7 +358,9 @@ static void on_alarm(void (*handler)(int))
     assert_int_equal(sigaction(SIGALRM, &action, NULL), 0);
 }
 
-/* Fail to get the lock after at least 30 ms, with SIGALRM unchanged afterwards.
+/*
+ * Check that a wait for the taken lock times out after at least 30 ms, and
+ * leaves the handler and the mask of SIGALRM as they were.
  */
 static void loses(struct place *place)
 {
@@ -413,7 +433,10 @@ static void a_wait_ends_although_the_caller_blocks_the_alarm(void **state)
     loses(place);
     sigpending(&pending);
     assert_int_equal(sigismember(&pending, SIGALRM), 0);
-    /* A pending signal of the caller is still pending afterwards. */
+    /*
+     * A SIGALRM that was pending for the caller is still pending after the
+     * wait.
+     */
     kill(getpid(), SIGALRM);
     loses(place);
     sigpending(&pending);
@@ -451,7 +474,10 @@ static void the_callers_own_timer_goes_on_afterwards(void **state)
     loses(place);
     left = left_us();
     passed = hf_time_since(place->sys.steady(&place->sys), start).ns / 1000;
-    /* At least the 30 ms of the wait have passed, and not much more. */
+    /*
+     * The timer has lost at least the 30 ms of the wait, but no more than the
+     * time that has really passed.
+     */
     assert_true(left <= 1000000000 - 30000);
     assert_true(left + passed >= 1000000000 - 1000);
     assert_int_equal(alarms, 0);
@@ -476,7 +502,7 @@ static void the_callers_timer_that_ran_out_meanwhile_goes_off(void **state)
     on_alarm(SIG_DFL);
 }
 
-/* Returns whether `pid` waits for a flock(2). */
+/* Return whether `pid` is blocked in flock(2), according to /proc/locks. */
 static bool waits_for_lock(pid_t pid)
 {
     FILE *locks = fopen("/proc/locks", "re");
@@ -496,9 +522,9 @@ static bool waits_for_lock(pid_t pid)
 }
 
 /*
- * Start a child that holds the lock until its parent waits for it. Then it
- * sends `signal` (0: none) until the handler has answered, and releases the
- * lock.
+ * Start a child that holds the lock until the parent waits for it. Unless
+ * `signal` is 0, the child then sends that signal, and waits for the parent's
+ * handler to write to *answer. Then it releases the lock.
  */
 static pid_t start_holder(struct place *place, int signal, int *answer)
 {
@@ -513,7 +539,8 @@ static pid_t start_holder(struct place *place, int signal, int *answer)
     assert_int_equal(pipe2(answers, O_NONBLOCK), 0);
     child = fork();
     if (child == 0) {
-        int left = 10000; /* rounds of 1 ms */
+        /* The remaining number of 1 ms pauses before the child gives up. */
+        int left = 10000;
 
         if (place->sys.try_lock(&place->sys, place->file, HF_LOCK_EXCLUSIVE) ||
             write(ready[1], "x", 1) != 1)
@@ -558,7 +585,7 @@ static void gets_it_once_it_is_free(struct place *place, struct hf_span limit,
     answer_to = answer;
     if (signal)
         sigaction(signal, &action, NULL);
-    /* Opened separately from the child, so it has its own lock. */
+    /* Lock `other`, because `file` shares its lock with the child. */
     assert_int_equal(
         place->sys.lock(&place->sys, place->other, HF_LOCK_EXCLUSIVE, limit),
         0);
@@ -595,7 +622,7 @@ int main(void)
         IN_PLACE(names_are_moved_made_and_removed),
         IN_PLACE(a_link_is_seen_as_a_link),
         IN_PLACE(modes_and_owners_are_changed_on_what_is_open),
-        IN_PLACE(a_file_system_is_told_by_its_magic_number),
+        IN_PLACE(a_file_system_is_identified_by_its_magic_number),
         IN_PLACE(an_exclusive_lock_keeps_all_others_out),
         IN_PLACE(several_shared_locks_are_possible),
         IN_PLACE(a_wait_ends_at_its_limit_and_not_before),

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests tests/lib/sys_fake.h, the struct hf_sys that other tests use to inject
+ * failures.
+ */
 #include "tests/lib/sys_fake.h"
 
 #include <errno.h>
@@ -68,7 +72,7 @@ static void clocks_stand_still_until_told_to_move(void **state)
     assert_false(sys->wall_is_trusted(sys));
 }
 
-static void boot_id_and_random_bytes_are_commanded(void **state)
+static void the_test_controls_boot_id_and_random_bytes(void **state)
 {
     struct place *place = *state;
     struct hf_sys *sys = place->sys;
@@ -88,7 +92,7 @@ static void boot_id_and_random_bytes_are_commanded(void **state)
     assert_memory_equal(first, second, sizeof(first));
 }
 
-/* Make each kind of call once, in the order of the enum. */
+/* Make each kind of call once, in the order of enum fake_call. */
 static void call_each(struct place *place, int results[FAKE_CALLS])
 {
     struct hf_sys *sys = place->sys;
@@ -237,7 +241,7 @@ static void writes_run_out_of_space(void **state)
     assert_int_equal(sys->close(sys, fd), 0);
 }
 
-static void the_kind_of_file_system_is_commanded(void **state)
+static void the_test_controls_the_type_of_file_system(void **state)
 {
     struct place *place = *state;
     uint64_t type = 0;
@@ -253,14 +257,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         IN_PLACE(clocks_stand_still_until_told_to_move),
-        IN_PLACE(boot_id_and_random_bytes_are_commanded),
+        IN_PLACE(the_test_controls_boot_id_and_random_bytes),
         IN_PLACE(each_call_goes_through_and_is_counted),
         IN_PLACE(each_call_can_be_made_to_fail_alone),
         IN_PLACE(the_nth_of_any_kind_fails),
         IN_PLACE(a_failing_call_has_no_effect),
         IN_PLACE(after_its_death_nothing_has_an_effect),
         IN_PLACE(writes_run_out_of_space),
-        IN_PLACE(the_kind_of_file_system_is_commanded),
+        IN_PLACE(the_test_controls_the_type_of_file_system),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/time.h: arithmetic on times and durations, which saturates. */
 #include "base/time.h"
 
 #include "tests/lib/cmocka_all.h"

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests base/timers.h: a set of timers that fire in the order of their times.
+ */
 #include <stdlib.h>
 
 #include "base/timers.h"
@@ -12,7 +15,7 @@ static struct hf_time at(int64_t ns)
     return (struct hf_time){ns};
 }
 
-static void timers_ring_in_the_order_of_their_times(void **state)
+static void timers_fire_in_the_order_of_their_times(void **state)
 {
     struct hf_timers timers = {.count = 0};
     struct hf_timer *list = calloc(MANY, sizeof(*list));
@@ -26,7 +29,10 @@ static void timers_ring_in_the_order_of_their_times(void **state)
     assert_non_null(list);
     assert_false(hf_timers_reserve(&timers, MANY));
     for (i = 0; i < (size_t)3 * MANY; i++) {
-        /* Set all, then move some, then stop some. */
+        /*
+         * The first third of the rounds sets every timer, the second third
+         * moves random timers, and the last third stops random timers.
+         */
         random = random * 1103515245 + 12345;
         hf_timers_set(&timers, &list[i < MANY ? i : random % MANY],
                       i < (size_t)2 * MANY ? at(random >> 22) : HF_TIME_NEVER);
@@ -44,7 +50,7 @@ static void timers_ring_in_the_order_of_their_times(void **state)
     free(list);
 }
 
-static void a_timer_rings_once_and_not_before_its_time(void **state)
+static void a_timer_fires_once_and_not_before_its_time(void **state)
 {
     struct hf_timers timers = {.count = 0};
     struct hf_timer timer = {.place = 0};
@@ -88,8 +94,8 @@ static void a_few_timers_need_no_memory(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(timers_ring_in_the_order_of_their_times),
-        cmocka_unit_test(a_timer_rings_once_and_not_before_its_time),
+        cmocka_unit_test(timers_fire_in_the_order_of_their_times),
+        cmocka_unit_test(a_timer_fires_once_and_not_before_its_time),
         cmocka_unit_test(
             a_timer_that_was_set_meanwhile_waits_for_the_next_time),
         cmocka_unit_test(a_few_timers_need_no_memory),

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests api/token.h: fencing tokens, which combine an epoch and a revision. */
 #include "api/token.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/utc.h: printing wall-clock times in UTC. */
 #include "base/utc.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests base/utf8.h: decoding UTF-8, and recognizing unsafe characters. */
 #include "base/utf8.h"
 
 #include <string.h>

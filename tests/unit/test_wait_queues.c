@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests the core's in-memory queues of the clients that wait for each key. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Tests api/wire.h: requests and answers as HTTP messages with JSON bodies. */
 #include "api/wire.h"
 
 #include <stdio.h>
@@ -10,7 +11,9 @@
 
 static const struct hf_http_limits limits = {8192, HF_WIRE_REQUEST_MAX};
 
-/* The bytes that a client sends for `request`, with a NUL at the end. */
+/*
+ * Return the bytes that a client sends for `request`, as a string to be freed.
+ */
 static char *bytes_of(const struct hf_request *request)
 {
     struct hf_buf target;
@@ -117,8 +120,10 @@ static void fill(struct hf_request *request, enum hf_request_kind kind,
     }
 }
 
-/* What the arbiter reads is what the client meant: writing it again gives the
- * same bytes. */
+/*
+ * Each request is encoded, decoded and encoded again, and both encodings must
+ * be equal. So the arbiter reads exactly what the client has meant.
+ */
 static void each_request_arrives_as_it_was_sent(void **state)
 {
     struct hf_hold_ref holds[2];
@@ -201,7 +206,10 @@ static void requests_are_read_strictly(void **state)
     check_request(head, "", HF_WIRE_BAD, "too long");
 }
 
-/* Write the answer as the arbiter, and read it as the client. */
+/*
+ * Encode the answer in `call` as the arbiter does, and decode it into `to` as
+ * the client does.
+ */
 static void answer(const struct hf_request *call, struct hf_request *to)
 {
     struct hf_buf body;
@@ -256,7 +264,7 @@ static void answers_arrive(void **state)
     hf_request_clear(&request);
 }
 
-static void a_renewal_tells_which_holds_are_gone(void **state)
+static void a_renewal_reports_which_holds_are_gone(void **state)
 {
     struct hf_hold_ref here[2];
     struct hf_hold_ref there[2];
@@ -297,7 +305,10 @@ static void an_answer_of_something_else_is_a_failure(void **state)
     }
 }
 
-/* Without memory it stays as it is, or loses only who is in its way. */
+/*
+ * If an allocation fails, the request either stays in its current form, or
+ * loses only its list of blockers.
+ */
 static void a_packed_request_comes_back_the_same(void **state)
 {
     (void)state;
@@ -309,7 +320,10 @@ static void a_packed_request_comes_back_the_same(void **state)
         struct hf_records *blockers;
 
         assert_non_null(box.request);
-        /* Runs of zeros of many lengths, also across the limit of 255. */
+        /*
+         * Packing compresses runs of zeros. Create runs of many lengths, below
+         * and above the longest that one byte can count, 255.
+         */
         for (size_t at = n, gap = 250; at < sizeof(before.in); at += gap++)
             ((uint8_t *)&box.request->in)[at] = UINT8_MAX;
         box.request->kind = HF_REQUEST_ACQUIRE;
@@ -345,7 +359,7 @@ int main(void)
         cmocka_unit_test(each_request_arrives_as_it_was_sent),
         cmocka_unit_test(requests_are_read_strictly),
         cmocka_unit_test(answers_arrive),
-        cmocka_unit_test(a_renewal_tells_which_holds_are_gone),
+        cmocka_unit_test(a_renewal_reports_which_holds_are_gone),
         cmocka_unit_test(an_answer_of_something_else_is_a_failure),
         cmocka_unit_test(a_packed_request_comes_back_the_same),
     };

@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks request.def: no request that writes gets past a rule, unless its row
- * exempts it. The rules that need a store are in arbiter/identity.bats. */
+/*
+ * Tests that every writing request in request.def is subject to the access
+ * rules of its class, unless its row exempts it. The rules that need a store
+ * are tested in tests/arbiter/identity.bats.
+ */
 #include <stdio.h>
 #include <string.h>
 
 #include "core/op.h"
 #include "tests/lib/cmocka_all.h"
 
-/* One way to break a rule. */
+/* The class, key and mode of a request, which may violate a rule. */
 struct attempt {
     const char *class_name;
     const char *key;
     enum hf_mode mode;
-    const char *refusal; /* part of the message; NULL: it breaks none */
+    /*
+     * A part of the expected error message, or NULL if the request is allowed.
+     */
+    const char *refusal;
 };
 
 static const struct attempt attempts[] = {
@@ -27,7 +33,10 @@ static const struct attempt attempts[] = {
     {"strict", "t/n/k/slot-3", HF_EXCLUSIVE, "has slots"},
 };
 
-/* Returns how many requests the core has sent to the store. */
+/*
+ * Submit a request of this kind to a new core. Returns how many requests the
+ * core has sent to the store, which is 0 if it has refused.
+ */
 static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
                      struct hf_error *error)
 {
@@ -103,10 +112,17 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             try_all(kind, sizeof(attempts) / sizeof(attempts[0]));
             break;
         case HF_RULES_SESSION:
-            try_all(kind, 4); /* it has no key */
+            /*
+             * A session request has no key, so only the first four attempts
+             * apply.
+             */
+            try_all(kind, 4);
             break;
         case HF_RULES_OPERATOR:
-            /* The arbiter lets only root send a request for ROOT. */
+            /*
+             * The core need not check this request: the arbiter accepts it only
+             * from root.
+             */
             if (row->sender == HF_SENDER_ROOT)
                 break;
             assert_int_equal(submit(kind, attempts, &error), 0);
@@ -114,7 +130,10 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             break;
         case HF_RULES_OWN:
             if (kind == HF_REQUEST_FORGET) {
-                /* It names no class, so only the keys matter. */
+                /*
+                 * FORGET names no class, so only the attempts with a forbidden
+                 * key are refused.
+                 */
                 for (size_t j = 0; j < 7; j++)
                     assert_int_equal(submit(kind, &attempts[j], &error), j < 4);
                 break;

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tests base/yaml.h: the strict subset of YAML for configuration files, and the
+ * positions in its error messages.
+ */
 #include "base/yaml.h"
 
 #include <stdlib.h>
@@ -10,7 +14,10 @@
 static void parses_bytes(struct hf_yaml *yaml, const char *bytes, size_t size)
 {
     struct hf_error error = {.text = ""};
-    /* Use a copy of the exact size, and free it before the tree is read. */
+    /*
+     * Parse a copy and free it at once, so that a sanitizer notices if the tree
+     * still points into its input.
+     */
     char *copy = malloc(size + 1);
 
     assert_non_null(copy);
@@ -339,7 +346,8 @@ static void without_memory_reading_says_so(void **state)
         assert_int_equal(err, failed ? HF_ERR_NOMEM : HF_ERR_OK);
         hf_yaml_clear(&yaml);
     }
-    /* Two of our own, and those of the parser if it is linked statically. */
+    /* At least our own two allocations were made to fail. Those of libyaml
+     * count too if it is linked statically. */
     assert_true(n > 2);
 }
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The adapter for libholdfast; see ../README.md. It is a poll loop. */
+/*
+ * Lets the conformance suite for clients drive libholdfast; see ../README.md.
+ * It polls both its standard input and the session's descriptor.
+ */
 #include <err.h>
 #include <inttypes.h>
 #include <libpq-fe.h>
@@ -63,7 +66,11 @@ static void report(struct holdfast_session *session, struct lock *lock,
     }
 }
 
-/* A claim, or a guarded write. The text of one query is one transaction. */
+/*
+ * Present the key's token to the PostgreSQL fence: as a claim, or with `writes`
+ * as a guard followed by an INSERT. PostgreSQL runs all statements of one query
+ * string in a single transaction.
+ */
 static void run_sql(struct holdfast_session *session, const char *key,
                     bool writes)
 {
@@ -92,7 +99,7 @@ static void run_sql(struct holdfast_session *session, const char *key,
     PQfinish(connection);
 }
 
-/* The lock with this key, or else an unused one. */
+/* Return the entry for `key`, or an unused entry if the key has none. */
 static struct lock *find(struct lock *locks, const char *key)
 {
     struct lock *unused = NULL;
@@ -152,7 +159,11 @@ int main(int argc, char **argv)
     options.ttl_ms = strtoll(argv[2], NULL, 10);
     if (holdfast_open(&options, &session))
         errx(1, "%s", holdfast_error(session));
-    setvbuf(stdin, NULL, _IONBF, 0); /* so that poll knows what is unread */
+    /*
+     * Do not buffer the input, because poll(2) cannot see what stdio has
+     * buffered.
+     */
+    setvbuf(stdin, NULL, _IONBF, 0);
     setvbuf(stdout, NULL, _IOLBF, 0);
     puts("ready -");
     for (;;) {

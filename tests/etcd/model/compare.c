@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Sends the same random requests to the simulator's model of etcd
- * (tests/sim/etcd/data.h) and to a new etcd of one member, and ends with 1 at
- * the first answer that differs. One watch stream is open all the time, and its
- * messages are compared after each request.
+ * Checks the simulator's model of etcd (tests/sim/etcd/data.h) against a real,
+ * new etcd with one member. It sends the same random requests to both, and
+ * exits with 1 at the first answer that differs. One watch stream stays open
+ * throughout, and its messages are compared after each request.
  *
  * usage: compare URL SEED REQUESTS
  */
@@ -21,13 +21,16 @@
 
 enum { TEXT_MAX = 1 << 24, FRAME_HEAD = 5, WATCH_ANSWERS_MAX = 1024 };
 
-/* An answer that takes longer counts as missing. */
+/* How long to wait for an answer from etcd before it counts as missing. */
 #define PATIENCE hf_span_ms(10000)
 
 static const ProtobufCMessageDescriptor *const answer_types[ETCD_METHODS] = {
     [ETCD_RANGE] = &hf__range_response__descriptor,
     [ETCD_TXN] = &hf__txn_response__descriptor,
-    /* Of these three, the store reads only the header. */
+    /*
+     * The store reads only the header of these three answers, so one type
+     * serves.
+     */
     [ETCD_COMPACT] = &hf__lease_revoke_response__descriptor,
     [ETCD_LEASE_GRANT] = &hf__lease_revoke_response__descriptor,
     [ETCD_LEASE_REVOKE] = &hf__lease_revoke_response__descriptor,
@@ -43,13 +46,14 @@ struct comparison {
 
     struct etcd_data *model;
     struct etcd_watch_stream *model_watch;
-    Hf__Header member; /* the ids and the term of the real one */
+    Hf__Header member; /* The ids and the Raft term of the real member. */
 
     struct generator generator;
-    uint64_t number;       /* of the request */
-    struct hf_buf request; /* as text */
-    uint64_t refusals;     /* requests that both have refused */
-    uint64_t events;       /* that both have sent */
+    uint64_t number;       /* The number of the current request. */
+    struct hf_buf request; /* The current request, as text. */
+    /* The number of requests that both sides have refused. */
+    uint64_t refusals;
+    uint64_t events; /* The number of watch events that both sides have sent. */
 };
 
 /* ---- the real etcd ------------------------------------------------------- */
@@ -59,7 +63,10 @@ static struct hf_time now_of(struct comparison *run)
     return run->sys.steady(&run->sys);
 }
 
-/* Let the connection work for a moment. False: `until` has passed. */
+/*
+ * Process the connection's I/O for up to 10 ms. Returns false once the time
+ * `until` has passed.
+ */
 static bool pump(struct comparison *run, struct hf_time until)
 {
     struct pollfd ready = {.fd = hf_grpc_fd(run->grpc), .events = POLLIN};
@@ -69,7 +76,7 @@ static bool pump(struct comparison *run, struct hf_time until)
     return !hf_time_reached(until, now_of(run));
 }
 
-/* Send a call that has its message, and wait for its status. */
+/* Start a call whose request is already packed, and wait until it has ended. */
 static void call_etcd(struct comparison *run, struct hf_rpc *call)
 {
     struct hf_time until = hf_time_add(now_of(run), PATIENCE);
@@ -93,7 +100,10 @@ static void *unpack(enum etcd_method method, const void *bytes, size_t size)
     return message;
 }
 
-/* The next message of a call, which the caller frees; or NULL. */
+/*
+ * Return the next message that etcd has sent in `call`, or NULL. The caller
+ * frees it.
+ */
 static void *take_real(enum etcd_method method, struct hf_rpc *call)
 {
     const uint8_t *bytes;
@@ -103,7 +113,10 @@ static void *take_real(enum etcd_method method, struct hf_rpc *call)
                                             : NULL;
 }
 
-/* The same for the model's answers, from byte *at on. */
+/*
+ * Like take_real, for the model's answers in `frames`. *at is the offset of the
+ * next frame, and is advanced.
+ */
 static void *take_modelled(enum etcd_method method, const struct hf_buf *frames,
                            size_t *at)
 {
@@ -152,8 +165,12 @@ static void connect_etcd(struct comparison *run, const char *url)
     hf_grpc_start(run->grpc, &run->watch, now_of(run));
 }
 
-/* etcd.proto lacks AlarmRequest, since the store sends none. Its fields are the
- * action (1: raise, 2: disarm), a member's id, and the alarm (1: NOSPACE). */
+/*
+ * Raise or disarm the alarm NOSPACE on both sides. The store sends no
+ * AlarmRequest, so etcd.proto lacks it, and it is encoded by hand. Its fields
+ * are the action (1: raise, 2: disarm), a member's id, and the alarm (1:
+ * NOSPACE).
+ */
 static void set_alarm(struct comparison *run, bool is_raised)
 {
     const uint8_t frame[] = {0,    0, 0,    0, 6, 0x08, is_raised ? 1 : 2,
@@ -172,7 +189,7 @@ static void set_alarm(struct comparison *run, bool is_raised)
 
 /* ---- comparing ----------------------------------------------------------- */
 
-/* Clears both texts. */
+/* Exit with a report if the two texts differ. Otherwise clear both. */
 static void expect_equal(const struct comparison *run, struct hf_buf *real,
                          struct hf_buf *modelled)
 {
@@ -192,15 +209,20 @@ static void expect_equal(const struct comparison *run, struct hf_buf *real,
     hf_buf_clear(modelled);
 }
 
-/* Frees `answer`, which may be NULL. */
-/* The model's clock stands still here, so only whole hours can agree. That
- * still shows that etcd rounds down. */
+/*
+ * Round a lease's remaining time down to whole hours. The model's clock does
+ * not advance here, so the seconds cannot agree. The hours still show that both
+ * sides round down.
+ */
 static void drop_seconds(Hf__LeaseTimeToLiveResponse *answer)
 {
     if (answer->ttl > 0)
         answer->ttl -= answer->ttl % 3600;
 }
 
+/*
+ * Append the status and the answer as text. Frees `answer`, which may be NULL.
+ */
 static void print_outcome(struct etcd_status status, ProtobufCMessage *answer,
                           struct hf_buf *to)
 {
@@ -214,8 +236,11 @@ static void print_outcome(struct etcd_status status, ProtobufCMessage *answer,
     protobuf_c_message_free_unpacked(answer, NULL);
 }
 
-/* The model refuses every transaction that can write a key twice. etcd misses
- * some of those if they are nested, and the store must not rely on that. */
+/*
+ * Is this the one known difference? The model refuses every transaction that
+ * can write a key twice. etcd overlooks some of those if they are nested, but
+ * the store must not rely on that.
+ */
 static bool is_stricter_on_purpose(const struct comparison *run,
                                    struct etcd_status status)
 {
@@ -253,8 +278,10 @@ static void compare_call(struct comparison *run,
     run->member.revision = etcd_data_revision(run->model);
 }
 
-/* Print and free the answers of a stream, one watch after the other: the order
- * between different watches means nothing. */
+/*
+ * Print and free the answers of a stream, sorted by watch id, because etcd
+ * guarantees no order between different watches.
+ */
 static void print_by_watch(Hf__WatchResponse **answers, size_t count,
                            struct hf_buf *to)
 {
@@ -274,9 +301,9 @@ static void print_by_watch(Hf__WatchResponse **answers, size_t count,
 }
 
 /*
- * Wait for as many messages from etcd's stream as the model has sent in
- * `frames`, compare them, and return their number. A message that only etcd
- * sends makes this comparison fail, or a later one.
+ * Wait for as many messages on etcd's watch stream as the model has put into
+ * `frames`, compare them, and return their number. If etcd sends an extra
+ * message, this comparison or a later one fails.
  */
 static size_t compare_stream(struct comparison *run, struct hf_buf *frames)
 {
@@ -308,7 +335,10 @@ static size_t compare_stream(struct comparison *run, struct hf_buf *frames)
     return count;
 }
 
-/* Returns the number of answers. */
+/*
+ * Send `request` on both watch streams, and compare the answers. Returns their
+ * number.
+ */
 static size_t compare_watch_request(struct comparison *run,
                                     const Hf__WatchRequest *request)
 {
@@ -321,7 +351,10 @@ static size_t compare_watch_request(struct comparison *run,
     return compare_stream(run, &frames);
 }
 
-/* Returns the number of answers: 0 if the stream has no such watch. */
+/*
+ * Cancel a watch on both sides. Returns the number of answers, which is 0 if
+ * the stream has no such watch.
+ */
 static size_t cancel_watch(struct comparison *run, int64_t id)
 {
     Hf__WatchRequest request = HF__WATCH_REQUEST__INIT;
@@ -333,8 +366,11 @@ static size_t cancel_watch(struct comparison *run, int64_t id)
     return compare_watch_request(run, &request);
 }
 
-/* etcd reads a stream at its own pace. Once it has answered the creation of a
- * watch, it has also dealt with earlier requests that have no answer. */
+/*
+ * Wait until etcd has processed all earlier messages of the watch stream,
+ * including those that get no answer. It processes them in order, so create a
+ * dummy watch and wait for that answer.
+ */
 static void wait_until_stream_is_read(struct comparison *run)
 {
     Hf__WatchRequest request = HF__WATCH_REQUEST__INIT;
@@ -357,11 +393,16 @@ static void compare_watch(struct comparison *run,
         wait_until_stream_is_read(run);
     if (request->is_case != HF__WATCH_REQUEST__IS_CREATE)
         return;
-    /* If the past has no event for a watch, nothing shows when etcd has caught
-     * up, and its later answers would depend on that moment. */
+    /*
+     * Cancel a watch that starts in the past but has no past events. Nothing
+     * shows when etcd has caught up with such a watch, and its later answers
+     * would depend on that moment.
+     */
     if (answers == 1 && request->create->start_revision <= run->member.revision)
         (void)cancel_watch(run, request->create->watch_id);
-    /* The generator has forgotten this one. */
+    /*
+     * The generator cancels only the last two watches, so cancel the older one.
+     */
     if (request->create->watch_id > 2)
         (void)cancel_watch(run, request->create->watch_id - 2);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Generates random requests for etcd; see generate.h. */
 #include "tests/etcd/model/generate.h"
 
 #include <stdlib.h>
@@ -9,8 +10,11 @@
 
 enum { LEASES = 4, LEASE_TTL_S = 86400, DEPTH_MAX = 2, OPS_MAX = 128 };
 
-/* Twelve at most. Of more keys, etcd returns those that were created in one
- * revision in no certain order, and the store does not rely on any. */
+/*
+ * There must be at most twelve keys. With more, etcd's sort no longer keeps the
+ * order of keys that were created in the same revision. The store does not rely
+ * on that order, but the comparison would fail.
+ */
 static const char *const keys[] = {"a",   "a/",  "a/1", "a/2", "a/3", "a0",
                                    "b/1", "b/2", "b/3", "c",   "c/1", "d"};
 enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
@@ -60,7 +64,7 @@ static ProtobufCBinaryData bytes_of(const char *text)
     return (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};
 }
 
-/* One key, or a range of them. */
+/* Choose either a single key, or a range of keys. */
 static void choose_keys(struct generator *generator, ProtobufCBinaryData *key,
                         ProtobufCBinaryData *end)
 {
@@ -72,7 +76,10 @@ static void choose_keys(struct generator *generator, ProtobufCBinaryData *key,
         *end = bytes_of(after == KEYS ? "e" : keys[after]);
 }
 
-/* Mostly a recent one. It may be compacted, or in the future. */
+/*
+ * Choose a revision, usually a recent one. It may have been compacted, or lie
+ * in the future.
+ */
 static int64_t choose_revision(struct generator *generator)
 {
     int64_t back = between(generator, -2, one_in(generator, 3) ? 40 : 5);
@@ -162,7 +169,10 @@ static Hf__Op *new_op(struct generator *generator, int depth, bool must_read)
     return op;
 }
 
-/* A few operations; seldom about as many as etcd allows. */
+/*
+ * Generate up to three operations, or in rare cases about as many as etcd
+ * allows in one transaction.
+ */
 static Hf__Op **new_ops(struct generator *generator, int depth, size_t *count)
 {
     bool is_wide = one_in(generator, 100);
@@ -174,7 +184,11 @@ static Hf__Op **new_ops(struct generator *generator, int depth, size_t *count)
     for (size_t i = 0; i < *count; i++) {
         ops[i] = new_op(generator, depth, is_wide && i > 0);
         if (is_wide && i > 0)
-            ops[i]->range->revision = 0; /* or one would always be refused */
+            /*
+             * With so many random revisions, one would always make the request
+             * fail.
+             */
+            ops[i]->range->revision = 0;
     }
     return ops;
 }
@@ -227,7 +241,10 @@ static struct etcd_request new_lease_request(struct generator *generator)
     return (struct etcd_request){ETCD_LEASE_GRANT, &grant->base};
 }
 
-/* A cancellation names one of the last watches, which may have ended. */
+/*
+ * Generate a message for the watch stream. A cancellation names one of the last
+ * two watches, which may already have ended.
+ */
 static Hf__WatchRequest *new_watch_request(struct generator *generator)
 {
     Hf__WatchRequest *request =

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Random requests for etcd, with the fields that src/store/etcd sets. They use
- * few keys and leases, so that they often meet, and some are invalid.
+ * Generates random requests for etcd, with the fields that src/store/etcd uses.
+ * The requests share a few keys and leases, so that they often interact, and
+ * some of them are invalid.
  */
 #ifndef TESTS_ETCD_MODEL_GENERATE_H
 #define TESTS_ETCD_MODEL_GENERATE_H
@@ -10,19 +11,26 @@
 #include "tests/sim/store/random.h"
 
 struct generator {
-    struct hf_sim_random random; /* the caller sets the seed */
-    int64_t revision;            /* of the store; the caller keeps it current */
-    /* In one request either reads or puts may fail. If both did, etcd 3.5 would
-     * report another of the errors than later versions. */
+    struct hf_sim_random random; /* The caller sets the seed. */
+    /* The store's current revision, which the caller keeps up to date. */
+    int64_t revision;
+    /*
+     * Whether the reads of the current request may fail, rather than its puts.
+     * If both failed, etcd 3.5 would report a different one of the two errors
+     * than later versions.
+     */
     bool may_reads_fail;
-    int64_t watch_id; /* the last that was used */
-    void **blocks;    /* the memory of the last request */
+    int64_t watch_id; /* The id of the watch that was created last. */
+    void **blocks;    /* The allocations of the last request. */
     size_t block_count;
     size_t block_room;
 };
 
-/* A request of a method from ETCD_RANGE to ETCD_WATCH. The generator owns its
- * message, until the next call or generator_clear. */
+/*
+ * Return a random request with a method from ETCD_RANGE to ETCD_WATCH. Its
+ * message belongs to the generator, and is valid until the next call of
+ * generate or generator_clear.
+ */
 struct etcd_request generate(struct generator *generator);
 void generator_clear(struct generator *generator);
 

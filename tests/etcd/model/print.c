@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Prints protobuf messages as text; see print.h. */
 #include "tests/etcd/model/print.h"
 
 #include <inttypes.h>
@@ -68,7 +69,10 @@ static void print_fields(const ProtobufCMessage *message, bool is_nested,
     for (unsigned int i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
         const void *value = (const char *)message + field->offset;
-        /* The length of a list, or the case of a oneof. */
+        /*
+         * In protobuf-c, the quantifier is a list's length, or the case of a
+         * oneof.
+         */
         const void *quantifier =
             (const char *)message + field->quantifier_offset;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Messages of etcd as text, so that they can be compared and shown. */
+/* Prints etcd's messages as text, so that they can be compared and shown. */
 #ifndef TESTS_ETCD_MODEL_PRINT_H
 #define TESTS_ETCD_MODEL_PRINT_H
 
@@ -8,9 +8,9 @@
 #include "base/buf.h"
 
 /*
- * Append, on one line, each field of etcd.proto that is set. The headers of
- * the answers inside a transaction are left out: the store reads none of them,
- * so the model does not write them.
+ * Append one line with all fields of `message` that are set. The headers of the
+ * answers inside a transaction are omitted, because the store never reads them
+ * and so the model does not fill them in.
  */
 void print_message(const ProtobufCMessage *message, struct hf_buf *to);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The gate's program on libholdfast. It holds a key until the fence callback is
- * called, and adds what it believes to the history.
+ * A client of the fault-injection gate (docs/gate.md) that uses libholdfast. It
+ * holds a key until its fence callback is called, and appends to the gate's
+ * history when it believes that it holds the key.
  *
  * usage: holder NAME STORE KEY TTL-MS
  */
