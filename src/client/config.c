@@ -199,7 +199,7 @@ enum hf_err hf_config_read_credentials(const char *path,
     if (config->key && !hf_begins_with(config->key, "-----BEGIN") &&
         faccessat(AT_FDCWD, config->key, R_OK, AT_EACCESS) != 0 &&
         errno == EACCES)
-        return refuse_credentials(config->key, error);
+        return explain_unreadable_credentials(config->key, error);
     if (!config->credentials)
         return HF_ERR_OK;
     hf_config_credentials_path(path, config->credentials, file);
