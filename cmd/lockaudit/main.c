@@ -136,6 +136,7 @@ static const struct hf_exit exits[] = {
     {1,
      "check: a violation; verify: a changed archive; who: nobody held the key"},
     {2, "the history cannot tell who held the key"},
+    {65, "S3 has rejected a request, as for a bucket that does not exist"},
     {0, NULL}};
 
 static const struct hf_tool tool = {
