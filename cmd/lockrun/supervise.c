@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The second part of a run: the job and its lease, until both have ended. */
+#include <string.h>
 #include <unistd.h>
 
 #include "base/duration.h"
@@ -479,6 +480,17 @@ static void set_result(struct run *run, struct hf_time granted_at,
     hf_session_set_result(run->session, &result);
 }
 
+/* Is the job the keeper of lockctl acquire? That exits with 0 however the
+ * script has ended for which it holds the key. */
+static bool runs_keeper(const struct run *run)
+{
+    const char *name = strrchr(run->options->command[0], '/');
+    const char *operand = run->options->command[1];
+
+    return name && strcmp(name, "/lockctl") == 0 && operand &&
+           strcmp(operand, "keeper") == 0;
+}
+
 int run_job(struct run *run)
 {
     struct hf_time granted_at = run->now;
@@ -509,7 +521,8 @@ int run_job(struct run *run)
         run->cause = "max-run";
     else
         run->ended_by = run->job.died_of;
-    set_result(run, granted_at, ending_of(run), status);
+    if (status || !runs_keeper(run))
+        set_result(run, granted_at, ending_of(run), status);
     if (run->cause) {
         run_set_reason(run, reason_of(run));
         hooks_lost(run, reason_of(run), status);

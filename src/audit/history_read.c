@@ -475,10 +475,30 @@ static void count_runs(struct page *page, struct hf_job_sum *job)
                            sqlite3_column_int64(unusual, 0));
 }
 
+/* Runs without an outcome do not make up for a failure before them. If the runs
+ * from `first` on are all of that kind, add the last failure of the job. */
+static void add_last_failure(struct page *page, const struct hf_job_sum *job,
+                             size_t first)
+{
+    for (size_t i = first; i < page->out->run_count; i++) {
+        if (page->out->runs[i].state != HF_RUN_UNKNOWN)
+            return;
+    }
+    add_last_runs(
+        page, hf_history_query(
+                  page->history,
+                  "SELECT " RUN_COLUMNS ", ended_epoch, ended_revision FROM "
+                  "runs INDEXED BY unusual WHERE key = ? AND until_ms >= ? "
+                  "AND " IS_UNUSUAL " AND state = 'failed' ORDER BY "
+                  "ended_epoch DESC, ended_revision DESC LIMIT 1",
+                  "ti", job->key, page->out->from_ms));
+}
+
 static void add_job(struct page *page, const char key[HF_KEY_SIZE])
 {
     struct hf_trail_out *out = page->out;
     int64_t last = page->in->last;
+    size_t first = out->run_count;
     struct hf_job_sum *job;
 
     if (!HF_ARRAY_RESERVE(out->jobs, out->job_count, page->job_room)) {
@@ -492,6 +512,8 @@ static void add_job(struct page *page, const char key[HF_KEY_SIZE])
     count_runs(page, job);
     add_last_runs(page, hf_history_query(page->history, LAST_RUNS(HAS_RUN),
                                          "ti", key, last));
+    if (job->failures)
+        add_last_failure(page, job, first);
     add_last_runs(page,
                   hf_history_query(page->history,
                                    LAST_RUNS("ended_epoch = 0 AND state = "

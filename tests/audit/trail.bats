@@ -276,6 +276,44 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     within 60 exits 1 't/n/k: its last run failed' lockctl jobs --check
 }
 
+@test "a release without an outcome hides no failure, and a success does" {
+    begin
+    exits 3 '' lockrun --key=t/n/fails -- sh -c 'exit 3'
+    take t/n/dies
+    answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
+    within 60 prints 'it died' lockctl jobs --check
+    for key in t/n/fails t/n/dies; do
+        cycle "$key"
+        exits 1 "$key: a run failed" lockctl jobs --check "$key"
+        lockrun --key="$key" -- true
+        cycle "$key"
+        lockctl jobs --check "$key"
+    done
+}
+
+@test "a failed start that is forgotten does not hide the crash of the run that was going on" {
+    local session
+    begin
+    take t/n/job
+    session=$(member session <"$D/body")
+    lockrun --key=t/n/job -- "$D/missing" || :
+    lockctl forget t/n/job
+    answers 204 DELETE "/v1/sessions/$session"
+    within 20 prints 'it died' lockctl jobs --check
+    lockctl forget t/n/job
+    lockctl jobs --check
+}
+
+@test "a script with lockctl acquire is no success" {
+    begin
+    exits 1 '' lockrun --key=t/n/job -- false
+    exits 3 '' sh -c 'lockctl acquire t/n/job --pid=$$ >/dev/null 2>&1 && exit 3'
+    within 20 prints ' released ' lockctl history t/n/job
+    exits 1 'a run failed (exit 1)' lockctl jobs --check
+    lockctl forget t/n/job
+    lockctl jobs --check
+}
+
 @test "a good run while the clock was ahead hides no later failure" {
     cluster c
     LD_PRELOAD=$shim SHIM_AHEAD=3600 SHIM_WHILE=$D/ahead serve

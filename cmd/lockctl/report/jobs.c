@@ -35,6 +35,8 @@ struct job {
     struct hf_due forgotten;           /* all zero unless it was */
     bool is_unknown; /* the last run was fine, but a later one may be missing */
     char why[1024];  /* it is overdue, or fails --check; not escaped */
+    /* A failure after which no run has reported an outcome, or NULL. */
+    const struct history_run *earlier_failure;
     size_t runs;
     size_t failures;
     size_t gave_up;
@@ -88,6 +90,28 @@ static bool is_outlasted(const struct history_run *run,
            run->ended_ms && run->ended_ms < by->ended_ms;
 }
 
+/* A start may fail while the key is held. If the holder fails afterwards, that
+ * is the later failure, although its token is lower. */
+static bool precedes_failure(const struct history_run *run,
+                             const struct history_run *holder)
+{
+    return run->end == HF_EVENT_NOT_STARTED && history_has_failed(holder) &&
+           (!holder->has_ended || holder->ended_at > token_of(run));
+}
+
+/* A run without an outcome is no success, so it leaves the alarm about a
+ * failure since `from_ms` in place, unless that failure was forgotten. */
+static void set_last(struct job *job, const struct history_run *run,
+                     int64_t from_ms)
+{
+    if (run->info.result.ending || history_has_failed(run))
+        job->earlier_failure = NULL;
+    else if (history_has_failed(job->last) && job->last->ended_ms >= from_ms &&
+             token_of(job->last) != job->forgotten.token)
+        job->earlier_failure = job->last;
+    job->last = run;
+}
+
 static void add_run(struct job *job, const struct history_run *run,
                     int64_t from_ms)
 {
@@ -107,9 +131,10 @@ static void add_run(struct job *job, const struct history_run *run,
         job->gave_up += counts && is_over;
         return;
     }
-    if ((is_over && !is_outlasted(run, job->last)) ||
+    if ((is_over && !is_outlasted(run, job->last) &&
+         !precedes_failure(run, job->last)) ||
         !hf_is_hold(&job->last->info))
-        job->last = run;
+        set_last(job, run, from_ms);
     if (!is_over && !job->running)
         job->running = run;
     job->runs += counts;
@@ -140,7 +165,7 @@ static void add_sum(struct job *job, const struct history *history)
 static bool is_retired(const struct job *job)
 {
     if (!job->forgotten.is_forgotten || job->running || job->due.every_ms ||
-        job->due.is_overdue)
+        job->due.is_overdue || job->earlier_failure)
         return false;
     return history_has_failed(job->last)
                ? token_of(job->last) == job->forgotten.token
@@ -243,6 +268,11 @@ static void explain(struct lockctl *ctl, const struct history *history,
                (due->every_ms || !last->ended_ms ||
                 last->ended_ms >= history->from_ms)) {
         add_failure(last, &why);
+    } else if (ctl->options.is_check && job->earlier_failure) {
+        (void)hf_buf_printf(
+            &why, "a run failed (%s), and no later one has an outcome: %s",
+            history_outcome(job->earlier_failure).text,
+            history_describe(job->earlier_failure).text);
     }
     if (why.failed)
         ctl->out.failed = why.failed;
@@ -419,6 +449,8 @@ static int forget_job(struct lockctl *ctl, const struct job *job)
     memcpy(request.key, job->last->info.key, sizeof(request.key));
     if (history_has_failed(job->last))
         request.in.forget.token = token_of(job->last);
+    else if (job->earlier_failure)
+        request.in.forget.token = token_of(job->earlier_failure);
     err = lockctl_call(ctl, &request, &error);
     was_expected = request.out.expected.count > 0;
     hf_request_clear(&request);
