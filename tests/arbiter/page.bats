@@ -57,6 +57,20 @@ shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }
     shows '&lt;b&gt;ask&lt;/b&gt;'
 }
 
+@test "neither a run without an outcome nor a forgotten start hides a failure on the page" {
+    http_start
+    run lockrun --key t/n/fails -- false
+    answers 201 POST /v1/locks/t/n/fails '{}'
+    answers 204 DELETE "/v1/locks/t/n/fails?token=$(member token <"$D/body")"
+    answers 201 POST /v1/locks/t/n/dies '{}'
+    session=$(member session <"$D/body")
+    lockrun --key t/n/dies -- "$D/none" || lockctl forget t/n/dies
+    answers 204 DELETE "/v1/sessions/$session"
+    within 60 eval 'lockctl jobs --check | grep "it died"'
+    browse
+    shows '>2 failed</h1>'
+}
+
 half_gone() {
     local left=$(ask GET "/v1/locks/t/gone$1" | grep -o '"remaining_ms":[0-9]*')
     ((10#0${left#*:} < $1 * 500))
