@@ -37,7 +37,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.instance }} keeps turning clients away.'
-      description: Find the crowd with lockctl top, or add an arbiter.
+      description: Find the crowd with lockctl ls --live, or add an arbiter.
   - alert: HoldfastLimitReached
     expr: increase(holdfast_refused_total{reason="limit"}[15m]) > 0
     labels: {severity: warning}
@@ -111,13 +111,13 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Class {{ $labels.class }} has no fence, and its waiver has expired.
-      description: lockctl risk names the owner.
+      description: lockctl report risk names the owner.
   - alert: HoldfastWaiverExpires
     expr: (min without (instance) (holdfast_waiver_expires_seconds) - time() > 0) < 14 * 86400
     labels: {severity: info}
     annotations:
       summary: The waiver of class {{ $labels.class }} expires within 14 days.
-      description: lockctl risk names the owner.
+      description: lockctl report risk names the owner.
   - alert: HoldfastContention
     # Each arbiter counts all waiters of the store. Services on standby are waiters too.
     expr: max without (instance) (holdfast_waiters) > 50
@@ -171,4 +171,4 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Changes were gone before they reached the audit trail.
-      description: lockaudit timeline shows the gap.
+      description: lockaudit who --since=TIME shows the gap.

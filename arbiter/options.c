@@ -30,6 +30,11 @@ const struct hf_tool arbiter_tool = {
     .name = "arbiter",
     .version = PACKAGE_VERSION,
     .summary = "Serve locks to many machines, or set up servers and hosts.",
+    .intro = "Without a command, the arbiter runs as the lock server. enroll "
+             "makes the credentials of a client host, and revoke withdraws "
+             "them. bootstrap prepares a cluster of three or five servers, "
+             "and join sets up one of those servers.",
+    .manual = "arbiter(8)",
     .usages = usages,
     .options = rows,
     .errors = errors,

@@ -46,10 +46,9 @@ static enum hf_err report(struct hf_sys *sys, struct hf_transport *transport,
     }
     printf("holds and waits: %zu; they end with their leases\n", leased);
     if (kept)
-        printf(
-            "minimum holds: %zu; they stay until they run out or two persons "
-            "force them, see lockctl ls\n",
-            kept);
+        printf("minimum holds: %zu; they stay until they run out or two people "
+               "force them, see lockctl ls\n",
+               kept);
     if (!leased && !kept && !runs)
         arbiter_log(
             ARBITER_WARNING,

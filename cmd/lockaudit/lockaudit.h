@@ -57,7 +57,6 @@ enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
  * audit->status. If it returns an error, main prints that instead.
  */
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error);
-enum hf_err lockaudit_timeline(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error);

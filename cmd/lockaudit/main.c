@@ -8,7 +8,6 @@
 
 enum command {
     WHO,
-    TIMELINE,
     ARCHIVE,
     VERIFY,
     IMPORT,
@@ -18,10 +17,10 @@ enum command {
 };
 
 static enum hf_err (*const runs[])(struct lockaudit *, struct hf_error *) = {
-    [WHO] = lockaudit_who,         [TIMELINE] = lockaudit_timeline,
-    [ARCHIVE] = lockaudit_archive, [VERIFY] = lockaudit_verify,
-    [IMPORT] = lockaudit_import,   [TAIL] = lockaudit_tail,
-    [CHECK] = lockaudit_check,     [EXPORT] = lockaudit_export,
+    [WHO] = lockaudit_who,       [ARCHIVE] = lockaudit_archive,
+    [VERIFY] = lockaudit_verify, [IMPORT] = lockaudit_import,
+    [TAIL] = lockaudit_tail,     [CHECK] = lockaudit_check,
+    [EXPORT] = lockaudit_export,
 };
 
 static const struct hf_opt rows[] = {
@@ -30,27 +29,25 @@ static const struct hf_opt rows[] = {
 };
 
 static const struct hf_opt who_rows[] = {
-    HF_OPT(struct lockaudit, at, TEXT, .names = "at", .argument = "TIME",
-           .help = "When, such as \"yesterday 02:13\", \"90m ago\" or "
-                   "2026-06-01T02:13:00Z. The default is now.") HF_OPT_END,
-};
-
-static const struct hf_opt timeline_rows[] = {
-#include "cmd/lockaudit/timeline.def"
+#include "cmd/lockaudit/who.def"
     HF_OPT_END,
 };
 
 static const struct hf_opt export_rows[] = {
     HF_OPT(struct lockaudit, since, TEXT, .names = "since", .argument = "TIME",
-           .help = "Leave out the rows before TIME.") HF_OPT_END,
+           .summary = "Leave out the changes before TIME.",
+           .help = "Leave out the changes before TIME.") HF_OPT_END,
 };
 
 static const struct hf_opt verify_rows[] = {
     HF_OPT(struct lockaudit, head, TEXT, .names = "head", .argument = "HASH",
            .least = 64, .most = 64,
-           .help = "The head that an earlier run has printed. Only this shows "
-                   "that the archive was not shortened or rewritten since.")
-        HF_OPT_END,
+           .summary = "Compare with the hash from an earlier run.",
+           .help =
+               "The hash that an earlier run has printed as the head of the "
+               "archive. Without this option, the command cannot notice "
+               "that the archive has been shortened or completely rewritten "
+               "since that run.") HF_OPT_END,
 };
 
 static const struct hf_opt tail_rows[] = {
@@ -61,33 +58,36 @@ static const struct hf_opt tail_rows[] = {
 static const struct hf_command commands[] = {
     {.name = "tail",
      .id = TAIL,
-     .summary = "Copy the trail into a sink, such as a file.",
-     .details = "It continues behind the last row of the sink, and may be "
-                "killed at any time.",
+     .summary = "Copy the history into a sink, such as a file.",
+     .intro = "The command runs until it is stopped. It continues after the "
+              "last row that the sink already has, so it may be killed and "
+              "restarted at any time.",
+     .is_common = true,
      .options = tail_rows},
     {.name = "who",
      .id = WHO,
-     .operands = "KEY",
-     .summary = "Tell who held a key at some time.",
-     .details =
-         "KEY may also be the path of a command that ran without --key. Exits "
-         "with 0 if it was held, 1 if not, and 2 if the history cannot tell.",
-     .options = who_rows,
-     .operands_least = 1,
-     .operands_most = 1},
-    {.name = "timeline",
-     .id = TIMELINE,
      .operands = "[KEY|PREFIX/]",
-     .summary = "Draw who held keys and who waited for them.",
-     .options = timeline_rows,
+     .summary = "Show who held a key at a moment or over a period.",
+     .intro = "With --at or without a time, the command answers for one "
+              "moment, and exits with 0 if KEY was held, 1 if not, and 2 if "
+              "the history cannot tell. With --since, --until, --mark or "
+              "--svg, it draws who held and who waited over a period.",
+     .details = "KEY may also be the path of a command that ran without "
+                "--key. For a period, the operand may be left out to draw "
+                "all keys, and the exit status is 0 whether or not a key was "
+                "held.",
+     .is_common = true,
+     .options = who_rows,
      .operands_most = 1},
     {.name = "check",
      .id = CHECK,
      .operands = "[FILE]",
-     .summary = "Check that no holds overlap and no token falls.",
-     .details = "FILE has the lines of \"lockctl watch --json\"; \"-\" is "
-                "standard input. Without FILE it checks the history that who "
-                "reads. The first violation is printed.",
+     .summary = "Check that no holds overlap and that tokens rise.",
+     .intro = "Without FILE, the command checks the recorded history. It "
+              "prints the first violation, and then exits with 1.",
+     .details = "FILE contains the output of \"lockctl watch --json\"; \"-\" "
+                "means standard input.",
+     .is_common = true,
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
     {.name = "export",
@@ -95,24 +95,30 @@ static const struct hf_command commands[] = {
      .options = export_rows,
      .operands = "[PREFIX]",
      .summary = "Print all changes as JSON lines, in order.",
-     .details = "They are those of the sink, if one is named. With PREFIX, "
-                "only the keys that begin with it. \"lockaudit "
-                "check -\" reads these lines.",
+     .intro = "With PREFIX, only the changes of keys that begin with PREFIX "
+              "are printed.",
+     .details = "If a sink is named, the changes are read from the sink. "
+                "\"lockaudit check -\" can read the output.",
+     .is_common = true,
      .operands_most = 1},
     {.name = "archive",
      .id = ARCHIVE,
      .operands = "ARCHIVE",
      .summary = "Add the new rows of a sink to an archive.",
-     .details = "ARCHIVE is a folder or s3://BUCKET/PREFIX. Nothing in it is "
-                "ever replaced, and nothing is added if it was changed.",
+     .intro = "ARCHIVE is a folder or s3://BUCKET/PREFIX.",
+     .details = "Files in an archive are never replaced. The command adds "
+                "nothing to an archive whose files have been changed.",
+     .is_common = true,
      .operands_least = 1,
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
     {.name = "verify",
      .id = VERIFY,
      .operands = "ARCHIVE",
-     .summary = "Check every byte of an archive.",
-     .details = "Names the first file that was changed or removed.",
+     .summary = "Check that an archive has not been changed.",
+     .intro = "The command reads every byte, and names the first file that "
+              "was changed or removed.",
+     .is_common = true,
      .options = verify_rows,
      .operands_least = 1,
      .operands_most = 1,
@@ -121,7 +127,8 @@ static const struct hf_command commands[] = {
      .id = IMPORT,
      .operands = "ARCHIVE",
      .summary = "Copy an archive into a sink.",
-     .details = "Rows that the sink already has stay as they are.",
+     .intro = "Rows that the sink already has are left unchanged.",
+     .is_common = true,
      .operands_least = 1,
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
@@ -134,14 +141,16 @@ static const enum hf_err errors[] = {
     HF_ERR_DAMAGED, HF_ERR_CONFIG,      HF_ERR_OK};
 static const struct hf_exit exits[] = {
     {1,
-     "check: a violation; verify: a changed archive; who: nobody held the key"},
-    {2, "the history cannot tell who held the key"},
+     "for check: a violation was found; for verify: the archive was changed; "
+     "for who: nobody held the key"},
+    {2, "for who: the history cannot tell who held the key"},
     {0, NULL}};
 
 static const struct hf_tool tool = {
     .name = "lockaudit",
     .version = PACKAGE_VERSION,
     .summary = "Keep and check the history of locks.",
+    .manual = "lockaudit(1)",
     .usages = usages,
     .options = rows,
     .commands = commands,

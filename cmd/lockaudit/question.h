@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What `lockaudit who` and `lockaudit timeline` share: reading the holds, waits
- * and gaps (spans, see audit/spans.h) of their operand, and describing them.
+ * What both forms of `lockaudit who` share: reading the holds, waits and gaps
+ * (spans, see audit/spans.h) of the operand, and describing them.
  */
 #ifndef LOCKAUDIT_QUESTION_H
 #define LOCKAUDIT_QUESTION_H

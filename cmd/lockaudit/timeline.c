@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit timeline [KEY|PREFIX]: chooses the axis and the lanes. */
+/* Chooses the axis and the lanes of a timeline; see timeline.h. */
 #include "cmd/lockaudit/timeline.h"
 
 #include <stdio.h>
@@ -227,7 +227,7 @@ static enum hf_err draw(struct lockaudit *audit, struct timeline *timeline,
     return HF_ERR_OK;
 }
 
-enum hf_err lockaudit_timeline(struct lockaudit *audit, struct hf_error *error)
+enum hf_err timeline_draw(struct lockaudit *audit, struct hf_error *error)
 {
     struct timeline *timeline = calloc(1, sizeof(*timeline));
     enum hf_err err;

@@ -51,4 +51,11 @@ bool timeline_is_lost(const struct hf_audit_span *span);
 void timeline_text(const struct timeline *timeline, struct hf_buf *out);
 void timeline_svg(const struct timeline *timeline, struct hf_buf *out);
 
+/*
+ * Answer `lockaudit who` for the period that its options describe, and put the
+ * timeline into audit->out as text, SVG or JSON. Errors: USAGE, NOMEM, and
+ * those of question_run.
+ */
+enum hf_err timeline_draw(struct lockaudit *audit, struct hf_error *error);
+
 #endif

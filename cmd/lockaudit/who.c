@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit who KEY --at TIME: tells who held a key, or that it cannot tell. */
+/*
+ * lockaudit who: tells who held a key at one moment, or that the history cannot
+ * tell. A question about a period is passed on to timeline.c.
+ */
 #include <inttypes.h>
 #include <string.h>
 
 #include "audit/who.h"
 #include "base/escape.h"
 #include "cmd/lockaudit/question.h"
+#include "cmd/lockaudit/timeline.h"
 
 /*
  * Return a reason why the answer "nobody" would be unreliable even without a
@@ -108,7 +112,8 @@ static void add_json(const struct question *question,
     (void)hf_json_end_line(&json);
 }
 
-enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
+static enum hf_err answer_for_moment(struct lockaudit *audit,
+                                     struct hf_error *error)
 {
     struct question question = {
         .source = {.is_now = !audit->at || strcmp(audit->at, "now") == 0,
@@ -140,4 +145,21 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
     }
     hf_spans_clear(&question.spans);
     return err;
+}
+
+enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
+{
+    bool is_period =
+        audit->since || audit->until || audit->marks.count || audit->is_svg;
+
+    if (is_period && audit->at)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--at asks about one moment, so it cannot be used "
+                            "with --since, --until, --mark or --svg");
+    if (is_period)
+        return timeline_draw(audit, error);
+    if (audit->opts.operand_count == 0)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "name a KEY, or use --since=TIME to draw all keys");
+    return answer_for_moment(audit, error);
 }

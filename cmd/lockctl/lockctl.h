@@ -57,7 +57,8 @@ struct lockctl_options {
     bool is_now;
     bool is_unwitnessed;
     bool is_batch;
-    bool is_once;
+    bool is_live;
+    bool lists_waiters;
     bool is_all;
     bool is_rebuilt;
     struct hf_opt_number above;

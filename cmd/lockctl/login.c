@@ -59,7 +59,7 @@ int lockctl_login(struct lockctl *ctl)
     (void)hf_error_set(
         &error, HF_ERR_OK, "logged in as %s, who is %s", who.identity,
         who.person[0] ? who.person
-                      : "not among the persons of the arbiter yet");
+                      : "not in the arbiter's setting \"persons\" yet");
     (void)hf_buf_printf(&ctl->out, "%s\n", error.text);
     return 0;
 }

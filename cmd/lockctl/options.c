@@ -26,188 +26,264 @@ static const struct hf_opt common_options[] = {
 static const struct hf_opt acquire_options[] = {
     OPT(pid, NUMBER, .names = "pid", .argument = "PID", .least = 1,
         .most = INT32_MAX,
-        .help = "The process that the hold is for: $$ in a script. Required.")
+        .summary = "Hold the key for this process, such as $$. Required.",
+        .help = "Hold the key for the process PID; in a shell script, use "
+                "$$. Required.")
     OPT(wait, TEXT, .names = "wait", .letters = "w", .argument = "TIME",
-        .help = "Wait for the key for up to TIME, or forever. By default the "
-                "class decides; the built-in ones do not wait.")
+        .summary = "Wait up to TIME for the key, or forever.",
+        .help = "Wait for the key, but no longer than TIME, which may be the "
+                "word forever. By default the lock's class decides whether "
+                "to wait; the built-in classes do not wait.")
     OPT(is_shared, FLAG, .names = "shared", .letters = "s",
-        .help = "Share the key with others that use -s.")
+        .summary = "Share the key with other jobs that use -s.",
+        .help = "Share the key with other jobs that use -s.")
     OPT(slots, TEXT, .names = "slots", .argument = "N",
-        .help = "Take one of N slots of the key.")
+        .help = "Let up to N jobs hold the key at the same time, each in a "
+                "slot of its own.")
     OPT(is_one_per_host, FLAG, .names = "one-per-host",
-        .help = "Take no slot while another job on this host has one.")
+        .help = "If the key has slots, take no slot while another job on "
+                "this host holds one.")
     OPT(class_name, TEXT, .names = "class", .argument = "NAME",
-        .offer = HF_OFFER_CLASS, .help = "The class, if not default.")
+        .offer = HF_OFFER_CLASS,
+        .help = "The class of the lock, which is a named set of rules. The "
+                "default is the class named default.")
     OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
-        .help = "How long the lease is valid without renewal.")
+        .help = "How long the lease of the lock stays valid if it is not "
+                "renewed.")
     OPT(note, TEXT, .names = "note", .argument = "TEXT",
-        .help = "A note for others. The default names the process.")
+        .help = "A note that is shown to others who find the key taken. The "
+                "default note names the process.")
     HF_OPT_END,
 };
 
 static const struct hf_opt held_options[] = {
-    OPT(counts_waiters, FLAG, .names = "or-waiting",
+    OPT(token, TEXT, .names = "token", .argument = "TOKEN", .excludes = "whose",
+        .summary = "Ask about this token instead of this host.",
+        .help = "Ask whether a job on any host holds the key with TOKEN. "
+                "This is for a resource that has no fence: a check before "
+                "each write makes a stale write less likely, but cannot rule "
+                "it out. Inside a job, the default for --store is the job's "
+                "own store, LOCK_STORE.")
+    OPT(counts_waiters, FLAG, .names = "or-waiting", .excludes = "whose",
+        .summary = "Also exit with 0 if this host waits for the key.",
         .help = "Also exit with 0 if a job on this host waits for the key. "
-                "This checks that a service is alive, as the leader or as a "
-                "standby.")
+                "Use this to check that a service is alive, whether it is "
+                "the leader or a standby.")
     HF_OPT_END,
 };
 
 static const struct hf_opt release_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN",
-        .help = "The token of the hold, as printed by show. Required.")
+        .summary = "The token of the hold, from show. Required.",
+        .help = "The token of the hold, as printed by lockctl show. "
+                "Required.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
     HF_OPT_END,
 };
 
 static const struct hf_opt force_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN",
-        .help = "The token of the hold, as printed by show. Required.")
+        .summary = "The token of the hold, from show. Required.",
+        .help = "The token of the hold, as printed by lockctl show. "
+                "Required.")
     OPT(why, TEXT, .names = "reason", .argument = "TEXT", .least = 1,
         .most = 200,
-        .help = "The reason, for the approver and the history. Required.")
+        .summary = "Why the hold must end. Required.",
+        .help = "Why the hold must end. The approver sees this text, and the "
+                "history keeps it. Required.")
     OPT(session, TEXT, .names = "session", .argument = "ID", .least = 1,
         .most = 32,
-        .help = "The session of the hold, if shared holds have the same token.")
+        .help = "The session of the hold. This is needed only if several "
+                "shared holds have the same token.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .help = "Print the request, and do not make it.")
+        .summary = "Show the request, and do not submit it.",
+        .help = "Print the request, but do not submit it.")
     HF_OPT_END,
 };
 
 static const struct hf_opt approve_options[] = {
     OPT(key, TEXT, .names = "key", .argument = "KEY",
-        .help = "The whole key, instead of typing it.")
+        .summary = "Confirm the key without a prompt.",
+        .help = "Confirm the full key here, instead of typing it at the "
+                "prompt.")
     OPT(digits, TEXT, .names = "digits", .argument = "DIGITS",
-        .help = "The last six digits of the token, instead of typing them.")
+        .summary = "Confirm the token's last six digits likewise.",
+        .help = "Confirm the last six digits of the token here, instead of "
+                "typing them at the prompt.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .help = "Print the request, and check that you could approve it.")
+        .summary = "Show the request, and do not approve it.",
+        .help = "Print the request and check that you may approve it, but do "
+                "not approve it.")
     HF_OPT_END,
 };
 
 static const struct hf_opt freeze_options[] = {
     OPT(until, TEXT, .names = "until", .argument = "TIME",
-        .help = "When it ends: after a duration such as 2h, at the next "
-                "18:30, or at 2030-01-31T18:30. Times are local unless Z or "
-                "an offset follows the date and time. Required.")
+        .summary = "When the freeze ends, such as 2h or 18:30. Required.",
+        .help = "When the freeze ends: after a duration such as 2h, at the "
+                "next occurrence of a time such as 18:30, or at a date such "
+                "as 2030-01-31T18:30. Times are local, unless Z or an offset "
+                "follows the date and time. Required.")
     OPT(why, TEXT, .names = "why", .argument = "TEXT", .least = 1, .most = 200,
-        .help = "The reason, which refused jobs print. Required.")
+        .summary = "The reason, which refused jobs print. Required.",
+        .help = "The reason for the freeze. Each job that is refused prints "
+                "it. Required.")
     OPT(is_all, FLAG, .names = "all-keys",
+        .summary = "Freeze all keys, instead of a PREFIX.",
         .help = "Freeze all keys, instead of a PREFIX.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
     HF_OPT_END,
 };
 
 static const struct hf_opt thaw_options[] = {
     OPT(is_all, FLAG, .names = "all-keys",
+        .summary = "Lift the freeze that was set with --all-keys.",
         .help = "Lift the freeze that was set with --all-keys.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
     HF_OPT_END,
 };
 
 static const struct hf_opt requests_options[] = {
     OPT(is_all, FLAG, .names = "all", .letters = "a",
-        .help = "Also list those that were approved.")
+        .summary = "Also list requests that were approved.",
+        .help = "Also list the requests that have been approved.")
     HF_OPT_END,
 };
 
 static const struct hf_opt classes_options[] = {
     OPT(classes, TEXT, .names = "classes", .argument = "DIR",
         .offer = HF_OFFER_FILE,
-        .help = "Read class files from DIR, for example to review new ones. "
-                "The default is HOLDFAST_CLASSES, or else "
-                "/etc/holdfast/classes.d.")
+        .summary = "Read the class files from DIR.",
+        .help = "Read the class files from DIR, for example to review new "
+                "files before you install them. The default is "
+                "HOLDFAST_CLASSES, or else /etc/holdfast/classes.d.")
     HF_OPT_END,
 };
 
 static const struct hf_opt advance_options[] = {
     OPT(why, TEXT, .names = "why", .argument = "TEXT", .least = 1, .most = 200,
-        .help = "The reason, which is stored with the epoch. Required.")
+        .summary = "The reason for the new epoch. Required.",
+        .help = "The reason for the new epoch, which is stored with it. "
+                "Required.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .help = "Print what would end and how long the command would wait, "
-                "and change nothing.")
+        .summary = "Show what would end, and change nothing.",
+        .help = "Print which holds and waits would end and how long the "
+                "command would wait, and change nothing.")
     OPT(is_yes, FLAG, .names = "yes", .letters = "y",
+        .summary = "Do not ask for confirmation.",
         .help = "Do not ask for confirmation.")
     OPT(is_now, FLAG, .names = "now",
-        .help = "Do not wait for leases to expire. The current holders may "
-                "still write while new ones run; only a fence can refuse "
-                "them.")
+        .help = "Do not wait for the current leases to expire. The current "
+                "holders may then still write while new holders run, and "
+                "only a fence can refuse those writes.")
     OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
         .most = HF_EPOCH_MAX - 1,
-        .help = "Choose an epoch above EPOCH, the highest that you know was "
-                "used. The epoch of a token is the token divided by 2^48.")
+        .help = "Choose an epoch above EPOCH. Give the highest epoch that "
+                "you know has been used; the epoch of a token is the token "
+                "divided by 2^48.")
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
         .help = "Open a restored cluster although no witness remembers its "
-                "last epoch, or too few answer. Tokens can repeat if the "
-                "epoch was advanced after the snapshot was taken.")
+                "last epoch, or too few witnesses answer. Tokens can then "
+                "repeat, if the epoch was advanced after the snapshot was "
+                "taken.")
     HF_OPT_END,
 };
 
 static const struct hf_opt init_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
     OPT(is_yes, FLAG, .names = "yes", .letters = "y",
-        .help = "Do not ask for the name again.")
+        .summary = "Do not ask for confirmation.",
+        .help = "Do not ask you to confirm by typing the name of the "
+                "cluster.")
     OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
         .most = HF_EPOCH_MAX - 1,
-        .help = "Choose an epoch above EPOCH, the highest that you know was "
-                "used. The epoch of a token is the token divided by 2^48.")
+        .help = "Choose an epoch above EPOCH. Give the highest epoch that "
+                "you know has been used; the epoch of a token is the token "
+                "divided by 2^48.")
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Go on although too few witnesses answer. Tokens can repeat.")
+        .help = "Continue although too few witnesses answer. Witnesses "
+                "remember the last epoch outside etcd; without them, tokens "
+                "can repeat.")
     HF_OPT_END,
 };
 
 static const struct hf_opt restore_options[] = {
     OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
-        .most = 31, .help = "Use this snapshot instead of the newest.")
+        .most = 31,
+        .summary = "Use this snapshot instead of the newest.",
+        .help = "Use this snapshot instead of the newest.")
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Check everything, and change nothing.",
         .help = "Check the snapshot, the members and the witnesses, print "
                 "what would happen, and change nothing.")
     OPT(is_yes, FLAG, .names = "yes", .letters = "y",
-        .help = "Do not ask for the name of the cluster.")
+        .summary = "Do not ask for confirmation.",
+        .help = "Do not ask you to confirm by typing the name of the "
+                "cluster.")
     OPT(is_now, FLAG, .names = "now",
-        .help = "Do not wait for leases to expire. That is safe if the cluster "
-                "has been down for longer than the longest TTL.")
+        .help = "Do not wait for the old leases to expire. This is safe if "
+                "the cluster has been down for longer than the longest lease "
+                "(TTL) of any job.")
     OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
         .most = HF_EPOCH_MAX - 1,
-        .help = "Choose an epoch above EPOCH, as epoch advance does.")
+        .help = "Choose an epoch above EPOCH. Give the highest epoch that "
+                "you know has been used; the epoch of a token is the token "
+                "divided by 2^48.")
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Go on although too few witnesses answer. Tokens can repeat.")
+        .help = "Continue although too few witnesses answer. Witnesses "
+                "remember the last epoch outside etcd; without them, tokens "
+                "can repeat.")
     HF_OPT_END,
 };
 
 static const struct hf_opt drill_options[] = {
     OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
-        .most = 31, .help = "Use this snapshot instead of the newest.")
+        .most = 31,
+        .summary = "Use this snapshot instead of the newest.",
+        .help = "Use this snapshot instead of the newest.")
     OPT(report, TEXT, .names = "report", .argument = "FILE", .least = 1,
         .most = 1024, .offer = HF_OFFER_FILE,
+        .summary = "Write the report to FILE, and print only errors.",
         .help = "Write the report to FILE, and print only errors.")
     OPT(max_time, SPAN, .names = "max-time", .argument = "TIME",
-        .help = "Fail if the rebuild and the wait for leases need more than "
-                "TIME; the default is 15m.")
+        .help = "Fail if rebuilding the cluster and waiting for the old "
+                "leases to expire takes longer than TIME; the default is "
+                "15m.")
     OPT(max_age, SPAN, .names = "max-age", .argument = "TIME",
-        .help = "Fail if the snapshot is older than TIME; the default for the "
-                "newest is 2h.")
+        .help = "Fail if the snapshot is older than TIME. Without "
+                "--snapshot, the default is 2h.")
     HF_OPT_END,
 };
 
 static const struct hf_opt apply_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .help = "Print the difference, and change nothing.")
+        .summary = "Show the differences, and change nothing.",
+        .help = "Print how the files differ from the current policy, and "
+                "change nothing.")
     HF_OPT_END,
 };
 
 static const struct hf_opt join_token_options[] = {
     OPT(name, TEXT, .names = "names", .argument = "PATTERN", .least = 1,
         .most = HF_HOST_NAME_SIZE - 1,
-        .help = "The name that a host may take, or the start of the names "
-                "and *. The default is *.")
+        .summary = "Allow only these host names, such as web*.",
+        .help = "The names under which hosts may enroll: one name, or a "
+                "prefix followed by *. The default is *, which allows every "
+                "name.")
     OPT(count, NUMBER, .names = "uses", .argument = "N", .least = 1,
         .most = HF_JOIN_USES_MAX,
-        .help = "How many hosts may enroll; the default is 1.")
+        .summary = "Let N hosts enroll (default: 1).",
+        .help = "How many hosts may enroll with the token; the default is 1.")
     OPT(max_age, SPAN, .names = "ttl", .argument = "TIME",
+        .summary = "Let the token expire after TIME (default: 24h).",
         .help = "How long the token is valid, up to 365d; the default is 24h.")
     HF_OPT_END,
 };
@@ -215,77 +291,100 @@ static const struct hf_opt join_token_options[] = {
 static const struct hf_opt enroll_options[] = {
     OPT(name, TEXT, .names = "name", .argument = "NAME", .least = 1,
         .most = HF_HOST_NAME_SIZE - 1,
-        .help = "The name of this host; the default is its host name, in "
-                "lower case.")
+        .summary = "Enroll under NAME instead of the host name.",
+        .help = "The name under which this host is enrolled. The default is "
+                "its host name, in lower case.")
     OPT(group, TEXT, .names = "group", .argument = "GROUP", .least = 1,
-        .help = "The group whose members may take locks as this host. The "
-                "default is holdfast; without that group, only you may.")
+        .summary = "Let the members of GROUP take locks.",
+        .help = "The Unix group whose members may use this host's "
+                "credentials to take locks. The default is the group "
+                "holdfast; if that group does not exist, only the user who "
+                "runs this command may use them.")
     HF_OPT_END,
 };
 
 static const struct hf_opt move_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
-        .help = "Print the maps and what must be drained, and change nothing.")
+        .summary = "Show what would move, and change nothing.",
+        .help = "Print the old and the new shard map and what must become "
+                "free first, and change nothing.")
     OPT(is_yes, FLAG, .names = "yes", .letters = "y",
+        .summary = "Do not ask for confirmation.",
         .help = "Do not ask for confirmation.")
     OPT(is_rebuilt, FLAG, .names = "rebuilt",
-        .help = "Accept a new cluster under the name of a lost one. If the "
-                "old one still runs, keys can be granted twice.")
+        .help = "Accept a new etcd cluster that has the name of a lost "
+                "cluster. If the old cluster is in fact still running, keys "
+                "can be granted twice.")
     HF_OPT_END,
 };
 
 static const struct hf_opt watch_options[] = {
     OPT(count, NUMBER, .names = "count", .letters = "c", .argument = "N",
-        .least = 1, .most = INT64_MAX, .help = "Exit after N changes.")
+        .least = 1, .most = INT64_MAX,
+        .summary = "Exit after N changes.",
+        .help = "Exit after N changes.")
     HF_OPT_END,
 };
 
 static const struct hf_opt jobs_options[] = {
     OPT(is_failed, FLAG, .names = "failed",
+        .summary = "Show only jobs that are overdue or have failed.",
         .help = "Show only jobs that are overdue, or whose last run failed.")
     OPT(is_check, FLAG, .names = "check",
-        .help = "For cron: print nothing if all is well. Say why, and exit "
-                "with 1, if a job is overdue or has failed, or if that is "
-                "not known.")
+        .summary = "For cron: report only problems, and exit with 1.",
+        .help = "Print nothing if all is well, which suits cron. If a job is "
+                "overdue or has failed, or if that cannot be determined, "
+                "print the reason and exit with 1.")
     OPT(since, TEXT, .names = "since", .argument = "TIME",
+        .summary = "Count the runs since TIME (default: 24h).",
         .help = "Count the runs since TIME; the default is 24h.")
     HF_OPT_END,
 };
 
 static const struct hf_opt forget_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .summary = "Show what would happen, and change nothing.",
         .help = "Print what would happen, and change nothing.")
     HF_OPT_END,
 };
 
 static const struct hf_opt history_options[] = {
     OPT(is_failed, FLAG, .names = "failed",
+        .summary = "Show only runs that failed.",
         .help = "Show only runs that failed, were stopped, died or lost "
                 "their lease.")
     OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
-        .least = 1, .most = INT64_MAX, .help = "Show only the last N.")
+        .least = 1, .most = INT64_MAX,
+        .summary = "Show only the last N runs.",
+        .help = "Show only the last N runs.")
     OPT(since, TEXT, .names = "since", .argument = "TIME",
-        .help = "Show only those that were held since TIME, "
+        .summary = "Show only runs since TIME, such as 12h.",
+        .help = "Show only runs that have held their key at or after TIME, "
                 "such as 12h or \"yesterday 18:00\".")
     HF_OPT_END,
 };
 
 #define HTML_OPTION \
     OPT(is_html, FLAG, .names = "html", \
-        .help = "Print a web page that needs no other file.")
+        .summary = "Print a web page instead of text.", \
+        .help = "Print the report as a self-contained web page.")
 #define REPORT_OPTIONS \
     HTML_OPTION \
     OPT(since, TEXT, .names = "since", .argument = "TIME", \
-        .help = "Begin at TIME; the default is 24h.") \
+        .summary = "Cover the time since TIME (default: 24h).", \
+        .help = "Cover the time since TIME; the default is the last 24h.") \
     OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N", \
         .least = 1, .most = 1000, \
-        .help = "List only the worst N; the default is 20.")
+        .summary = "List only the worst N entries (default: 20).", \
+        .help = "List only the worst N entries; the default is 20.")
 
 static const struct hf_opt risk_options[] = {
     HTML_OPTION
     OPT(classes, TEXT, .names = "classes", .argument = "DIR",
         .offer = HF_OFFER_FILE,
-        .help = "Read the class files in DIR, and ask no arbiter.")
+        .summary = "Read the class files from DIR.",
+        .help = "Read the class files from DIR instead of asking an arbiter "
+                "for its classes.")
     HF_OPT_END,
 };
 
@@ -298,22 +397,40 @@ static const struct hf_opt per_record_options[] = {
     REPORT_OPTIONS
     OPT(keys, NUMBER, .names = "keys", .argument = "N", .least = 1,
         .most = INT64_MAX,
-        .help = "List namespaces with N keys or more; the default is 100.")
+        .help = "List only namespaces that have N or more keys; the default "
+                "is 100.")
     HF_OPT_END,
 };
 
-static const struct hf_opt top_options[] = {
-    OPT(is_once, FLAG, .names = "once", .letters = "1",
-        .help = "Print the list once, as plain text.")
+static const struct hf_opt ls_options[] = {
+    OPT(lists_waiters, FLAG, .names = "waiting", .excludes = "view",
+        .summary = "List the waiting jobs instead, in order.",
+        .help = "List the waiting jobs instead of the holders, in the order "
+                "of their queue; place 1 is next. With this option, an "
+                "operand is a prefix only if it ends with a slash; any other "
+                "operand is one key, as for show. A waiter that is dead or "
+                "lapsed is skipped when its turn comes. To take a job out of "
+                "the queue, send SIGTERM to its PID.")
+    OPT(is_live, FLAG, .names = "live", .excludes = "view",
+        .summary = "Keep the list up to date on the screen, like top.",
+        .help = "Show the list on the full screen and keep it up to date, "
+                "like top(1). Press q to quit, s to change the sort order, "
+                "the arrow keys (or j and k) to scroll, and space to refresh "
+                "at once.")
     OPT(is_batch, FLAG, .names = "batch", .letters = "b",
-        .help = "Print the list repeatedly, as plain text.")
+        .help = "With --live, print the list again and again as plain text, "
+                "instead of using the full screen.")
     OPT(count, NUMBER, .names = "count", .letters = "c", .argument = "N",
-        .least = 1, .most = INT64_MAX, .help = "Exit after N lists.")
+        .least = 1, .most = INT64_MAX,
+        .help = "With --live and --batch, exit after printing the list N "
+                "times.")
     OPT(every, SPAN, .names = "every", .letters = "d", .argument = "TIME",
         .least = 100000000, .most = INT64_C(3600000000000),
-        .help = "Refresh every TIME, from 100ms to 1h; the default is 1s.")
+        .help = "With --live, refresh the list every TIME, from 100ms to 1h; "
+                "the default is 1s.")
     OPT(sort, WORD, .names = "sort", .letters = "s", .argument = "ORDER",
         .words = list_order_names,
+        .summary = "Sort by key, age, waiting or lease.",
         .help = "Sort by key (the default), age (oldest first), waiting "
                 "(longest queue first) or lease (next to expire first).")
     HF_OPT_END,
@@ -322,12 +439,13 @@ static const struct hf_opt top_options[] = {
 
 static const struct hf_command commands[] = {
 #define LOCKCTL_COMMAND(id_, function, name_, others_, operands_, least, most, \
-                        options_, offer_, summary_, ...)                       \
+                        options_, offer_, summary_, intro_, ...)               \
     {.name = name_,                                                            \
      .id = LOCKCTL_##id_,                                                      \
      .others = others_,                                                        \
      .operands = operands_,                                                    \
      .summary = summary_,                                                      \
+     .intro = intro_,                                                          \
      .details = __VA_ARGS__,                                                   \
      .options = options_,                                                      \
      .operands_least = least,                                                  \
@@ -349,15 +467,17 @@ static const enum hf_err errors[] = {
 
 static const struct hf_exit exits[] = {
     {0, "Success."},
-    {1,
-     "The token does not match a current hold, the request is not open, there "
-     "is no such freeze or job, jobs --check has something to report, "
-     "somebody else advanced the epoch at the same time, or the cluster is "
-     "not empty. Nothing was changed. held: this host does not hold the key. "
-     "risk: a waiver is overdue. doctor: a warning."},
-    {2, "held: cannot tell. doctor: a failure."},
-    {75, "acquire: the key is taken. release: the job is still running. "
-         "cluster restore: the cluster is alive. Nothing was changed."},
+    {1, "Nothing was changed, because the token does not match a current "
+        "hold, the force-release request is not open, there is no such "
+        "freeze or job, somebody else advanced the epoch at the same time, "
+        "or the cluster is not empty. For held: the key is not held by this "
+        "host, or not with that token. For jobs --check: there is something "
+        "to report. For report risk: a waiver is overdue. For doctor: a "
+        "check gave a warning."},
+    {2, "For held: the answer is unknown. For doctor: a check failed."},
+    {75, "Nothing was changed. For acquire: the key is taken. For release: "
+         "the job is still running. For cluster restore: the cluster is "
+         "still running."},
     {0, NULL},
 };
 
@@ -365,6 +485,7 @@ const struct hf_tool lockctl_tool = {
     .name = "lockctl",
     .version = PACKAGE_VERSION,
     .summary = "Show who holds a lock, and release locks by hand.",
+    .manual = "lockctl(1)",
     .usages = usages,
     .options = common_options,
     .commands = commands,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence-helper: the commands that need libpq, libcurl or a lock store.
+ * lockfence-helper: the commands that need libpq or libcurl.
  * lockfence starts it with its own arguments.
  */
 #include <signal.h>
@@ -10,7 +10,6 @@
 #define RUN_MAIN(function)                                                     \
     hf_error_set(run->error, HF_ERR_USAGE,                                     \
                  "run lockfence instead: this helper lacks the command")
-#define RUN_STORE(function) function(run)
 #define LEFT_OUT(part, option)                                                 \
     hf_error_set(run->error, HF_ERR_UNAVAILABLE,                               \
                  "%s is not installed: this build was configured with %s",     \

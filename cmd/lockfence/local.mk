@@ -4,12 +4,11 @@
 bin_PROGRAMS += lockfence
 lockfence_SOURCES =
 lockfence_LDFLAGS = $(HF_LOCKRUN_LDFLAGS)
-lockfence_LDADD = $(call objects,cmd/lockfence/*.c,check.c helper_main.c key_status.c) \
+lockfence_LDADD = $(call objects,cmd/lockfence/*.c,helper_main.c) \
 	$(HF_FENCE_LIBS) $(JANSSON_LIBS)
 
 helper_PROGRAMS += lockfence-helper
-lockfence_helper_SOURCES = cmd/lockfence/check.c cmd/lockfence/helper_main.c \
-	cmd/lockfence/key_status.c
+lockfence_helper_SOURCES = cmd/lockfence/helper_main.c
 lockfence_helper_LDADD = obj/cmd/lockfence/frame.o obj/cmd/lockfence/options.o \
 	$(lockfence_parts) src/fence/libhf_fence.a $(HF_CLIENT_LIBS) $(PQ_LIBS) $(HF_EXTERN_LIBS)
 lockfence_parts =

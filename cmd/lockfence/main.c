@@ -29,7 +29,6 @@ static enum hf_err exec_helper(const struct lockfence_run *run,
 #define RUN_MAIN(function) function(run)
 #define RUN_PG(function) exec_helper(run, "the PostgreSQL fence")
 #define RUN_S3(function) exec_helper(run, "the S3 fence")
-#define RUN_STORE(function) exec_helper(run, "the lock store query")
 
 static enum hf_err run_command(enum lockfence_command command,
                                const struct lockfence_run *run)

@@ -19,18 +19,22 @@ static const struct hf_opt file_write_rows[] = {
 #include "cmd/lockfence/strict.def"
     HF_OPT_HEADING("File")
     OPT(file.append, FLAG, .letters = "a", .names = "append",
-        .help = "Append standard input to the file.")
+        .summary = "Append to the file instead of replacing it.",
+        .help = "Append standard input to the file, instead of replacing its "
+                "contents.")
     OPT(file.size, NUMBER, .names = "size", .argument = "BYTES", .least = 0,
         .most = INT64_MAX,
-        .help = "Change nothing unless the input has exactly BYTES bytes. At "
-                "the end of a pipe nothing else shows whether its writer had "
-                "finished.")
+        .summary = "Write only if the input has exactly BYTES bytes.",
+        .help = "Change nothing unless the input has exactly BYTES bytes. "
+                "When the input comes from a pipe, this is the only way to "
+                "notice that the program before the pipe did not finish.")
     OPT(rekey, FLAG, .names = "rekey",
-        .help = "Accept a token of another key, which guards the file from "
-                "now on.")
+        .help = "Accept a token of a key other than the one that has guarded "
+                "the file so far. The new key guards the file from now on.")
     OPT(file.force, FLAG, .names = "force",
-        .help = "Also write on a network or FUSE file system. Locks and "
-                "renames are not reliable there, so the file is not fenced.")
+        .help = "Write even if the file is on a network or FUSE file system. "
+                "File locks and renames are not reliable there, so the file "
+                "is not fenced.")
     HF_OPT_END,
 };
 
@@ -42,11 +46,13 @@ static const struct hf_opt file_status_rows[] = {
 static const struct hf_opt held_rows[] = {
     OPT(held.margin, SPAN, .letters = "m", .names = "margin",
         .argument = "TIME",
-        .help = "Ask whether the lease is valid for another TIME: as long as "
-                "the next step takes. If TIME is more than about two thirds "
-                "of the TTL, the answer may be no until the next renewal; if "
-                "it is the whole TTL or more, the answer is always no. Use a "
-                "longer --ttl of lockrun then.")
+        .summary = "Ask whether the lease lasts for another TIME.",
+        .help = "Ask whether the lease will still be valid after TIME; give "
+                "the time that the job's next step needs. If TIME is more "
+                "than about two thirds of the lease's TTL, the answer may be "
+                "no until the next renewal. If TIME is the whole TTL or "
+                "more, the answer is always no. In these cases, give lockrun "
+                "a longer --ttl.")
 #include "cmd/lockfence/quiet.def"
     HF_OPT_END,
 };
@@ -55,32 +61,37 @@ static const struct hf_opt pausetest_rows[] = {
     HF_OPT_HEADING("Resource")
     OPT(pause.write, TEXT, .names = "write", .argument = "LINE", .least = 1,
         .offer = HF_OFFER_COMMAND,
+        .summary = "The shell command that writes to the resource.",
         .help = "The shell command that writes to the resource. Its "
                 "environment has LOCK_TOKEN and the other variables that "
-                "lockrun sets, and PAUSETEST_WRITE, a different word for each "
-                "write.")
+                "lockrun sets. It also has PAUSETEST_WRITE, a word that is "
+                "different for each write.")
     OPT(pause.verify, TEXT, .names = "verify", .argument = "LINE", .least = 1,
         .offer = HF_OFFER_COMMAND,
+        .summary = "The shell command that prints the resource.",
         .help = "The shell command that prints the contents of the resource. "
-                "They must show PAUSETEST_WRITE or LOCK_TOKEN of the last "
-                "write.")
+                "Its output must contain the PAUSETEST_WRITE or the "
+                "LOCK_TOKEN of the last write.")
     OPT(pause.read, TEXT, .names = "read", .argument = "LINE", .least = 1,
         .offer = HF_OFFER_COMMAND,
-        .help = "The shell command with which a job reads the resource before "
-                "it writes (default: that of --verify). It runs with the "
-                "variables of the holder, and should claim the resource.")
+        .summary = "The shell command with which a job reads it.",
+        .help = "The shell command with which a job reads the resource "
+                "before it writes (default: the command of --verify). The "
+                "command runs with the variables of the lock's holder. It "
+                "should claim the resource, as lockfence file read does.")
     HF_OPT_HEADING("Lock")
     OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
         .least = 1,
-        .help = "The key to lock (default: pausetest). If the resource is "
-                "guarded already, use its key; jobs with that key cannot run "
-                "during the test.")
+        .summary = "The key to lock (default: pausetest).",
+        .help = "The key to lock (default: pausetest). If a key already "
+                "guards the resource, use that key; jobs with that key "
+                "cannot run during the test.")
     OPT(store, TEXT, .names = "store", .argument = "STORE", .least = 1,
         .offer = HF_OFFER_FILE,
-        .help = "The lock store to use (default: HOLDFAST_STORE, then the "
-                "store of this user). Tokens from another store than that of "
-                "your jobs may be higher, and the resource would then refuse "
-                "the jobs.")
+        .help = "The lock store to use (default: HOLDFAST_STORE, then this "
+                "user's own store). Use the store of your real jobs: another "
+                "store may issue higher tokens, and the resource would then "
+                "refuse those jobs.")
     HF_OPT_END,
 };
 
@@ -93,9 +104,11 @@ static const struct hf_opt s3_put_rows[] = {
 #include "cmd/lockfence/strict.def"
 #include "cmd/lockfence/s3/put.def"
     OPT(s3.guard, TEXT, .names = "guard", .argument = "URL", .least = 1,
-        .help = "First raise the mark of this guard object, and write only if "
-                "it accepts the token.")
+        .help = "First raise the mark of the guard object at URL, as s3 "
+                "guard does, and write only if the guard object accepts the "
+                "token.")
     OPT(s3.type, TEXT, .names = "content-type", .argument = "TYPE", .least = 1,
+        .summary = "The media type of the object.",
         .help = "The media type of the object.")
     OPT(s3.headers, PAIR, .names = "header", .argument = "NAME=VALUE",
         .help = "Add a header to the object, such as Cache-Control=no-cache or "
@@ -103,9 +116,10 @@ static const struct hf_opt s3_put_rows[] = {
     OPT(s3.stamp, WORD, .names = "stamp", .argument = "FORM",
         .words = s3_stamps,
         .excludes = "--stamp and --stamp-line",
-        .help = "Append token and grant to the object, so that each put has "
-                "its own ETag. FORM is gzip or zstd; decompressors ignore the "
-                "addition.")
+        .help = "Append the token and the grant id to the object's data, so "
+                "that the object gets a new ETag even if the data is "
+                "unchanged. FORM is the format of the data, gzip or zstd; "
+                "decompressors ignore the appended bytes.")
     OPT(s3.stamp_line, TEXT, .names = "stamp-line", .argument = "PREFIX",
         .excludes = "--stamp and --stamp-line",
         .help = "Like --stamp, but append a line of text that starts with "
@@ -129,8 +143,9 @@ static const struct hf_opt s3_get_rows[] = {
 #include "cmd/lockfence/claim.def"
     HF_OPT_HEADING("Object")
     OPT(s3.adopt, FLAG, .names = "adopt",
-        .help = "Also claim an existing object that has no mark, for a later "
-                "s3 put --adopt.")
+        .summary = "Accept an existing object that has no mark yet.",
+        .help = "Also claim an existing object that has no mark yet, so that "
+                "s3 put --adopt can write it later.")
 #include "cmd/lockfence/s3/store.def"
     HF_OPT_END,
 };
@@ -164,7 +179,7 @@ static const struct hf_opt pg_check_rows[] = {
 
 static const struct hf_opt pg_status_rows[] = {
 #include "cmd/lockfence/pg/connection.def"
-#include "cmd/lockfence/service.def"
+#include "cmd/lockfence/pg/service.def"
 #include "cmd/lockfence/json.def"
     HF_OPT_END,
 };
@@ -175,12 +190,16 @@ static const struct hf_opt pg_write_rows[] = {
     HF_OPT_HEADING("Transaction")
     OPT(pg.command, TEXT, .letters = "c", .names = "command", .argument = "SQL",
         .least = 1, .excludes = "what",
-        .help = "The SQL statements (default: standard input).")
+        .summary = "Run SQL instead of standard input.",
+        .help = "The SQL statements to run (default: read them from standard "
+                "input).")
     OPT(pg.file, TEXT, .letters = "f", .names = "file", .argument = "FILE",
         .least = 1, .excludes = "what", .offer = HF_OFFER_FILE,
+        .summary = "Read the SQL statements from FILE.",
         .help = "Read the SQL statements from FILE.")
     OPT(pg.copy, TEXT, .names = "copy", .argument = "TABLE", .least = 1,
         .excludes = "what",
+        .summary = "COPY standard input into TABLE.",
         .help = "COPY standard input into TABLE, or into \"TABLE (COLUMNS)\".")
     OPT(pg.copy_options, TEXT, .names = "copy-options", .argument = "OPTIONS",
         .help = "Options for COPY, such as \"(FORMAT csv, HEADER)\".")
@@ -202,27 +221,22 @@ static const struct hf_opt pg_run_rows[] = {
 #include "cmd/lockfence/pg/connection.def"
     HF_OPT_HEADING("Command")
     OPT(pg.no_check, FLAG, .names = "no-check",
-        .help = "Do not connect before and after the command. Use this if "
-                "only the command knows how to reach its database. Then the "
-                "command must commit holdfast.claim before it reads, or an "
-                "update can be lost.")
+        .help = "Do not connect to the database before and after COMMAND. "
+                "Use this if only COMMAND knows how to reach its database. "
+                "COMMAND must then call holdfast.claim and commit before it "
+                "reads anything, or an update can be lost.")
     HF_OPT_END,
 };
 
 static const struct hf_opt pg_bump_rows[] = {
     HF_OPT_HEADING("Mark")
     OPT(pg.below, TEXT, .names = "below", .argument = "TOKEN", .least = 1,
-        .help = "Refuse every token below TOKEN (default: the token of the "
-                "current holder in the lock store; if nobody holds the key, "
-                "the next token to be issued).")
+        .summary = "Refuse every token below TOKEN.",
+        .help = "Refuse every token below TOKEN. The default comes from the "
+                "lock store: the token of the key's current holder or, if "
+                "nobody holds the key, the next token that will be issued.")
 #include "cmd/lockfence/pg/connection.def"
-#include "cmd/lockfence/service.def"
-    HF_OPT_END,
-};
-
-static const struct hf_opt check_rows[] = {
-#include "cmd/lockfence/service.def"
-#include "cmd/lockfence/json.def"
+#include "cmd/lockfence/pg/service.def"
     HF_OPT_END,
 };
 
@@ -230,11 +244,14 @@ static const struct hf_opt filter_rows[] = {
     HF_OPT_HEADING("Mark")
     OPT(filter.mark, TEXT, .letters = "m", .names = "mark", .argument = "FILE",
         .least = 1, .offer = HF_OFFER_FILE,
-        .help = "The resource that the lines are for. Its mark is kept in "
-                ".NAME.fence in the same directory. FILE itself need not "
-                "exist, and is not changed.")
+        .summary = "The file name under which the mark is kept.",
+        .help = "The file that stands for the resource to which the lines "
+                "go. The mark is kept in the same directory, in .NAME.fence, "
+                "where NAME is the name of FILE. FILE itself need not exist, "
+                "and is not changed.")
     OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
         .least = 1,
+        .summary = "The key of the tokens (default: LOCK_KEY).",
         .help = "The key that the tokens were granted for (default: LOCK_KEY).")
     HF_OPT_END,
 };
@@ -263,19 +280,22 @@ static const enum hf_err errors[] = {
 };
 
 static const struct hf_exit exits[] = {
-    {0, "success: the write was accepted; held, check: yes; pausetest: FENCED"},
-    {1, "held: no, or not for that long; pausetest: NOT FENCED or "
-        "LOSES UPDATES"},
-    {2, "held: cannot tell, which means no; pausetest: INCONCLUSIVE"},
+    {0, "the write was accepted; for held: yes; for pausetest: FENCED"},
+    {1, "for held: the lease is not valid, or not for that long; for "
+        "pausetest: NOT FENCED or LOSES UPDATES"},
+    {2, "for held: unknown, which you should treat as no; for pausetest: "
+        "INCONCLUSIVE"},
     {69, "the resource cannot be reached, or is full"},
-    {80, "check: the token is not the current holder's"},
     {0, NULL},
 };
 
 const struct hf_tool lockfence_tool = {
     .name = "lockfence",
     .version = PACKAGE_VERSION,
-    .summary = "Makes a resource refuse writers that no longer hold its lock.",
+    .summary = "Make a resource refuse writers that no longer hold its lock.",
+    .intro = "The resource keeps a mark, which is the highest token that it "
+             "has accepted, and refuses every lower (stale) token.",
+    .manual = "lockfence(1)",
     .usages = usages,
     .options = common_rows,
     .commands = commands,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Inspects the holder of a key, and describes it in one line for people.
- * lockrun prints the same description when it gives up on a busy key, with
- * --watch, and with --dry-run.
+ * lockrun prints the same description when it gives up on a busy key, while it
+ * waits with --verbose, and with --dry-run.
  */
 #ifndef LOCKRUN_BUSY_H
 #define LOCKRUN_BUSY_H

@@ -45,7 +45,6 @@ static void add_command(const struct lockrun_options *options,
     add_line("note    ", options->note, out);
     add_line("on-busy ", options->on_busy, out);
     add_line("on-doubt", options->on_doubt, out);
-    add_line("on-lost ", options->on_lost, out);
     add_line("on-failure", options->on_failure, out);
     if (options->output == OUTPUT_ON_FAILURE)
         add_line("output  ", "only on failure", out);
@@ -101,8 +100,7 @@ static void add_times(const struct lockrun_options *options,
     if (options->wait.is_given && options->wait.span.ns != INT64_MAX) {
         wait = options->wait.span;
         origin = "";
-    } else if (options->wait.is_given || options->watches ||
-               options->restarts) {
+    } else if (options->wait.is_given || options->restarts) {
         wait = hf_span_ms(class->wait_max_ms);
         origin = ", the maximum of the class";
     }

@@ -21,7 +21,8 @@ static const char *const names[] = {
     "LOCK_SHARED",      "LOCK_EVENT",        "LOCK_REASON",
     "LOCK_STATUS",      "LOCK_PID",          "LOCK_HOLDER_PID",
     "LOCK_HOLDER_UID",  "LOCK_HOLDER_HOST",  "LOCK_HOLDER_PROGRAM",
-    "LOCK_HOLDER_NOTE", "LOCK_HOLDER_SINCE",
+    "LOCK_HOLDER_NOTE", "LOCK_HOLDER_SINCE", "LOCK_CAUSE",
+    "LOCK_JOB_TOKEN",
 };
 enum {
     NAME_COUNT = sizeof(names) / sizeof(names[0]),
@@ -90,6 +91,10 @@ static void add_event(struct hf_buf *text,
     add_text(text, "LOCK_REASON", event->reason);
     if (event->status >= 0)
         add_number(text, "LOCK_STATUS", (uint64_t)event->status);
+    if (event->cause)
+        add_text(text, "LOCK_CAUSE", event->cause);
+    if (event->job_token)
+        add_number(text, "LOCK_JOB_TOKEN", event->job_token);
     if (event->lockrun)
         add_number(text, "LOCK_PID", event->lockrun);
     if (event->holder)

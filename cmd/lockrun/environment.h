@@ -18,11 +18,15 @@
 
 /* The event for which a hook is run. */
 struct environment_event {
-    const char *name;   /* "busy", "doubt", "lost", "failure" */
+    const char *name;   /* "busy", "doubt", "failure" */
     const char *reason; /* a message for people */
     /* lockrun's exit status, or a negative number while the job is still
      * running. */
     int status;
+    /* For a failure: one word that says why the run failed. Otherwise NULL. */
+    const char *cause;
+    /* For a failure: the token that the job had, or 0 if it got no key. */
+    uint64_t job_token;
     uint32_t lockrun; /* lockrun's pid, or 0 to leave LOCK_PID unset */
     const struct hf_hold_info *holder; /* the holder of the key, or NULL */
     const char *since; /* when the holder got the key, in RFC 3339 format */

@@ -20,7 +20,7 @@ static const char *const remedies[HF_ERR_COUNT] = {
     [HF_ERR_LOST] =
         "If the machine was suspended or lockrun was stopped, the next holder "
         "may have started before this job ended. A longer --ttl tolerates "
-        "longer interruptions; --on-doubt and --on-lost run a command.",
+        "longer interruptions; --on-doubt and --on-failure run a command.",
 };
 
 static const char or_the_command[] = "Or the command itself exited with this "

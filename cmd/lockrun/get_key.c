@@ -45,9 +45,9 @@ static int64_t requested_wait_ms(const struct run *run)
         return 0;
     if (options->wait.is_given && options->wait.span.ns != INT64_MAX)
         return hf_span_to_ms_up(options->wait.span);
-    /* "-w forever", which --watch and --restart imply, means as long as the
-     * class allows. */
-    if (options->wait.is_given || options->watches || options->restarts)
+    /* "-w forever", which --restart implies, means as long as the class
+     * allows. */
+    if (options->wait.is_given || options->restarts)
         return longest;
     return -1;
 }
@@ -86,14 +86,10 @@ static int begin_slots(struct run *run)
 static int request_key(struct run *run)
 {
     struct hf_session_want want = {.mode = (enum hf_mode)run->options->mode};
-    struct hf_error error;
     int status;
 
     run->rules = *hf_session_rules(run->session);
     unlocked_save_rules(run);
-    if (run->options->watches && !run->watch.transport &&
-        watch_start(&run->watch, run->sys, &run->store, &error))
-        return run_fail(run, &error);
     status = choose_key(run);
     if (status)
         return status;
@@ -306,8 +302,8 @@ static int check_holder_once(struct run *run)
 
 /*
  * Called when the session has nothing to report. Does the periodic work of
- * --slots and --watch, and then sleeps until something happens. Returns 0 or an
- * exit status.
+ * --slots and --verbose, and then sleeps until something happens. Returns 0 or
+ * an exit status.
  */
 static int wait_for_event(struct run *run)
 {
@@ -321,9 +317,9 @@ static int wait_for_event(struct run *run)
     status = check_holder_once(run);
     if (status)
         return status;
-    if (run->has_begun_waiting) {
-        watch_tick(&run->watch, run->key, run->sys, &run->say);
-        at = hf_time_min(at, watch_wake_at(&run->watch));
+    if (run->has_begun_waiting && run->options->is_verbose) {
+        watch_tick(&run->watch, &run->store, run->key, run->sys, &run->say);
+        at = hf_time_min(at, run->watch.next_at);
     }
     run_wait(run, at, -1);
     number = run->late_signal ? run->late_signal : run_take_ending_signal(run);

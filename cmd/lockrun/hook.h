@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs one hook, which is the shell command of --on-busy, --on-doubt, --on-lost
+ * Runs one hook, which is the shell command of --on-busy, --on-doubt
  * or --on-failure. /bin/sh runs the command in a session of its own, with its
  * output on standard error and no other descriptor open. A child of lockrun,
  * the *supervisor*, enforces a time limit. The hook and its descendants are not

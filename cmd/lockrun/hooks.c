@@ -17,7 +17,6 @@ static const struct {
 } names[HOOK_COUNT] = {
     [HOOK_BUSY] = {"busy", "--on-busy"},
     [HOOK_DOUBT] = {"doubt", "--on-doubt"},
-    [HOOK_LOST] = {"lost", "--on-lost"},
     [HOOK_FAILURE] = {"failure", "--on-failure"},
 };
 
@@ -65,20 +64,15 @@ void hooks_busy(struct run *run, const struct hf_hold_info *holder,
     start_hook(run, HOOK_BUSY, run->options->on_busy, &words, &event);
 }
 
-static struct environment_words hold_words(const struct run *run)
+void hooks_doubt(struct run *run, const char *reason)
 {
-    return (struct environment_words){
+    struct environment_words words = {
         .token = hf_session_token(run->session),
         .session = hf_session_id(run->session),
         .is_shared = run->options->mode == HF_SHARED,
         .state = hf_session_state_path(run->session),
         .store = run_named_store(run),
     };
-}
-
-void hooks_doubt(struct run *run, const char *reason)
-{
-    struct environment_words words = hold_words(run);
     struct environment_event event = {
         .reason = reason, .status = -1, .lockrun = (uint32_t)getpid()};
 
@@ -92,20 +86,15 @@ void hooks_doubt(struct run *run, const char *reason)
         tree_spare(&run->job.tree, run->hooks[HOOK_DOUBT].pid);
 }
 
-void hooks_lost(struct run *run, const char *reason, int status)
-{
-    struct environment_words words = hold_words(run);
-    struct environment_event event = {.reason = reason, .status = status};
-
-    start_hook(run, HOOK_LOST, run->options->on_lost, &words, &event);
-    if (run->hooks[HOOK_LOST].fd >= 0)
-        tree_spare(&run->job.tree, run->hooks[HOOK_LOST].pid);
-}
-
 void hooks_failure(struct run *run, const char *reason, int status)
 {
     struct environment_words words = {.token = 0};
-    struct environment_event event = {.reason = reason, .status = status};
+    struct environment_event event = {
+        .reason = reason,
+        .status = status,
+        .cause = run->cause ? run->cause : "command",
+        .job_token = run->job_token,
+    };
 
     if (run->options->on_failure && !run_capture_signals(run))
         start_hook(run, HOOK_FAILURE, run->options->on_failure, &words, &event);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Starts the hooks --on-busy, --on-doubt, --on-lost and --on-failure, and
+ * Starts the hooks --on-busy, --on-doubt and --on-failure, and
  * reports their failures; hook.h describes how a hook runs. Each function that
  * starts a hook does nothing if its option was not given. lockrun waits for
  * hooks only after it has released the key.
@@ -15,7 +15,7 @@
 
 struct run;
 
-enum hook_kind { HOOK_BUSY, HOOK_DOUBT, HOOK_LOST, HOOK_FAILURE, HOOK_COUNT };
+enum hook_kind { HOOK_BUSY, HOOK_DOUBT, HOOK_FAILURE, HOOK_COUNT };
 
 /*
  * Starts --on-busy, when the key is taken and lockrun is about to exit with
@@ -27,11 +27,8 @@ void hooks_busy(struct run *run, const struct hf_hold_info *holder,
 /* Starts --on-doubt, when the lease could not be renewed. Does nothing while
  * the previous --on-doubt is still running. */
 void hooks_doubt(struct run *run, const char *reason);
-/* Starts --on-lost, after lockrun has ended the job or has given up on ending
- * all of it. */
-void hooks_lost(struct run *run, const char *reason, int status);
 /* Starts --on-failure, after the run has failed and the key is no longer
- * held. */
+ * held. The hook finds run->cause in LOCK_CAUSE. */
 void hooks_failure(struct run *run, const char *reason, int status);
 
 /* Whether a hook is still running. */

@@ -188,7 +188,6 @@ static void warn_of_ignored_options(const struct run *run,
         {"--restart", options->restarts},
         {"--leftover", options->leftover_word.is_given},
         {"--on-doubt", options->on_doubt != NULL},
-        {"--on-lost", options->on_lost != NULL},
     };
 
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

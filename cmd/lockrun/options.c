@@ -59,6 +59,7 @@ const struct hf_tool lockrun_tool = {
     .name = "lockrun",
     .version = PACKAGE_VERSION,
     .summary = "Run a command while holding a lock.",
+    .manual = "lockrun(1)",
     .usages = usages,
     .options = rows,
     .ends_at_operand = true,
@@ -127,9 +128,9 @@ static enum hf_err read_command(struct lockrun_options *options,
 static enum hf_err read_cluster_cron(struct lockrun_options *options,
                                      struct hf_error *error)
 {
-    if (options->wait.is_given || options->watches || options->restarts ||
+    if (options->wait.is_given || options->restarts ||
         options->mode == HF_SHARED)
-        return refuse(error, "--cluster-cron cannot be used with -w, --watch, "
+        return refuse(error, "--cluster-cron cannot be used with -w, "
                              "--restart or -s: every host would run the job");
     options->is_try = options->skips = true;
     /*

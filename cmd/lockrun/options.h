@@ -25,7 +25,6 @@ extern const char *const log_names[];
 struct lockrun_options {
     bool is_try;
     struct hf_opt_span wait;
-    bool watches;
     int mode; /* enum hf_mode */
     struct hf_opt_number conflict;
     bool skips;
@@ -50,7 +49,6 @@ struct lockrun_options {
     bool restarts;
     const char *on_busy;
     const char *on_doubt;
-    const char *on_lost;
     const char *on_failure;
     int output; /* OUTPUT_* */
     struct hf_opt_span expect_every;

@@ -379,7 +379,7 @@ _Noreturn void run_command(struct hf_sys *sys,
             .store = {.store = options->store,
                       .classes = getenv("HOLDFAST_CLASSES")},
             .state_writer = {.is_new = true},
-            .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}, {.fd = -1}},
+            .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}},
         };
         int status = run_once(&run);
 

@@ -55,6 +55,9 @@ struct run {
     struct hf_transport *transport;
     struct hf_session *session;
     struct watch watch;
+    /* The token of the job, or 0 before the grant. It is kept here because
+     * --on-failure runs after the session has been freed. */
+    uint64_t job_token;
     struct slots slots;
     struct state_writer state_writer;
     struct job job;

@@ -525,6 +525,7 @@ int run_job(struct run *run)
     int status;
     int number;
 
+    run->job_token = hf_session_token(run->session);
     job_init(&run->job, &run->say, run->options->leftover);
     if (run->say.events)
         oom_counter_begin(&run->oom_counter);
@@ -552,7 +553,6 @@ int run_job(struct run *run)
     set_result(run, granted_at, ending_of(run), status);
     if (run->cause) {
         run_set_reason(run, reason_of(run));
-        hooks_lost(run, reason_of(run), status);
         if (program_runs_work_elsewhere(run->program.absolute) &&
             is_output_mailed())
             warn_of_work_elsewhere(run);

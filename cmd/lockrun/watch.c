@@ -11,19 +11,16 @@
 #define POLL_INTERVAL hf_span_ms(1000)
 #define REPORT_INTERVAL hf_span_ms(60000)
 
-enum hf_err watch_start(struct watch *watch, struct hf_sys *sys,
-                        const struct hf_open_options *store,
-                        struct hf_error *error)
+/* Opens the connection unless it is open. Returns whether it is open now. */
+static bool connect_once(struct watch *watch, struct hf_sys *sys,
+                         const struct hf_open_options *store)
 {
     struct hf_open_options options = *store;
+    struct hf_error error;
 
     options.read_only = true;
-    return hf_open(sys, &options, &watch->transport, error);
-}
-
-struct hf_time watch_wake_at(const struct watch *watch)
-{
-    return watch->transport ? watch->next_at : HF_TIME_NEVER;
+    return watch->transport ||
+           !hf_open(sys, &options, &watch->transport, &error);
 }
 
 static const struct hf_hold_info *holder_of(const struct hf_request *request)
@@ -45,18 +42,19 @@ static void report_holder(const struct hf_hold_info *holder, const char *key,
     hf_buf_clear(&text);
 }
 
-void watch_tick(struct watch *watch, const char *key, struct hf_sys *sys,
-                const struct say *say_)
+void watch_tick(struct watch *watch, const struct hf_open_options *store,
+                const char *key, struct hf_sys *sys, const struct say *say_)
 {
     struct hf_time now = sys->steady(sys);
     struct hf_request request = {.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
     const struct hf_hold_info *holder;
 
-    if (!watch->transport || !hf_time_reached(watch->next_at, now))
+    if (!hf_time_reached(watch->next_at, now))
         return;
     watch->next_at = hf_time_add(now, POLL_INTERVAL);
+    if (!connect_once(watch, sys, store))
+        return;
     snprintf(request.key, sizeof(request.key), "%s", key);
-    /* An error is ignored, because the next poll tries again. */
     if (!hf_call(sys, watch->transport, &request, NULL)) {
         holder = holder_of(&request);
         if (holder && (hf_time_reached(watch->report_at, now) ||

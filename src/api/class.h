@@ -143,7 +143,7 @@ bool hf_class_names(const char *list, const char *names);
 
 /*
  * Return whether the class needs correctness but has no fence. Such a class
- * needs a waiver, and `lockctl risk` lists it.
+ * needs a waiver, and `lockctl report risk` lists it.
  */
 static inline bool hf_class_is_risk(const struct hf_class *class)
 {

@@ -35,7 +35,7 @@ enum hf_err hf_sink_open(const struct hf_sink_options *options,
     }
     return hf_error_set(
         error, HF_ERR_USAGE,
-        "unknown kind of sink \"%.*s\"; lockaudit --help lists the kinds",
+        "unknown kind of sink \"%.*s\"; lockaudit --help-all lists the kinds",
         (int)strcspn(rest.url, ":"), rest.url);
 }
 

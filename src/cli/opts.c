@@ -174,6 +174,8 @@ static enum hf_err apply(struct parser *parser,
 
     if (match->row->kind == HF_OPT_KIND_HELP)
         parser->opts->action = HF_OPTS_HELP;
+    else if (match->row->kind == HF_OPT_KIND_HELP_ALL)
+        parser->opts->action = HF_OPTS_HELP_ALL;
     else if (match->row->kind == HF_OPT_KIND_VERSION)
         parser->opts->action = HF_OPTS_VERSION;
     else if (match->row->kind != HF_OPT_KIND_DUMP)
@@ -407,7 +409,7 @@ static enum hf_err no_command(struct parser *parser)
 
 /* ---- the whole command line --------------------------------------------- */
 
-/* Parses all words, but stops early at --help, --version or --dump. */
+/* Parses all words, but stops early at an option such as --help. */
 static enum hf_err parse_words(struct parser *parser)
 {
     bool has_options_ended = false; /* after "--" */

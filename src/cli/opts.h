@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Parses command lines. Each tool describes its options in one table
- * (cmd/TOOL/options.def), with one *row* per option. The parser, the text of
- * --help, the option list of the manual and the shell completions all work from
- * that table. This module does not read configuration files.
+ * (cmd/TOOL/options.def), with one *row* per option. The parser, the help,
+ * the option list of the manual and the shell completions all work from that
+ * table. This module does not read configuration files.
+ *
+ * There are two forms of help. --help fits on one screen: it shows only the
+ * options that have a `summary` and the commands that are marked `is_common`.
+ * --help-all shows everything, as the manual and the completions do.
  *
  * A tool defines its table like this:
  *
@@ -23,7 +27,8 @@
  *
  *     HF_OPT_HEADING("Waiting")
  *     OPT(wait, SPAN, .letters = "w", .names = "wait timeout",
- *         .argument = "TIME", .help = "Wait at most TIME for the key.")
+ *         .argument = "TIME", .summary = "Wait up to TIME for the key.",
+ *         .help = "Wait for the key, but no longer than TIME.")
  *     HF_OPT_COMMON
  *
  * The syntax is that of getopt_long(3). A long option can be abbreviated to any
@@ -64,6 +69,7 @@ enum hf_opt_kind {
     /* Stores nothing: using the option is an error, with the message `help`. */
     HF_OPT_KIND_REFUSED,
     HF_OPT_KIND_HELP,
+    HF_OPT_KIND_HELP_ALL,
     HF_OPT_KIND_VERSION,
     HF_OPT_KIND_DUMP
 };
@@ -85,7 +91,9 @@ struct hf_opt_word {
 
 enum {
     HF_OPT_PAIRS_MAX = 32,
-    HF_OPT_ROWS_MAX = 128 /* in one table, including headings */
+    HF_OPT_ROWS_MAX = 128, /* in one table, including headings */
+    /* The most bytes of a summary that fit on its line in --help. */
+    HF_OPT_SUMMARY_MAX = 52
 };
 
 struct hf_opt_pairs {
@@ -109,7 +117,9 @@ struct hf_opt {
     const char *letters;  /* short names, such as "n" or "xe"; or NULL */
     const char *argument; /* the name of the value in help, such as "TIME" */
     const char *help; /* the description, in whole sentences of plain ASCII */
-    size_t offset;    /* of the member that receives the value */
+    /* One short sentence for --help, or NULL if few people need the option. */
+    const char *summary;
+    size_t offset;                /* of the member that receives the value */
     enum hf_opt_kind member_kind; /* the kind that suits the member's type */
 
     /* The minimum: a value for SPAN and NUMBER, a length in bytes for TEXT. */
@@ -154,10 +164,11 @@ struct hf_opt {
      .letters = letters_,                                                      \
      .names = names_,                                                          \
      .help = sentence},
-/* The rows for --help, --version and --dump, under their own heading. */
+/* The rows for the options that every tool has, under their own heading. */
 #define HF_OPT_COMMON                                                          \
     HF_OPT_HEADING("About")                                                    \
-    HF_OPT_ABOUT(HELP, "h", "help", "Show this help and exit.")                \
+    HF_OPT_ABOUT(HELP, "h", "help", "Show a short help and exit.")             \
+    HF_OPT_ABOUT(HELP_ALL, NULL, "help-all", "Show the full help and exit.")   \
     HF_OPT_ABOUT(VERSION, "V", "version", "Show the version and exit.")        \
     HF_OPT_ABOUT(                                                              \
         DUMP, NULL, "dump",                                                    \
@@ -186,15 +197,22 @@ struct hf_command {
      * NULL. They are not accepted, but the error suggests the right name. */
     const char *others;
     const char *operands; /* as in a usage line: "KEY", "[KEY]...", or NULL */
-    /* A heading that --help prints before this command, or NULL. */
+    /* A heading that --help-all prints before this command, or NULL. */
     const char *heading;
     const char *summary; /* one sentence */
-    const char *details; /* more sentences for its --help, or NULL */
+    /* What every user of the command should know, or NULL. Both forms of the
+     * command's help print this after the summary. */
+    const char *intro;
+    /* Further sentences for --help-all and the manual, or NULL. */
+    const char *details;
     /* The options that only this command has, or NULL. */
     const struct hf_opt *options;
     int operands_least;
     int operands_most; /* negative if there is no limit */
     enum hf_opt_offer offer;
+    /* The tool's --help shows the summary of this command, not only its name.
+     */
+    bool is_common;
     /* Leaves the command out of the help, the manual and the completions. */
     bool is_hidden;
 };
@@ -209,6 +227,9 @@ struct hf_tool {
     const char *name;
     const char *version;
     const char *summary; /* one sentence */
+    /* Sentences that both forms of help print after the summary, or NULL. */
+    const char *intro;
+    const char *manual; /* the manual page, such as "lockrun(1)" */
     /* What follows the name on the usage lines; ends with NULL. */
     const char *const *usages;
     const struct hf_opt *options;
@@ -223,8 +244,8 @@ struct hf_tool {
      * far. NULL if the tool completes neither.
      */
     const char *completer;
-    /* The remaining members are sections of the help and the manual. Each may
-     * be NULL. */
+    /* The remaining members are sections of --help-all and the manual. Each
+     * may be NULL. */
     const char *exit_intro; /* a sentence before the list of statuses */
     /* The errors that the tool can exit with, terminated by HF_ERR_OK. Each is
      * listed with its exit status and its description. */
@@ -238,6 +259,7 @@ struct hf_tool {
 enum hf_opts_action {
     HF_OPTS_RUN,
     HF_OPTS_HELP,
+    HF_OPTS_HELP_ALL,
     HF_OPTS_VERSION,
     HF_OPTS_DUMP,
     HF_OPTS_COMPLETE /* --complete as the first word; see cli/complete.h */
@@ -257,7 +279,7 @@ struct hf_opts {
  * struct that the rows describe, and in which the caller has set the defaults.
  * The action, the command and the operands go into *opts. argv is reordered
  * only if the tool accepts options anywhere. Parsing stops at the first --help,
- * --version or --dump.
+ * --help-all, --version or --dump.
  *
  * Errors: USAGE, with a message that the caller prints after the tool's name.
  * `to` may then have been changed in part.
@@ -274,10 +296,14 @@ enum hf_err hf_opts_parse(const struct hf_tool *tool, int argc, char **argv,
 enum hf_err hf_opts_answer(const struct hf_tool *tool,
                            const struct hf_opts *opts, struct hf_buf *out);
 
-/* Appends the help of `command`, or of the whole tool if `command` is NULL.
- * Errors: as for hf_opts_answer. */
+/* Appends the short help (--help) of `command`, or of the whole tool if
+ * `command` is NULL. Errors: as for hf_opts_answer. */
 enum hf_err hf_opts_help(const struct hf_tool *tool,
                          const struct hf_command *command, struct hf_buf *out);
+/* Like hf_opts_help, but appends the full help (--help-all). */
+enum hf_err hf_opts_help_all(const struct hf_tool *tool,
+                             const struct hf_command *command,
+                             struct hf_buf *out);
 /* Appends the lists of commands, options and exit statuses for the manual, in
  * mdoc. Errors: as for hf_opts_answer. */
 enum hf_err hf_opts_dump(const struct hf_tool *tool, struct hf_buf *out);

@@ -91,6 +91,8 @@ static void put_commands(struct hf_buf *out, const struct hf_tool *tool)
             hf_buf_printf(out, " Ar %s", c->operands);
         hf_buf_add_str(out, "\n");
         put_text(out, c->summary);
+        if (c->intro)
+            put_text(out, c->intro);
         if (c->details)
             put_text(out, c->details);
 

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Implements --help and --version. The help is wrapped for a terminal with 80
- * columns.
+ * Implements --help, --help-all and --version. The help is wrapped for a
+ * terminal with 80 columns.
  */
 #include "cli/opts_row.h"
+
+#include <stdio.h>
 
 #include "cli/complete.h"
 
 enum {
     WIDTH = 79,        /* never wraps on a terminal with 80 columns */
     OPTION_INDENT = 2, /* column of the options */
-    TEXT_COLUMN = 26   /* column of their descriptions */
+    TEXT_COLUMN = 26,  /* column of their descriptions in --help-all */
+    SUMMARY_COLUMN = WIDTH - HF_OPT_SUMMARY_MAX /* the same in --help */
 };
 
 /* ---- wrapped text ------------------------------------------------------ */
@@ -135,7 +138,7 @@ static void put_statuses(struct hf_buf *out, const struct hf_tool *tool)
     hf_buf_clear(&reasons);
 }
 
-/* ---- the whole --------------------------------------------------------- */
+/* ---- what both forms of help have --------------------------------------- */
 
 /* Appends a usage line, such as "Usage: lockctl show KEY". */
 static void put_usage(struct hf_buf *out, const char *before,
@@ -147,21 +150,8 @@ static void put_usage(struct hf_buf *out, const char *before,
     hf_buf_add_str(out, "\n");
 }
 
-static void put_commands(struct hf_buf *out, const struct hf_tool *tool)
-{
-    for (const struct hf_command *c = hf_command_shown(tool->commands); c->name;
-         c = hf_command_shown(c + 1)) {
-        if (c->heading || c == hf_command_shown(tool->commands))
-            hf_buf_printf(out, "\n%s:\n", c->heading ? c->heading : "Commands");
-        put_spaces(out, OPTION_INDENT);
-        hf_buf_add_str(out, c->name);
-        if (c->operands)
-            hf_buf_printf(out, " %s", c->operands);
-        put_wrapped(out, TEXT_COLUMN, c->summary);
-    }
-}
-
-static void put_tool(struct hf_buf *out, const struct hf_tool *tool)
+/* Appends the usage lines, the summary and the intro of the whole tool. */
+static void put_tool_head(struct hf_buf *out, const struct hf_tool *tool)
 {
     const char *before = "Usage: ";
 
@@ -170,37 +160,171 @@ static void put_tool(struct hf_buf *out, const struct hf_tool *tool)
         before = "       ";
     }
     put_wrapped(out, 0, tool->summary);
-    if (tool->commands)
-        put_commands(out, tool);
-    put_options(out, tool->options, "Options");
-    put_statuses(out, tool);
-    if (tool->closing) {
-        hf_buf_add_str(out, "\n");
-        put_wrapped(out, 0, tool->closing);
-    }
+    if (tool->intro)
+        put_wrapped(out, 0, tool->intro);
 }
 
-static void put_command(struct hf_buf *out, const struct hf_tool *tool,
-                        const struct hf_command *command)
+/* Appends the usage line, the summary and the intro of one command. */
+static void put_command_head(struct hf_buf *out, const struct hf_tool *tool,
+                             const struct hf_command *command)
 {
     put_usage(out, "Usage: ",
               (const char *[]){tool->name, command->name, "[OPTION]...",
                                command->operands ? command->operands : "",
                                NULL});
     put_wrapped(out, 0, command->summary);
-    if (command->details)
-        put_wrapped(out, 0, command->details);
-    put_options(out, command->options, "Options");
-    put_options(out, tool->options, "Options of all commands");
+    if (command->intro)
+        put_wrapped(out, 0, command->intro);
+}
+
+/* Appends one item of a list of commands, with the summary at `column`. */
+static void put_command_item(struct hf_buf *out,
+                             const struct hf_command *command, size_t column)
+{
+    put_spaces(out, OPTION_INDENT);
+    hf_buf_add_str(out, command->name);
+    if (command->operands)
+        hf_buf_printf(out, " %s", command->operands);
+    put_wrapped(out, column, command->summary);
+}
+
+/* ---- the full help ------------------------------------------------------ */
+
+static void put_all_commands(struct hf_buf *out, const struct hf_tool *tool)
+{
+    for (const struct hf_command *c = hf_command_shown(tool->commands); c->name;
+         c = hf_command_shown(c + 1)) {
+        if (c->heading || c == hf_command_shown(tool->commands))
+            hf_buf_printf(out, "\n%s:\n", c->heading ? c->heading : "Commands");
+        put_command_item(out, c, TEXT_COLUMN);
+    }
+}
+
+enum hf_err hf_opts_help_all(const struct hf_tool *tool,
+                             const struct hf_command *command,
+                             struct hf_buf *out)
+{
+    if (command) {
+        put_command_head(out, tool, command);
+        if (command->details)
+            put_wrapped(out, 0, command->details);
+        put_options(out, command->options, "Options");
+        put_options(out, tool->options, "Options of all commands");
+        return out->failed;
+    }
+    put_tool_head(out, tool);
+    if (tool->commands)
+        put_all_commands(out, tool);
+    put_options(out, tool->options, "Options");
+    put_statuses(out, tool);
+    if (tool->closing) {
+        hf_buf_add_str(out, "\n");
+        put_wrapped(out, 0, tool->closing);
+    }
+    return out->failed;
+}
+
+/* ---- the short help ----------------------------------------------------- */
+
+/* Appends one line for each option that has a summary, with only its first
+ * letter and its first long name. *heading is printed before the first such
+ * line, and is then set to NULL. */
+static void put_common_options(struct hf_buf *out, const struct hf_opt *rows,
+                               const char **heading)
+{
+    for (; rows && rows->kind != HF_OPT_KIND_END; rows++) {
+        if (!rows->summary)
+            continue;
+        if (*heading)
+            hf_buf_printf(out, "\n%s:\n", *heading);
+        *heading = NULL;
+        put_spaces(out, OPTION_INDENT);
+        if (rows->letters)
+            hf_buf_printf(out, "-%c,", rows->letters[0]);
+        put_spaces(out, OPTION_INDENT + strlen("-x, "));
+        hf_buf_printf(out, "--%.*s", (int)strcspn(rows->names, " "),
+                      rows->names);
+        if (rows->argument)
+            hf_buf_printf(out, " %s", rows->argument);
+        put_wrapped(out, SUMMARY_COLUMN, rows->summary);
+    }
+}
+
+/* Appends the names of the commands that are not common, as one paragraph.
+ * Neighbours in one group share their first word: "epoch show|advance". */
+static void put_other_commands(struct hf_buf *out, const struct hf_tool *tool)
+{
+    struct hf_buf names = HF_BUF_INIT(4096);
+    const char *previous = "";
+
+    for (const struct hf_command *c = tool->commands; c->name; c++) {
+        /* The size of the first word, with the space or NUL after it. */
+        size_t group_size = strcspn(c->name, " ") + 1;
+
+        if (c->is_common || c->is_hidden)
+            continue;
+        if (strncmp(c->name, previous, group_size) == 0)
+            hf_buf_printf(&names, "|%s", c->name + group_size);
+        else
+            hf_buf_printf(&names, "%s%s", names.size ? ", " : "", c->name);
+        previous = c->name;
+    }
+    if (names.failed) {
+        out->failed = names.failed;
+    } else if (names.size) {
+        hf_buf_add_str(out, "\nOther commands:\n");
+        put_wrapped(out, OPTION_INDENT, names.data);
+    }
+    hf_buf_clear(&names);
+}
+
+static void put_common_commands(struct hf_buf *out, const struct hf_tool *tool)
+{
+    hf_buf_add_str(out, "\nCommands:\n");
+    for (const struct hf_command *c = tool->commands; c->name; c++) {
+        if (c->is_common)
+            put_command_item(out, c, SUMMARY_COLUMN);
+    }
+}
+
+/* Appends the last paragraph, which says where to read more. */
+static void put_further_reading(struct hf_buf *out, const struct hf_tool *tool,
+                                const struct hf_command *command)
+{
+    char text[256];
+
+    if (command)
+        snprintf(text, sizeof(text), "For more, see %s %s --help-all and %s.",
+                 tool->name, command->name, tool->manual);
+    else if (tool->commands)
+        snprintf(text, sizeof(text),
+                 "For more, see %s COMMAND --help, --help-all and %s.",
+                 tool->name, tool->manual);
+    else
+        snprintf(text, sizeof(text), "For more, see %s --help-all and %s.",
+                 tool->name, tool->manual);
+    hf_buf_add_str(out, "\n");
+    put_wrapped(out, 0, text);
 }
 
 enum hf_err hf_opts_help(const struct hf_tool *tool,
                          const struct hf_command *command, struct hf_buf *out)
 {
-    if (command)
-        put_command(out, tool, command);
-    else
-        put_tool(out, tool);
+    const char *heading = "Common options";
+
+    if (command) {
+        put_command_head(out, tool, command);
+        put_common_options(out, command->options, &heading);
+        put_common_options(out, tool->options, &heading);
+    } else if (tool->commands) {
+        put_tool_head(out, tool);
+        put_common_commands(out, tool);
+        put_other_commands(out, tool);
+    } else {
+        put_tool_head(out, tool);
+        put_common_options(out, tool->options, &heading);
+    }
+    put_further_reading(out, tool, command);
     return out->failed;
 }
 
@@ -212,6 +336,8 @@ enum hf_err hf_opts_answer(const struct hf_tool *tool,
         return HF_ERR_OK;
     case HF_OPTS_HELP:
         return hf_opts_help(tool, opts->command, out);
+    case HF_OPTS_HELP_ALL:
+        return hf_opts_help_all(tool, opts->command, out);
     case HF_OPTS_VERSION:
         return hf_buf_printf(out, "%s (Holdfast) %s\n", tool->name,
                              tool->version);

@@ -192,6 +192,7 @@ enum hf_err hf_opt_set(const struct hf_opt_match *match, const char *value,
     case HF_OPT_KIND_END:
     case HF_OPT_KIND_HEADING:
     case HF_OPT_KIND_HELP:
+    case HF_OPT_KIND_HELP_ALL:
     case HF_OPT_KIND_VERSION:
     case HF_OPT_KIND_DUMP:
         break;

@@ -18,8 +18,7 @@ bool hf_class_review_field(size_t n, const char **name, const char **meaning)
 {
     const struct hf_class_field *field = &hf_class_fields[n];
 
-    /* Fields that are not supported yet are last in the table. */
-    if (!field->path || field->kind == HF_CLASS_FIELD_LATER)
+    if (!field->path)
         return false;
     *name = field->path;
     *meaning = field->sentence;

@@ -37,13 +37,6 @@ const struct hf_class_field hf_class_fields[] = {
      .values = values_,                                                        \
      .standard = standard_,                                                    \
      .sentence = sentence_},
-#define HF_CLASS_FIXED(path_, value, later_, sentence_)                        \
-    {.path = path_,                                                            \
-     .kind = HF_CLASS_FIELD_FIXED,                                             \
-     .values = value,                                                          \
-     .later = later_,                                                          \
-     .standard = value,                                                        \
-     .sentence = sentence_},
 #define HF_CLASS_TEXT(path_, member, sentence_)                                \
     {.path = path_,                                                            \
      .kind = HF_CLASS_FIELD_TEXT,                                              \
@@ -61,17 +54,13 @@ const struct hf_class_field hf_class_fields[] = {
      .kind = HF_CLASS_FIELD_WHO,                                               \
      .offset = MEMBER(member),                                                 \
      .sentence = sentence_},
-#define HF_CLASS_LATER(path_, sentence_)                                       \
-    {.path = path_, .kind = HF_CLASS_FIELD_LATER, .sentence = sentence_},
 #include "service/class_file.def"
 #undef HF_CLASS_SPAN
 #undef HF_CLASS_COUNT
 #undef HF_CLASS_CHOICE
-#undef HF_CLASS_FIXED
 #undef HF_CLASS_TEXT
 #undef HF_CLASS_TEMPLATE
 #undef HF_CLASS_WHO
-#undef HF_CLASS_LATER
     {.path = NULL}};
 
 enum { FIELDS = sizeof(hf_class_fields) / sizeof(hf_class_fields[0]) - 1 };
@@ -123,19 +112,18 @@ static enum hf_err read_count(struct reader *reader,
     return HF_ERR_OK;
 }
 
-static enum hf_err refuse_value(const struct reader *reader,
-                                const struct hf_class_field *field,
-                                const struct hf_yaml_node *node)
+static enum hf_err read_choice(const struct reader *reader,
+                               const struct hf_class_field *field,
+                               const struct hf_yaml_node *node, char *to)
 {
-    bool one = !strchr(field->values, ' ');
+    int place = hf_word_index(field->values, " ", node->text);
 
-    if (hf_word_index(field->later, " ", node->text) >= 0)
+    if (place < 0)
         return hf_yaml_error(&reader->yaml, node->mark, reader->error,
-                             "%s: this version does not support %s; use %s",
+                             "%s: \"%.64s\" is not valid; use one of: %s",
                              field->path, node->text, field->values);
-    return hf_yaml_error(&reader->yaml, node->mark, reader->error,
-                         "%s: \"%.64s\" is not valid; use %s%s", field->path,
-                         node->text, one ? "" : "one of: ", field->values);
+    *(bool *)to = place == 1;
+    return HF_ERR_OK;
 }
 
 static enum hf_err read_template(struct reader *reader,
@@ -265,7 +253,6 @@ static enum hf_err read_value(struct reader *reader,
                               const struct hf_yaml_node *node)
 {
     char *to = (char *)&reader->class + field->offset;
-    int place;
 
     switch (field->kind) {
     case HF_CLASS_FIELD_SPAN:
@@ -273,25 +260,16 @@ static enum hf_err read_value(struct reader *reader,
     case HF_CLASS_FIELD_COUNT:
         return read_count(reader, field, node, to);
     case HF_CLASS_FIELD_CHOICE:
-    case HF_CLASS_FIELD_FIXED:
-        place = hf_word_index(field->values, " ", node->text);
-        if (place < 0)
-            return refuse_value(reader, field, node);
-        if (field->kind == HF_CLASS_FIELD_CHOICE)
-            *(bool *)to = place == 1;
-        return HF_ERR_OK;
+        return read_choice(reader, field, node, to);
     case HF_CLASS_FIELD_TEXT:
         return read_text(reader, field, node, to);
     case HF_CLASS_FIELD_TEMPLATE:
         return read_template(reader, field, node, to);
     case HF_CLASS_FIELD_WHO:
         return read_who(reader, field, node, to);
-    case HF_CLASS_FIELD_LATER:
-        break;
     }
-    return hf_yaml_error(&reader->yaml, node->name_mark, reader->error,
-                         "this version does not support %s (%s): remove it",
-                         field->path, field->sentence);
+    return hf_error_set(reader->error, HF_ERR_INTERNAL,
+                        "no such kind of field");
 }
 
 /*
@@ -347,6 +325,11 @@ static enum hf_err refuse_unknown_field(const struct reader *reader,
                              "the name of a class is that of its file: remove "
                              "%s",
                              node->name);
+    /* Drafts of the format had these two fields, which never did anything. */
+    if (!*group && hf_word_index("queue lock_delay", " ", node->name) >= 0)
+        return hf_yaml_error(
+            &reader->yaml, node->name_mark, reader->error,
+            "\"%s\" is not a field of a class: remove the line", node->name);
     return hf_yaml_error(&reader->yaml, node->name_mark, reader->error,
                          "\"%s%.64s\" is not a field of a class%s%s%s", group,
                          node->name, spelling.best ? "; did you mean \"" : "",
@@ -364,8 +347,7 @@ static enum hf_err read_leaf(struct reader *reader, const char *group,
 
         if (!is_called(field, group, node->name))
             continue;
-        if (field->kind != HF_CLASS_FIELD_LATER &&
-            field->kind != HF_CLASS_FIELD_WHO && node->kind != HF_YAML_SCALAR)
+        if (field->kind != HF_CLASS_FIELD_WHO && node->kind != HF_YAML_SCALAR)
             return hf_yaml_error(&reader->yaml, node->mark, reader->error,
                                  "%s takes one value", field->path);
         reader->set_by[i] = node;
@@ -581,15 +563,11 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
         if (*(const bool *)at)
             return hf_buf_add_str(to, field->values + first + 1);
         return hf_buf_add(to, field->values, first);
-    case HF_CLASS_FIELD_FIXED:
-        return hf_buf_add_str(to, field->values);
     case HF_CLASS_FIELD_TEMPLATE:
         return hf_buf_add_str(to, at);
     case HF_CLASS_FIELD_TEXT:
     case HF_CLASS_FIELD_WHO:
         return hf_buf_add_str(to, *at ? at : "none");
-    case HF_CLASS_FIELD_LATER:
-        break;
     }
     return hf_buf_add_str(to, "none");
 }

@@ -21,14 +21,11 @@ enum hf_class_field_kind {
     HF_CLASS_FIELD_COUNT,
     /* A bool: false for the first of `values`, true for the second. */
     HF_CLASS_FIELD_CHOICE,
-    /* A field whose only supported value is `values`. */
-    HF_CLASS_FIELD_FIXED,
     /* A text that is not blank, of up to `most` bytes. */
     HF_CLASS_FIELD_TEXT,
     HF_CLASS_FIELD_TEMPLATE, /* The template of a key. */
     /* A list of names of clients, or of key patterns. */
-    HF_CLASS_FIELD_WHO,
-    HF_CLASS_FIELD_LATER /* A field that this version does not support. */
+    HF_CLASS_FIELD_WHO
 };
 
 /*
@@ -37,12 +34,11 @@ enum hf_class_field_kind {
 struct hf_class_field {
     const char *path; /* Such as "mode", or "ttl.min" for `min` within `ttl`. */
     enum hf_class_field_kind kind;
-    /* Where the value is in struct hf_class; unused for FIXED and LATER. */
+    /* Where the value is in struct hf_class. */
     size_t offset;
     int64_t least;
     int64_t most;
     const char *values; /* the valid values, separated by blanks */
-    const char *later;  /* values that are not supported yet */
     /* The default as text, or NULL if it has none or `sentence` describes
      * it. */
     const char *standard;

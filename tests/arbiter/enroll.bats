@@ -79,11 +79,11 @@ from() {
     [[ $status = 78 && $output == *'credentials replaces ca'* ]]
 }
 
-@test "J18: lockfence check works on an enrolled host" {
+@test "J18: lockctl held --token works on an enrolled host" {
     https_start
     enroll web1 "$port"
     HOLDFAST_CONFIG=$D/web1.yaml lockrun -n --key=a/b/c -- \
-        sh -c 'lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
+        sh -c 'lockctl held "$LOCK_KEY" --token="$LOCK_TOKEN"'
 }
 
 @test "without a certificate of this CA nobody gets in" {

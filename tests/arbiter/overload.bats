@@ -105,7 +105,7 @@ idle_end() {
     grants() { lockctl --json "$@" | grep -o '"session":"[0-9a-f]*"' | sort -u | wc -l; }
     [ "$(grants ls)" = 1100 ]
     [ "$(grants show a/b/shared)" = 550 ]
-    lockctl top --once >/dev/null
+    lockctl ls --live --batch --count=1 >/dev/null
     lockaudit who a/b/k99 --at now
     run lockctl epoch advance --why=test --dry-run
     [[ $output == *'ends 1100 holds'* ]]

@@ -9,7 +9,7 @@ print(report)
 sys.exit(not eval(f"({sys.argv[1]})", report))' "$1"
 }
 
-queue_has() { [ "$(lockctl queue t/n/hot | grep -cw true)" = "$1" ]; }
+queue_has() { [ "$(lockctl ls --waiting t/n/hot | grep -cw true)" = "$1" ]; }
 
 # One job holds a key, and three wait. One of these is told to give up.
 counts_a_queue() {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl risk and report, with and without an arbiter; their metrics; the alert rules.
+# lockctl report risk and report, with and without an arbiter; their metrics; the alert rules.
 load arbiter
 load force
 load reports
@@ -34,27 +34,27 @@ example() { sed -n "/^$1/,/^\.Ed/p" "$HF_SRC/man/holdfast-reports.7" | sed '$d';
     local c='purpose: correctness'
     exits 0 ok lints "$c, enforcement: fenced"
     exits 78 'a.yaml:1:11: purpose: a lock alone' lints "$c"
-    exits 78 'a.yaml:1:11:' lockctl risk
+    exits 78 'a.yaml:1:11:' lockctl report risk
     exits 78 'remove it' lints 'waiver: {owner: a}'
     exits 78 'takes a mapping' lints "$c, waiver: yes"
     exits 78 'needs owner, expires and why' lints "$c, waiver: {owner: a, expires: 2030-01-01}"
     exits 78 'takes a date' lints "$c, waiver: {owner: a, why: b, expires: 2030-02-29}"
     exits 78 '1 to 48 bytes' lints "$c, waiver: {owner: ' '}"
     exits 78 '1 to 48 bytes' lints "$c, waiver: {owner: $(printf %049d 0)}"
-    exits 78 'no directory' lockctl risk --classes="$D/none"
+    exits 78 'no directory' lockctl report risk --classes="$D/none"
 }
 
 @test "risk lists overdue waivers first, and their jobs still run" {
     echo '{purpose: correctness, enforcement: fenced}' >"$D/classes/safe.yaml"
-    exits 0 'No class has a waiver' lockctl risk
+    exits 0 'No class has a waiver' lockctl report risk
     waiver a 2099-12-31
-    exits 0 'days left' lockctl risk
+    exits 0 'days left' lockctl report risk
     waiver z 2001-01-01
     for step in : serve; do
         $step
-        exits 1 'days overdue' lockctl risk
+        exits 1 'days overdue' lockctl report risk
         reports '[(r["class"], r["owner"], r["why"], r["overdue"]) for r in risks]
-            == [("z", "ops", "NFS", True), ("a", "ops", "NFS", False)]' risk
+            == [("z", "ops", "NFS", True), ("a", "ops", "NFS", False)]' report risk
         lockrun --class=z -- true
     done
     exits 0 'holdfast_waiver_expires_seconds{class="z"} 978393600' ask GET /metrics

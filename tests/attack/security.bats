@@ -78,12 +78,12 @@ END
     {
         lockrun -n --key t/n/k -- true || :
         lockrun -n --key t/n/k --json -- true || :
-        for words in ls 'show t/n/k' queue 'top --once'; do
+        for words in ls 'show t/n/k' 'ls --waiting' 'ls --live --batch --count=1'; do
             lockctl $words
             lockctl $words --json
         done
         lockctl release t/n/k --token 1 || :
-        timeout 1 lockrun --watch --key t/n/k -- true || :
+        timeout 1 lockrun -w forever --verbose --key t/n/k -- true || :
     } >all 2>&1
     [ "$(grep -c 'x1b' all)" -ge 5 ]
     is_clean all
@@ -121,7 +121,7 @@ END
     lockrun --key=-rf -- touch ran
     lockrun --key -rf -- touch ran
     [ -e ran ]
-    for words in 'show -- -rf' 'queue -- -rf' 'ls -- -rf' 'class show -- -rf' \
+    for words in 'show -- -rf' 'ls --waiting -- -rf' 'ls -- -rf' 'class show -- -rf' \
         'class lint -- -rf' 'release --token 1 -- -rf' 'complete -- keys -rf'; do
         runs lockctl $words
         [[ $output != *'no such option'* ]]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockaudit who, timeline and check, on real stores and on made-up histories.
+# lockaudit who and check, on real stores and on made-up histories.
 . "$HF_SRC/tests/audit/story.bash"
 
 setup() { story_setup; }
@@ -22,7 +22,9 @@ on_a_store() {
     gives 1 'held by nobody' who nightly
     gives 1 'no hold at another time' who nihgtly
     gives 2 'reaches back only to' who nightly --at '2d ago'
-    gives 0 'default/*bin/sh*#' timeline /bin/sh
+    gives 0 'default/*bin/sh*#' who /bin/sh --since 1h
+    gives 64 'cannot be used with --since' who nightly --at now --since 1h
+    gives 64 'name a KEY' who
     gives 0 'no violation*holds 3, keys 2, gaps 0' check
 }
 
@@ -190,14 +192,14 @@ on_a_store() {
 
 @test "the timeline as text marks a run that failed" {
     lockrun --key k -- false || :
-    within 30 eval 'lockaudit timeline k | grep "false .*!"'
+    within 30 eval 'lockaudit who k --since 1h | grep "false .*!"'
 }
 
 @test "the timeline as text, and as SVG that no name can break" {
     story '01:00 watching' '01:30 granted 1' '02:00 queued 2 token=0' '03:00 ended 1' \
         '03:00 granted 2 since_ms=03:00' '04:00 released 2 since_ms=03:00' '05:00 checkpoint'
     window=(--since 2020-06-01 --until 2020-06-01T04:30)
-    lockaudit timeline t/ "${window[@]}" --mark 2020-06-01T03:30=refused >text
+    lockaudit who t/ "${window[@]}" --mark 2020-06-01T03:30=refused >text
     diff - text <<'END'
 2020-06-01 00:00:00 +0000 to 2020-06-01 04:30:59 +0000
 t/n/k
@@ -210,7 +212,7 @@ t/n/k
 the history reaches back only to 2020-06-01 01:00:00 +0000
 END
     story '01:00 watching' $'01:30 granted 1 program=<script>&\e\xef\xbf\xbf'
-    lockaudit timeline "${window[@]}" --svg --mark $'2020-06-01T03:30=<\xff' >svg
+    lockaudit who "${window[@]}" --svg --mark $'2020-06-01T03:30=<\xff' >svg
     python3 -c 'import xml.dom.minidom as x; x.parse("svg")'
     grep -F '&#60;script&#62;&#38;\x1b' svg
 }
@@ -231,5 +233,5 @@ END
     part=$(printf '%0127d' 0)
     key=$part/$part/$part/${part}z
     lockrun --key "$key" -- true
-    lockaudit timeline "$part/" | grep -Fx "$key"
+    lockaudit who "$part/" --since 1h | grep -Fx "$key"
 }

@@ -115,7 +115,7 @@ trail_is() {
         prefix=t/n/d trail_is watching granted:dead ended:expired:dead epoch epoch
         prefix="') OR 1 --\\" trail_is watching epoch epoch
         has_gaps 0
-        exits 0 "$token" lockaudit timeline t/n/c --json
+        exits 0 "$token" lockaudit who t/n/c --until now --json
         lockaudit export >"$D/rows"
         sed -E '/"checkpoint"/d; s/"(time|time_ms|seen_ms|earliest_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
         diff "$D/file" "$D/$sink"
@@ -384,7 +384,7 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
 
 @test "questions read the trail and then the store, and see each hold once" {
     holds_are() {
-        [ "$(lockaudit timeline k --json | grep -o '"token"' | wc -l)" = "$1" ]
+        [ "$(lockaudit who k --until now --json | grep -o '"token"' | wc -l)" = "$1" ]
         [ ! -e "${HOLDFAST_STORE#unix:}" ] ||
             [ "$(lockctl history k --json | grep -o '"token"' | wc -l)" = "$1" ]
         exits 0 "holds $1, keys 1, gaps 0" lockaudit check

@@ -244,7 +244,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
 @test "jobs after a hand-over and a trim keeps the trail" {
     force_setup
     begin --trail-size=1
-    as nobody lockrun --key=t/n/k -- sh -c 'until lockctl queue t/n/k | grep -q next; do sleep 0.1; done
+    as nobody lockrun --key=t/n/k -- sh -c 'until lockctl ls --waiting t/n/k | grep -q next; do sleep 0.1; done
         exit 3' 3>&- &
     within 60 lockctl held t/n/k
     lockrun --key=t/n/k --wait=10m --note=next -- true
@@ -543,7 +543,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
     waits_for t/n/k 1
     pids+=($!)
-    within 60 eval 'lockctl queue t/n/k | grep -q .'
+    within 60 eval 'lockctl ls --waiting t/n/k | grep -q .'
     lockctl ls >"$D/list"
     [ "$(grep -c '^t/n/k' "$D/list") $(grep -c ^KEY "$D/list")" = '6001 2' ]
     lockctl ls --json | python3 -c 'import json, sys

@@ -50,7 +50,7 @@ teardown() { lockrun_teardown; }
         children+=("$!")
     done
     within 120 says "\"waiting\":$crowd," lockctl show t/n/k --json
-    lockctl queue t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
+    lockctl ls --waiting t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
     lockrun -n --key t/n/other -- true
     # To name the holder, lockrun reads neither the queue nor the leases in it.
     ASAN_OPTIONS=detect_leaks=0 runs strace -o calls -e flock lockrun -n --key t/n/k -- true

@@ -26,13 +26,13 @@ completes() {
 
 # These lines must have the same result in every shell.
 lines_complete() {
-    completes 'lockctl que' 'lockctl queue'
+    completes 'lockctl quo' 'lockctl quota'
     completes 'lockctl show nam' 'lockctl show named'
     completes 'lockctl show t' 'lockctl show t/n/job:a@1'
     completes 'lockctl show t/n/job:' 'lockctl show t/n/job:a@1'
     completes 'lockctl release t/n/job:a@' 'lockctl release t/n/job:a@1'
     completes 'lockctl class show nig' 'lockctl class show nightly'
-    completes 'lockctl top --sort=wai' 'lockctl top --sort=waiting'
+    completes 'lockctl ls --sort=wai' 'lockctl ls --sort=waiting'
     completes 'lockrun --class=nig' 'lockrun --class=nightly'
     completes 'lockrun --class nig' 'lockrun --class nightly'
     completes 'lockrun --key=nam' 'lockrun --key=named'
@@ -70,8 +70,8 @@ END
         source $made/lockctl.fish
         source $made/lockrun.fish
         for line in 'lockctl show ' 'lockctl show t/n/job:' 'lockctl class show nig' \\
-            'lockctl top --sort=wai' 'lockrun --class=nig' 'lockrun --key nam' \\
-            'lockrun -n lockctl que' 'lockctl class ls --classes=/proc/uptim' 'lockrun basenam'
+            'lockctl ls --sort=wai' 'lockrun --class=nig' 'lockrun --key nam' \\
+            'lockrun -n lockctl quo' 'lockctl class ls --classes=/proc/uptim' 'lockrun basenam'
             complete -C \$line | string replace -r '\t.*' ''
             echo =
         end"
@@ -89,7 +89,7 @@ nightly
 =
 named
 =
-queue
+quota
 =
 --classes=/proc/uptime
 =

@@ -38,8 +38,8 @@ teardown() { lockctl_teardown; }
     run lockctl class lint
     [ "$status" = 78 ]
     [ "${lines[0]}" = "$D/classes/a.yaml:3:3: \"ttl.defualt\" is not a field of a class; did you mean \"default\"?" ]
-    [ "${lines[1]}" = "$D/classes/b.yaml:1:8: queue: this version does not support memory; use durable" ]
-    [ "${lines[2]}" = "$D/classes/c.yaml:1:1: this version does not support lock_delay (keep the key of a vanished holder locked for one more lease): remove it" ]
+    [ "${lines[1]}" = "$D/classes/b.yaml:1:1: \"queue\" is not a field of a class: remove the line" ]
+    [ "${lines[2]}" = "$D/classes/c.yaml:1:1: \"lock_delay\" is not a field of a class: remove the line" ]
     [ "${#lines[@]}" = 3 ]
 }
 

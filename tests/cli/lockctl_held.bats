@@ -61,3 +61,46 @@ teardown() { lockctl_teardown; }
     unset HOLDFAST_CONFIG
     lockctl config | grep -Ex 'store +/var/.*/lock.db +default'
 }
+
+@test "held --token: 0 only for the token of a current holder, on whichever host" {
+    holds a t/n/k
+    token=$(token_of t/n/k)
+    run lockctl held t/n/k --token="$token"
+    [ "$status $output" = "0 t/n/k is held with token $token" ]
+    run lockctl held t/n/k --token="$token" --json
+    [ "$status $output" = "0 {\"key\":\"t/n/k\",\"held\":true,\"token\":\"$token\"}" ]
+    for other in $((token - 1)) $((token + 1)); do
+        run lockctl held t/n/k --token="$other"
+        [ "$status $output" = "1 t/n/k is not held with token $other" ]
+    done
+    if unshare -Uru true; then
+        unshare -Uru sh -c "hostname elsewhere && lockctl held t/n/k --token=$token"
+    fi
+    ends a "$started"
+    run lockctl held t/n/k --token="$token"
+    [ "$status" = 1 ]
+}
+
+@test "held --token: 64 for invalid arguments, 1 without a store, 2 if the store is unreadable" {
+    for words in 't/n/k --token=x' 't/n/k --token=0x5' 't//k --token=5' 't/n/k --token=5 --or-waiting'; do
+        run lockctl held $words
+        [ "$status" = 64 ] || { echo "$words: $output"; false; }
+    done
+    run lockctl held t/n/k --token=5 --store="$D/none"
+    [ "$status" = 1 ]
+    [ ! -e "$D/none" ]
+    echo 'no database' >"$D/file"
+    run lockctl held t/n/k --token=5 --store="$D/file"
+    [ "$status" = 2 ]
+}
+
+# bats test_tags=embedded:files
+@test "in a job, held --token asks the store of that job" {
+    cd "$D"
+    asks='cd / && lockctl held "$LOCK_KEY" --token="$LOCK_TOKEN"'
+    lockrun --store="$D/other" --key=t/n/k -- sh -c "$asks"
+    # In nested jobs, it asks the store of the inner job.
+    lockrun --store=./other --key=t/n/k -- lockrun --store=./third --key=t/n/inner -- sh -c "$asks"
+    run lockrun --store=./other --key=t/n/k -- sh -c "$asks --store=$D/third"
+    [ "$status" = 1 ]
+}

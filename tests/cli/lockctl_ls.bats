@@ -185,14 +185,14 @@ teardown() { lockctl_teardown; }
 }
 
 @test "every command has --help" {
-    for command in ls show held config queue history watch top shell release 'class ls' 'class lint' 'class show' \
+    for command in ls show held config history watch shell release 'class ls' 'class lint' 'class show' \
         'epoch show' 'epoch advance'; do
         run lockctl $command --help
         [ "$status" = 0 ]
         [[ ${lines[0]} == "Usage: lockctl $command"* ]]
         [[ $output == *--json* ]]
     done
-    run lockctl --help
+    run lockctl --help-all
     [ "$status" = 0 ]
     [[ $output == *'Exit status:'* ]]
     run lockctl --version
@@ -200,7 +200,7 @@ teardown() { lockctl_teardown; }
 }
 
 @test "a store that does not exist is reported as such" {
-    for words in ls 'show k' 'queue k' 'ls --json' 'top -1'; do
+    for words in ls 'show k' 'ls --waiting k' 'ls --json' 'ls --live --batch --count=1'; do
         # shellcheck disable=SC2086
         HOLDFAST_STORE=$D/typo run lockctl $words
         [ "$status" = 0 ]

@@ -169,10 +169,10 @@ is_silent() {
     for time in 12h '12h ago' yesterday 2020-06-01T02:00Z; do
         says ok lockctl history --since "$time"
         says '"runs":1' lockctl jobs --json --since "$time"
-        says t/k lockaudit timeline t/k --since "$time"
+        says t/k lockaudit who t/k --since "$time"
     done
     for time in 18 soon 2999-01-01; do
-        for command in 'lockctl history' 'lockaudit timeline'; do
+        for command in 'lockctl history' 'lockaudit who'; do
             run $command t/k --since $time
             [[ $status == 64 && $output == *--since* ]]
         done

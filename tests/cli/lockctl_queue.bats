@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl queue: the waiters of a key, in order.
+# lockctl ls --waiting: the waiters of a key, in order.
 load lockctl
 
 setup() { lockctl_setup; }
@@ -8,13 +8,13 @@ teardown() { lockctl_teardown; }
 
 @test "without waiters the queue is empty" {
     a_store
-    run lockctl queue
+    run lockctl ls --waiting
     [ "$status" = 0 ]
     [ "$output" = "" ]
     holds a t/n/k
-    run lockctl queue t/n/k
+    run lockctl ls --waiting t/n/k
     [ "$output" = "" ]
-    run lockctl queue --json
+    run lockctl ls --waiting --json
     [ "$output" = "{\"store\":\"$PLACE\",\"waiters\":[],\"waiting\":0,\"more\":false}" ]
 }
 
@@ -24,7 +24,7 @@ teardown() { lockctl_teardown; }
     first=$started
     waits c t/n/k
     second=$started
-    run lockctl queue t/n/k
+    run lockctl ls --waiting t/n/k
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 3 ]
     [[ ${lines[0]} =~ ^PLACE\ +STATE\ +MODE\ +HOST\ +PID\ +USER\ +PROGRAM\ +SINCE\ +WAITED\ +LEASE\ +NOTE$ ]]
@@ -38,46 +38,52 @@ teardown() { lockctl_teardown; }
     waits c t/n/other
     waits d t/n/k
     waits e t/n/k -s
-    run lockctl queue
+    run lockctl ls --waiting
     [ "${#lines[@]}" = 4 ]
     [[ ${lines[0]} == KEY\ * ]]
     [[ ${lines[1]} =~ ^t/n/k\ +1\ +live\ +exclusive\  ]]
     [[ ${lines[2]} =~ ^t/n/k\ +2\ +live\ +shared\  ]]
     [[ ${lines[3]} =~ ^t/n/other\ +1\  ]]
+    # An operand that ends with a slash is a prefix.
+    holds f t/m/k
+    waits g t/m/k
+    run lockctl ls --waiting t/m/
+    [ "${#lines[@]}" = 2 ]
+    [[ ${lines[1]} =~ ^t/m/k\ +1\  ]]
 }
 
 @test "a name alone is a key in the default namespace" {
     holds a k
     waits b k
-    run lockctl queue k
+    run lockctl ls --waiting k
     [ "${#lines[@]}" = 2 ]
 }
 
 @test "--json has the same fields" {
     holds a t/n/k
     waits b t/n/k --note n
-    run lockctl queue t/n/k --json
+    run lockctl ls --waiting t/n/k --json
     [ "$status" = 0 ]
     [[ $output == "{\"store\":\"$PLACE\",\"waiters\":[{\"key\":\"t/n/k\",\"state\":\"live\",\"mode\":\"exclusive\",\"place\":1,"* ]]
     for field in host pid uid program since age_ms lease_remaining_ms note; do
         [[ $output == *"\"$field\":"* ]]
     done
     [[ $output == *'}],"waiting":1,"more":false}' ]]
-    [ "$(lockctl queue --json)" != "" ]
+    [ "$(lockctl ls --waiting --json)" != "" ]
 }
 
 @test "a narrow terminal hides some columns, but never place, state and pid" {
     holds a t/n/k
     waits b t/n/k
-    COLUMNS=30 run lockctl queue
+    COLUMNS=30 run lockctl ls --waiting
     [ "${#lines[0]}" -le 30 ]
     [[ ${lines[1]} =~ ^t/n/k\ +1\ +live\ +$started ]]
 }
 
 @test "an invalid key is refused" {
-    run lockctl queue t//n
+    run lockctl ls --waiting t//n
     [ "$status" = 64 ]
     [[ $output == "lockctl: key: "* ]]
-    run lockctl queue a b
+    run lockctl ls --waiting a b
     [ "$status" = 64 ]
 }

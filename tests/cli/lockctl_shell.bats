@@ -88,11 +88,11 @@ needs_editor() {
 @test "top uses the whole terminal, and the prompt comes back afterwards" {
     holds a t/n/k
     prompt
-    types 'top' Enter
+    types 'ls --live' Enter
     shows 'q quit'
     types q
     shows_not 'q quit'
-    types 'queue --json' Enter
+    types 'ls --waiting --json' Enter
     shows '"waiters":[]'
 }
 
@@ -104,14 +104,14 @@ needs_editor() {
     prompt
     types qu Tab
     shows 'lockctl> qu'
-    types e Tab
-    shows 'lockctl> queue'
+    types o Tab
+    shows 'lockctl> quota'
     types C-u 'rel' Tab 't/n/so' Tab '--to' Tab
     shows 'lockctl> release t/n/some-key --token'
     types C-u 'class sh' Tab 'nig' Tab
     shows 'lockctl> class show nightly'
-    types C-u 'top --sort=wai' Tab
-    shows 'lockctl> top --sort=waiting'
+    types C-u 'ls --sort=wai' Tab
+    shows 'lockctl> ls --sort=waiting'
     types C-u 'class ls --classes ' "$D/cla" Tab
     shows "lockctl> class ls --classes $D/classes"
 }

@@ -37,7 +37,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     done
     run lockctl ls "${D%?}/"
     [ "$output" = '' ]
-    run lockctl queue "$D/a job"
+    run lockctl ls --waiting "$D/a job"
     [ "$status" = 0 ]
     run lockctl release "$D/a job" --token "$(token_of "$D/a job")"
     [ "$status" = 75 ]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockctl top: a list that updates itself on the terminal, and plain text.
+# lockctl ls --live: a list that updates itself on the terminal, and plain text.
 load lockctl
 load terminal
 
@@ -17,7 +17,7 @@ teardown() {
 top_in_shell() {
     terminal env PS1='ready$ ' bash --norc
     shows 'ready$'
-    types "stty -a >$D/before; lockctl top $*" Enter
+    types "stty -a >$D/before; lockctl ls --live $*" Enter
     shows 'q quit'
 }
 
@@ -47,7 +47,7 @@ restored() {
     top_in_shell
     types q
     restored
-    types 'false; lockctl top' Enter
+    types 'false; lockctl ls --live' Enter
     shows 'q quit'
     types q
     shows_not 'q quit'
@@ -80,7 +80,7 @@ pidof_top() {
 }
 
 @test "after a signal the exit status is that of the signal" {
-    terminal bash -c 'lockctl top; echo "status $?"; exec sleep 60'
+    terminal bash -c 'lockctl ls --live; echo "status $?"; exec sleep 60'
     shows 'q quit'
     within 10 pidof_top
     kill -TERM "$top"
@@ -146,54 +146,72 @@ pidof_top() {
     [[ $(in_tmux capture-pane -e -p) == *$'\e[1m'* ]]
     types q
     restored
-    types 'NO_COLOR=1 lockctl top' Enter
+    types 'NO_COLOR=1 lockctl ls --live' Enter
     shows 'q quit'
     [[ $(in_tmux capture-pane -e -p) != *$'\e[1m'* ]]
 }
 
-@test "--once prints the list as plain text" {
+@test "--batch --count=1 prints the list once, as plain text" {
     holds a t/n/k
     waits b t/n/k
-    run lockctl top --once
+    run lockctl ls --live --batch --count=1
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 3 ]
     [[ ${lines[0]} =~ ^20[0-9-]+T[0-9:]+Z\ \ 1\ held,\ 1\ waiting$ ]]
     [[ ${lines[1]} == KEY\ * && ${lines[2]} == t/n/k\ * ]]
     [[ $output != *$'\e'* ]]
-    run lockctl top --once t/other/
+    run lockctl ls --live --batch --count=1 t/other/
     [ "${#lines[@]}" = 1 ]
     [[ ${lines[0]} == *'  0 held, 0 waiting' ]]
 }
 
 @test "--batch prints the list repeatedly" {
     holds a t/n/k
-    run lockctl top --batch --count 3 --every 0.1
+    run lockctl ls --live --batch --count 3 --every 0.1
     [ "$status" = 0 ]
     [ "$(grep -c '^t/n/k ' <<<"$output")" = 3 ]
 }
 
 @test "--json prints each list as one document, like ls" {
     holds a t/n/k
-    run lockctl top --batch --count 2 --every 0.1 --json
+    run lockctl ls --live --batch --count 2 --every 0.1 --json
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 2 ]
     [[ ${lines[0]} == "{\"store\":\"$PLACE\",\"holds\":[{\"key\":\"t/n/k\","* ]]
     [ "$(sed 's/"age_ms.*session/session/' <<<"${lines[1]}")" = "$(lockctl ls --json | sed 's/"age_ms.*session/session/')" ]
 }
 
-@test "without a terminal the error message suggests --once and --batch" {
+@test "without a terminal the error message suggests --batch" {
     a_store
-    run lockctl top
+    run lockctl ls --live
     [ "$status" = 64 ]
-    [ "$output" = "lockctl: not a terminal: use --once or --batch for plain text" ]
-    run lockctl top --json
+    [ "$output" = "lockctl: not a terminal: add --batch for plain text" ]
+    run lockctl ls --live --json
     [ "$status" = 64 ]
-    run lockctl top --once 't//'
+    run lockctl ls --live --batch --count=1 't//'
     [ "$status" = 64 ]
 }
 
 @test "a terminal that cannot position text gives an error" {
-    terminal env TERM=dumb bash -c 'lockctl top; echo "status $?"; exec sleep 60'
+    terminal env TERM=dumb bash -c 'lockctl ls --live; echo "status $?"; exec sleep 60'
     shows 'status 64'
     shows '(see TERM)'
+}
+
+@test "options of ls that contradict each other, or would do nothing, are refused" {
+    a_store
+    for words in --batch --every=1s --count=1 '--live --count=1' '--live --waiting' \
+        '--waiting --sort=age'; do
+        run lockctl ls $words
+        [ "$status" = 64 ] || { echo "$words: $output"; false; }
+    done
+}
+
+@test "ls --sort orders the list without --live, too" {
+    holds a t/n/z
+    holds b t/n/a
+    waits c t/n/z
+    run lockctl ls --sort=waiting
+    [ "${#lines[@]}" = 3 ]
+    [[ ${lines[1]} == t/n/z\ * && ${lines[2]} == t/n/a\ * ]]
 }

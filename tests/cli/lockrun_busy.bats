@@ -151,29 +151,29 @@ teardown() { lockrun_teardown; }
     [ -e ran ]
 }
 
-@test "--watch waits, and prints the holder once at the start" {
+@test "-w with --verbose prints the holder once at the start" {
     holds a t/n/k --note first
     first=$started
-    begins --watch -- touch ran
+    begins -w forever --verbose -- touch ran
     watcher=$started
     within 10 grep -q 'waiting: t/n/k is held by .* note "first"' err
     # It checks every second, but prints nothing as long as nothing changes.
     sleep 2.2
-    [ "$(wc -l <err)" = 1 ]
+    [ "$(grep -c 'waiting: ' err)" = 1 ]
     ends a "$first"
     ended "$watcher"
     [ "$status" = 0 ]
     [ -e ran ]
 }
 
-@test "--watch prints the next holder, too" {
+@test "-w with --verbose prints the next holder, too" {
     holds a t/n/k --note first
     first=$started
     mkfifo next.ready next.end
     starts next --key t/n/k -w 60 --note second -- sh -c 'echo >next.ready; read -r x <next.end'
     next=$started
     within 10 says '"waiting":1,' lockctl show t/n/k --json
-    begins --watch -- touch ran
+    begins -w forever --verbose -- touch ran
     watcher=$started
     within 10 grep -q 'note "first"' err
     ends a "$first"
@@ -201,12 +201,12 @@ teardown() { lockrun_teardown; }
     [ ! -e ran ]
 }
 
-@test "--watch with -w waits for that time" {
+@test "--verbose reports the holder only if lockrun waits, and does not make it wait" {
     holds a t/n/k
-    runs "${L[@]}" --watch -w 4 -- touch ran
+    runs "${L[@]}" --verbose -w 4 -- touch ran
     [ "$status" = 75 ]
-    [[ $output == 'lockrun: waiting: t/n/k is held by '*'gave up waiting (next in line)'* ]]
-    runs "${L[@]}" --watch -n -- touch ran
+    [[ $output == *'lockrun: waiting: t/n/k is held by '*'gave up waiting (next in line)'* ]]
+    runs "${L[@]}" --verbose -- touch ran
     [ "$status" = 75 ]
     [[ $output != *waiting:* ]]
     [ ! -e ran ]
@@ -261,7 +261,7 @@ teardown() { lockrun_teardown; }
     [ ! -e ran ]
 }
 
-queued() { [ "$(lockctl queue --json t/n/k | grep -o '"place":' | wc -l)" = "$1" ]; }
+queued() { [ "$(lockctl ls --waiting --json t/n/k | grep -o '"place":' | wc -l)" = "$1" ]; }
 @test "a wait that times out while a killed holder's job is ending does not start again" {
     begins --grace 10s -- sh -c 'trap "" TERM; : >up; until [ -e end ]; do sleep 0.02; done'
     holder=$started

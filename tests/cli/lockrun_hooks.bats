@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# --on-busy, --on-doubt and --on-lost: shell lines that lockrun runs on an event.
+# --on-busy, --on-doubt and --on-failure: shell lines that lockrun runs on an event.
 load lockrun
 
 setup() {
@@ -54,7 +54,7 @@ value() { sed -n "s/^$2=//p" "$1"; }
 }
 
 @test "lines for other events do not run" {
-    runs "${L[@]}" -n --on-busy 'touch busy' --on-doubt 'touch doubt' --on-lost 'touch lost' -- sh -c 'exit 3'
+    runs "${L[@]}" -n --on-busy 'touch busy' --on-doubt 'touch doubt' -- sh -c 'exit 3'
     [ "$status" = 3 ]
     [ -z "$output" ]
     runs "${L[@]}" -n --on-busy 'touch busy' -- no-such-command
@@ -63,7 +63,6 @@ value() { sed -n "s/^$2=//p" "$1"; }
     [ "$status" = 64 ]
     [ ! -e busy ]
     [ ! -e doubt ]
-    [ ! -e lost ]
 }
 
 @test "a line does not change the exit status, and its own failure is reported" {
@@ -145,8 +144,8 @@ value() { sed -n "s/^$2=//p" "$1"; }
 }
 
 # bats test_tags=embedded:files
-@test "a process that blocks the store does not delay --on-doubt, --on-lost or signals" {
-    runs_on --ttl 15s --grace 500ms --on-doubt 'sh tells doubt' --on-lost 'sh tells lost'
+@test "a process that blocks the store does not delay --on-doubt, --on-failure or signals" {
+    runs_on --ttl 15s --grace 500ms --on-doubt 'sh tells doubt' --on-failure 'sh tells lost'
     flock --no-fork "$D/store/db" sleep 300 3>&- &
     pids+=("$!")
     echo "$!" >stray
@@ -166,12 +165,12 @@ value() { sed -n "s/^$2=//p" "$1"; }
 }
 
 @test "--on-doubt can end the job" {
-    runs_on --ttl 6s --grace 500ms --on-doubt 'kill "$LOCK_PID"' --on-lost 'touch lost'
+    runs_on --ttl 6s --grace 500ms --on-doubt 'kill "$LOCK_PID"' --on-failure 'sh tells failure'
     break_store
     ended "$started"
     [ "$status" = 143 ]
     mend_store
-    [ ! -e lost ]
+    [ "$(value failure LOCK_CAUSE)" = command ]
 }
 
 @test "an --on-doubt line that hangs does not hold the key, and is not part of the job" {
@@ -207,36 +206,38 @@ value() { sed -n "s/^$2=//p" "$1"; }
     [ "$status" = 137 ]
 }
 
-@test "--on-lost runs when the lease is lost and the job is gone" {
+@test "--on-failure runs when the lease is lost and the job is gone" {
     cat >job <<'END'
 echo $$ >pid
 trap '' TERM
 echo "$LOCK_STATE" >state.new; mv state.new state
 while :; do sleep 0.05; done
 END
-    begins --ttl 5s --grace 500ms --on-lost '[ -e "/proc/$(cat pid)" ] && touch lived; sh tells lost' -- sh job
+    begins --ttl 5s --grace 500ms --on-failure '[ -e "/proc/$(cat pid)" ] && touch lived; sh tells lost' -- sh job
     appears state
     break_store
     ended "$started"
     [ "$status" = 79 ]
     [ -e lost ]
     [ ! -e lived ]
-    [ "$(value lost LOCK_EVENT)" = lost ]
+    [ "$(value lost LOCK_EVENT)" = failure ]
+    [ "$(value lost LOCK_CAUSE)" = lost ]
     [ "$(value lost LOCK_STATUS)" = 79 ]
-    [[ $(value lost LOCK_TOKEN) =~ ^[0-9]+$ ]]
+    [[ $(value lost LOCK_JOB_TOKEN) =~ ^[0-9]+$ ]]
     [ -n "$(value lost LOCK_REASON)" ]
     mend_store
 }
 
-@test "F25: --on-lost also runs when --max-run has stopped the job" {
-    runs "${L[@]}" --max-run 500ms --grace 200ms --on-lost 'sh tells lost' -- sleep 300
+@test "F25: --on-failure also runs when --max-run has stopped the job" {
+    runs "${L[@]}" --max-run 500ms --grace 200ms --on-failure 'sh tells lost' -- sleep 300
     [ "$status" = 124 ]
     [ "$(value lost LOCK_STATUS)" = 124 ]
+    [ "$(value lost LOCK_CAUSE)" = max-run ]
     [[ $(value lost LOCK_REASON) == *--max-run* ]]
 }
 
-@test "a lockrun that was stopped runs --on-lost when it continues" {
-    runs_on --ttl 5s --grace 500ms --on-lost 'sh tells lost'
+@test "a lockrun that was stopped runs --on-failure when it continues" {
+    runs_on --ttl 5s --grace 500ms --on-failure 'sh tells lost'
     job=$(children_of "$(pgrep -P "$started" -x holdfast-guard)")
     kill -STOP "$started"
     within 20 gone "${job%% *}"
@@ -248,13 +249,13 @@ END
 
 @test "--dry-run prints the lines; the job keeps the caller's variables with the same names" {
     runs "${L[@]}" --on-busy 'mail root' --on-doubt 'a
-b' --on-lost c --dry-run -- true
+b' --on-failure c --dry-run -- true
     [ "$status" = 0 ]
     [ "${lines[7]}" = 'on-busy  mail root' ]
     [ "${lines[8]}" = 'on-doubt a\nb' ]
-    [ "${lines[9]}" = 'on-lost  c' ]
+    [ "${lines[9]}" = 'on-failure c' ]
     [ "$(LOCK_STATUS=mine LOCK_EVENT=mine lockrun --key t/n/k -- sh -c 'echo $LOCK_STATUS $LOCK_EVENT')" = 'mine mine' ]
-    runs "${L[@]}" --on-lost '' -- touch ran
+    runs "${L[@]}" --on-doubt '' -- touch ran
     [ "$status" = 64 ]
     [ ! -e ran ]
 }
@@ -272,4 +273,15 @@ b' --on-lost c --dry-run -- true
     echo >hook.end
     wait "$waiting" || [ $? = 75 ]
     ends a "$started"
+}
+
+@test "LOCK_CAUSE tells a job's own exit status from the same status of lockrun" {
+    runs "${L[@]}" --on-failure 'sh tells own' -- sh -c 'echo "$LOCK_TOKEN" >token; exit 79'
+    [ "$(value own LOCK_STATUS) $(value own LOCK_CAUSE)" = '79 command' ]
+    [ "$(value own LOCK_JOB_TOKEN)" = "$(cat token)" ]
+    runs "${L[@]}" --on-failure 'sh tells missing' -- no-such-command
+    [ "$(value missing LOCK_CAUSE)" = exec ]
+    runs "${L[@]}" --store="unix:$D/none" --on-failure 'sh tells away' -- true
+    [ "$(value away LOCK_CAUSE)" = unavailable ]
+    [ -z "$(value away LOCK_JOB_TOKEN)" ]
 }

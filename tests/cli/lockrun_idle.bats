@@ -82,13 +82,13 @@ its_guardian() {
     with_and_without its_guardian
 }
 
-@test "while it waits in the queue, with or without --watch" {
+@test "while it waits in the queue, with or without --verbose" {
     holds h t/n/k
     starts a --key t/n/k -w 60 -- true
     within 10 says '"waiting":1,' lockctl show t/n/k --json
     sleeps
     kill "$started"
-    begins --watch -- true
+    begins -w forever --verbose -- true
     told 'waiting: '
     sleeps
     kill "$started"

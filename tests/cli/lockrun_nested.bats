@@ -69,7 +69,7 @@ teardown() { lockrun_teardown; }
     inner=$started
     appears began
     begins -x -w 60 -- true
-    within 20 eval 'lockctl queue t/n/k | grep -q "$started"'
+    within 20 eval 'lockctl ls --waiting t/n/k | grep -q "$started"'
     touch go
     ended "$inner"
     [ "$status" = 0 ]
@@ -79,10 +79,10 @@ teardown() { lockrun_teardown; }
 }
 
 @test "C10: options that have no effect on a joined lock are reported" {
-    runs "${L[@]}" -- lockrun --key t/n/k --nested=join --max-run=1h --on-lost=true \
+    runs "${L[@]}" -- lockrun --key t/n/k --nested=join --max-run=1h --on-doubt=true \
         --leftover=kill --hold-min 1s -- echo joined
     [ "$status" = 0 ]
-    for option in max-run on-lost leftover hold-min; do
+    for option in max-run on-doubt leftover hold-min; do
         [[ $output == *"--$option has no effect with --nested=join: the outer lockrun (pid "* ]] || { echo "$output"; false; }
     done
     [ "${#lines[@]}" = 5 ]
@@ -109,7 +109,7 @@ teardown() { lockrun_teardown; }
         appears began
         # With -s, a writer in the queue keeps others from sharing.
         begins -x -w 60 -- true
-        within 20 eval 'lockctl queue t/n/k | grep -q "$started"'
+        within 20 eval 'lockctl ls --waiting t/n/k | grep -q "$started"'
         for how in "-n $mode" "-n $mode --nested=join" "-w 60 $mode --nested=join"; do
             # shellcheck disable=SC2086
             runs timeout 20 env $(cat variables) setsid -w lockrun --key t/n/k $how -- touch ran

@@ -145,6 +145,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     behind first "$(recipe lockrun.1 '--on-busy')"
     appears ran
     recipe lockrun.1 '--on-busy' | mails 0 "-t poll *is held by $D/bin/poll.sh*"
+    recipe lockrun.1 'LOCK_CAUSE' | sed 's/=1h/=1s --key=slow/' | mails 124 '*-t poll stopped: *--max-run*'
     program bin/notify 'echo "notified: $*"'
     recipe lockrun.1 'on_failure:' | sed "s,/usr/local,$D," >holdfast.yaml
     echo 'lockrun --log=none --key=k false' |
@@ -263,7 +264,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     waits b backup
     recipe lockctl.1 'lockctl ls' | mails 0 '*local/default/backup*'
     recipe lockctl.1 'show backup' | mails 0 '*why *held*'
-    recipe lockctl.1 'queue backup' | mails 0 "*$started*"
+    recipe lockctl.1 'ls --waiting backup' | mails 0 "*$started*"
     recipe lockctl.1 '--since 7d' | mails 0 '*ok*'
     recipe lockctl.1 'show /usr/local' | mails 0 "*$D/bin/backup*"
     recipe lockctl.1 'history /usr/local' | mails 0 '*exit 3*'
@@ -273,7 +274,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
 @test "lockctl(1): the commands that watch" {
     a_store
-    behind top.out "$(recipe lockctl.1 'top --batch')"
+    behind top.out "$(recipe lockctl.1 'ls --live --batch')"
     within 20 test -s holds.log
     behind changes "$(recipe lockctl.1 'watch --json team')"
     sees_a_job() { lockrun --key=team/prod/x true && grep -q team/prod/x changes; }

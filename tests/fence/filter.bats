@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence filter and lockfence check: for resources that have no fence of their own.
+# lockfence filter: for resources that have no fence of their own.
 
 load lib
 
@@ -112,40 +112,4 @@ token_row() {
     { one & one & wait; } 3>&- >>out || :
     [ "$(wc -l <out)" -gt 20 ]
     sort -nc out
-}
-
-# ---- check -------------------------------------------------------------------------
-
-@test "check accepts only the token of the current holder" {
-    export HOLDFAST_STORE=sqlite:$T/db
-    held() { lockrun --key=t/n/k -- "$@"; }
-    expect 0 held sh -c 'lockfence check t/n/k "$LOCK_TOKEN"'
-    [ "$output" = '' ]
-    expect 80 held sh -c 'lockfence check t/n/k $((LOCK_TOKEN - 1))'
-    contains 'is not current: t/n/k is held with token'
-    expect 64 lockfence check t/n/k x
-    contains 'lockfence: TOKEN: "x" is not a token'
-    expect 80 held sh -c 'lockfence check t/n/k $((LOCK_TOKEN + 1))'
-    token=$(lockrun --key=t/n/k -- sh -c 'echo $LOCK_TOKEN')
-    expect 80 lockfence check t/n/k "$token"
-    contains 'nobody holds t/n/k'
-    expect 0 held sh -c 'lockfence check t/n/k "$LOCK_TOKEN" --json'
-    contains '"is_current":true'
-    expect 64 lockfence check t/n/k 0x5
-    expect 64 lockfence check t//k 5
-    expect 64 lockfence check t/n/k
-    # In a store that does not exist nothing is held; another kind of file is an error.
-    HOLDFAST_STORE=sqlite:$T/none expect 80 lockfence check t/n/k 5
-    [ ! -e none ]
-    echo 'no database' >file
-    HOLDFAST_STORE=sqlite:$T/file expect 69 lockfence check t/n/k 5
-}
-
-@test "G48: in a job, check asks the store of that job" {
-    export HOLDFAST_STORE=$T/default
-    expect 0 lockrun --store="$T/other" --key=t/n/k -- \
-        sh -c 'cd / && lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
-    # Of nested jobs, that of the inner one.
-    expect 0 lockrun --store=./other --key=t/n/k -- lockrun --store=./third --key=t/n/inner -- \
-        sh -c 'lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
 }

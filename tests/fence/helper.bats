@@ -15,7 +15,6 @@ teardown() { rm -rf "$T"; }
     contains 'the PostgreSQL fence is not installed'
     expect 69 "$T/lockfence" s3 status s3://b/k
     contains 'the S3 fence is not installed'
-    expect 69 "$T/lockfence" check t/n/k 5
     contains 'lockfence-helper is missing'
     # --help, usage errors and the other commands need no helper.
     expect 0 "$T/lockfence" pg write --help

@@ -102,7 +102,7 @@ is_restored() {
     PGOPTIONS=$old expect_state 00000 -c 'DELETE FROM t'
     "${job[@]}" true
     PGOPTIONS=$old expect_state LK001 -c 'DELETE FROM t'
-    expect 0 lockfence pg status --help
+    expect 0 lockfence pg status --help-all
     output=$(tr -s ' \n' ' ' <<<"$output")
     contains 'cannot tell that the database was restored'
 }

@@ -498,7 +498,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     expect 69 pooled lockfence pg write -c "INSERT INTO t VALUES (1, 'a')"
     contains 'statement'
     [ "$(rows)" = '' ]
-    expect 0 lockfence pg write --help
+    expect 0 lockfence pg write --help-all
     output=$(tr -s ' \n' ' ' <<<"$output")
     contains 'pool_mode=statement'
 }

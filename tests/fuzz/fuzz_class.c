@@ -42,8 +42,7 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
 
         /* The texts of a waiver would need escapes. Without them, the purpose
          * may not be valid. */
-        if (field->kind == HF_CLASS_FIELD_LATER ||
-            field->kind == HF_CLASS_FIELD_TEXT ||
+        if (field->kind == HF_CLASS_FIELD_TEXT ||
             strcmp(field->path, "purpose") == 0)
             continue;
         hf_buf_init(&value, 1024);

@@ -38,6 +38,12 @@ static bool is_sentence(const char *text)
            text[strlen(text) - 1] == '.';
 }
 
+/* Whether `text` is a sentence that fits on its line in --help. */
+static bool is_summary(const char *text)
+{
+    return is_sentence(text) && strlen(text) <= HF_OPT_SUMMARY_MAX;
+}
+
 static bool is_one_of(char c, const char *set)
 {
     return c != '\0' && strchr(set, c);
@@ -81,6 +87,7 @@ static bool range_is_right(const struct hf_opt *row)
     case HF_OPT_KIND_PAIR:
     case HF_OPT_KIND_REFUSED:
     case HF_OPT_KIND_HELP:
+    case HF_OPT_KIND_HELP_ALL:
     case HF_OPT_KIND_VERSION:
     case HF_OPT_KIND_DUMP:
         return row->least == 0 && row->most == 0;
@@ -109,6 +116,8 @@ static enum hf_err check_row(const struct check *check,
     if (row->kind == HF_OPT_KIND_REFUSED ? !is_text(row->help)
                                          : !is_sentence(row->help))
         return bad(check, row, "help must be ASCII sentences with full stops");
+    if (row->summary && (!is_summary(row->summary) || !row->names))
+        return bad(check, row, "a summary needs one line, and a long name");
     if (has_member(row) && row->member_kind != row->kind)
         return bad(check, row, "the type of the member does not match");
     if (!range_is_right(row))
@@ -220,6 +229,7 @@ static enum hf_err check_command(const struct check *check,
     if (words < 1 || words > 2)
         return bad(check, &shown, "a command must be one or two words");
     if (!is_sentence(command->summary) ||
+        (command->intro && !is_sentence(command->intro)) ||
         (command->details && !is_sentence(command->details)))
         return bad(check, &shown,
                    "summary and details must be ASCII sentences with full "

@@ -20,15 +20,15 @@ lockrun|--key=t/n/run -- echo ran|0|ran
 lockctl ls||0|t/n/job
 lockctl show|t/n/job|0|t/n/job
 lockctl held|t/n/job|0|
-lockctl queue||0|
+lockctl ls --waiting||0|
 lockctl jobs||0|t/n/job
 lockctl history|t/n/job|0|live
-lockctl risk||0|
+lockctl report risk||0|
 lockctl report contention||0|
 lockctl report per-record||0|
 lockctl report all||0|
 lockctl watch|-c 1 t/n/tick|0|t/n/tick
-lockctl top|--once|0|t/n/job
+lockctl ls --live|--batch --count=1|0|t/n/job
 lockctl shell|<<<ls|0|t/n/job
 lockctl acquire|t/n/script --pid $(cat script.pid)|0|
 lockctl release|t/n/loose --token $(. ./loose.env; echo $LOCK_TOKEN)|0|t/n/loose
@@ -55,13 +55,13 @@ lockctl epoch advance|--yes --why test|77|only root on the arbiter's machine
 lockctl cluster status||64|not an arbiter of an etcd cluster
 lockctl cluster init|main --yes|1|epoch
 lockctl cluster move||64|map
-lockfence check|t/n/job $(cat job.token)|0|
+lockctl held --token|$(cat job.token) t/n/job|0|
 lockfence pg status|t/n/job|0|t/n/job
 lockfence pg bump|t/n/job|0|t/n/job
 lockfence pausetest|--key t/n/pause --write 'echo $LOCK_TOKEN >plain' --verify 'cat plain'|1|NOT FENCED
 lockaudit tail|--once --sink trail.db|0|
 lockaudit who|t/n/job|0|t/n/job
-lockaudit timeline|t/n/job|0|t/n/job
+lockaudit who --since|1h t/n/job|0|t/n/job
 lockaudit check||0|
 END
 }
@@ -75,11 +75,11 @@ others() {
     printf 'lockaudit %s\n' export archive verify import
 }
 
-# From the command tables, which --help prints.
+# From the command tables, which --help-all prints.
 commands() {
     echo lockrun
     for tool in lockctl lockfence lockaudit; do
-        "$tool" --help | sed -nE "/^Options|^About/q; s/^  ([a-z][-a-z0-9]*( [a-z][-a-z]*)?).*/$tool \1/p"
+        "$tool" --help-all | sed -nE "/^Options|^About/q; s/^  ([a-z][-a-z0-9]*( [a-z][-a-z]*)?).*/$tool \1/p"
     done
 }
 
@@ -124,7 +124,7 @@ all_work() {
 }
 
 @test "no command is forgotten here" {
-    diff <(commands | sort) <({ rows | cut -d'|' -f1; others; } | sort)
+    diff <(commands | sort) <({ rows | cut -d'|' -f1 | sed 's/ --.*//'; others; } | sort -u)
 }
 
 @test "J16, J18: every command works if the first address refuses" {

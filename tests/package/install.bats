@@ -49,10 +49,10 @@ inside() {
     tar -C opt --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
     alone() { unshare --pid --fork --root=. --mount-proc "$@"; }
     alone /opt/bin/lockrun --key=a -- /opt/bin/lockfence held
-    # Its helper answers that this token does not hold the key.
-    run alone /opt/bin/lockfence check local/default/a 28148004499616268
+    # This token does not hold the key.
+    run alone /opt/bin/lockctl held local/default/a --token=28148004499616268
     echo "$status $output"
-    [ "$status" = 80 ]
+    [ "$status" = 1 ]
     alone /opt/bin/lockctl jobs | grep 'local/default/a  *ok'
     alone /opt/bin/lockaudit --version
 }

@@ -75,9 +75,9 @@ offers() {
 }
 
 @test "each command has its own options and those of the tool" {
-    [ "$(offers ctl --)" = "--store --help --version" ]
-    [ "$(offers ctl ls --)" = "--json --all --limit --store --help --version" ]
-    [ "$(offers ctl show KEY --)" = "--class --json --store --help --version" ]
+    [ "$(offers ctl --)" = "--store --help --help-all --version" ]
+    [ "$(offers ctl ls --)" = "--json --all --limit --store --help --help-all --version" ]
+    [ "$(offers ctl show KEY --)" = "--class --json --store --help --help-all --version" ]
     [ "$(offers ctl class ls --j)" = "" ]
 }
 

@@ -17,6 +17,7 @@ static const struct hf_opt run_rows[] = {
     OPT(wait, SPAN, .letters = "w", .names = "wait timeout",
         .argument = "TIME", .excludes = "waiting", .takes_forever = true,
         .hint = "an older tool took no value here",
+        .summary = "Wait for the key.",
         .help = "Wait at most TIME for the key; then end with 75, or with what "
                 "-E says.")
     OPT(status, NUMBER, .letters = "E", .names = "conflict-exit-code",
@@ -72,6 +73,7 @@ const struct hf_tool run_tool = {
     .name = "run",
     .version = "1.2.3",
     .summary = "Run a command while a key is held.",
+    .manual = "run(1)",
     .usages = run_usages,
     .options = run_rows,
     .ends_at_operand = true,
@@ -88,7 +90,8 @@ const struct hf_tool run_tool = {
 
 static const struct hf_opt ctl_rows[] = {
     OPT(store, TEXT, .names = "store", .argument = "PATH", .least = 1,
-        .offer = HF_OFFER_FILE, .help = "The store to ask.")
+        .offer = HF_OFFER_FILE, .summary = "Which store.",
+        .help = "The store to ask.")
     HF_OPT_COMMON
     HF_OPT_END
 };
@@ -111,9 +114,11 @@ static const struct hf_opt show_rows[] = {
 
 static const struct hf_command ctl_commands[] = {
     {.name = "ls", .id = CTL_LS, .operands = "[PREFIX]",
-     .summary = "List what is held.", .options = ls_rows, .operands_most = 1},
+     .summary = "List what is held.", .is_common = true,
+     .options = ls_rows, .operands_most = 1},
     {.name = "show", .id = CTL_SHOW, .operands = "KEY",
      .summary = "Show one key.",
+     .intro = "KEY is a whole key.",
      .details = "Who holds it, since when, and who waits.",
      .options = show_rows, .operands_least = 1, .operands_most = 1,
      .offer = HF_OFFER_KEY},
@@ -133,6 +138,7 @@ const struct hf_tool ctl_tool = {
     .name = "ctl",
     .version = "1.2.3",
     .summary = "Look at locks, and mend them.",
+    .manual = "ctl(1)",
     .usages = ctl_usages,
     .options = ctl_rows,
     .commands = ctl_commands,

@@ -53,8 +53,7 @@ static void every_field_is_read(void **state)
                                        "hold_max: 6h\n"
                                        "key: 'ops/nightly/{host}/{user}'\n"
                                        "enforcement: advisory\n"
-                                       "quorum_loss: closed\n"
-                                       "queue: durable\n");
+                                       "quorum_loss: closed\n");
 
     (void)state;
     assert_string_equal(class.name, "nightly");
@@ -130,24 +129,12 @@ static void a_name_in_the_file_is_refused(void **state)
 
 static void unsupported_fields_are_refused_by_name(void **state)
 {
-    const struct hf_class_field *field;
-    size_t count = 0;
-
     (void)state;
-    for (field = hf_class_fields; field->path; field++) {
-        char text[64];
-        char sentence[256];
-
-        if (field->kind != HF_CLASS_FIELD_LATER)
-            continue;
-        count++;
-        snprintf(text, sizeof(text), "mode: shared\n%s: {a: b}\n", field->path);
-        snprintf(sentence, sizeof(sentence),
-                 "2:1: this version does not support %s (%s): remove it",
-                 field->path, field->sentence);
-        is_refused(text, sentence);
-    }
-    assert_true(count > 0);
+    is_refused("queue: durable\n",
+               "1:1: \"queue\" is not a field of a class: remove the line");
+    is_refused(
+        "mode: shared\nlock_delay: {a: b}\n",
+        "2:1: \"lock_delay\" is not a field of a class: remove the line");
 }
 
 static void unsupported_values_are_refused(void **state)
@@ -156,10 +143,6 @@ static void unsupported_values_are_refused(void **state)
     is_refused(
         "enforcement: fenced\nquorum_loss: open\n",
         "2:14: quorum_loss: a fence refuses a job without a token; use closed");
-    is_refused("queue: memory\n",
-               "1:8: queue: this version does not support memory; use durable");
-    is_refused("queue: none\n",
-               "1:8: queue: \"none\" is not valid; use durable");
 }
 
 static void a_waiver_ends_with_its_last_day(void **state)

@@ -119,14 +119,13 @@ static void offers(const char *line, const char *text, const char *wanted,
 static void commands_come_first(void **state)
 {
     (void)state;
-    offers(
-        "", "",
-        "help exit quit ls show held queue watch top jobs history forget risk "
-        "report acquire release force-release approve requests freeze thaw "
-        "freezes quota class policy config doctor login logout shell "
-        "join-token "
-        "host epoch cluster ",
-        HF_OFFER_NOTHING, "");
+    offers("", "",
+           "help exit quit ls show held watch jobs history forget "
+           "report acquire release force-release approve requests freeze thaw "
+           "freezes quota class policy config doctor login logout shell "
+           "join-token "
+           "host epoch cluster ",
+           HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");
     offers("", "comp", "", HF_OFFER_NOTHING, NULL);
     offers("--store /x", "ep", "epoch ", HF_OFFER_NOTHING, NULL);
@@ -156,7 +155,8 @@ static void options_are_offered_after_a_dash(void **state)
 {
     (void)state;
     offers("release", "--",
-           "--token --dry-run --store --cluster --json --help --version ",
+           "--token --dry-run --store --cluster --json --help --help-all "
+           "--version ",
            HF_OFFER_NOTHING, NULL);
     offers("", "--s", "--store ", HF_OFFER_NOTHING, NULL);
     offers("ls", "--token", "", HF_OFFER_NOTHING, NULL);
@@ -167,12 +167,12 @@ static void values_are_offered_for_both_forms_of_an_option(void **state)
     (void)state;
     offers("class ls --classes", "/et", "", HF_OFFER_FILE, "/et");
     offers("class ls", "--classes=/et", "", HF_OFFER_FILE, "/et");
-    offers("top --sort", "a", "age ", HF_OFFER_NOTHING, NULL);
-    offers("top", "--sort=",
+    offers("ls --sort", "a", "age ", HF_OFFER_NOTHING, NULL);
+    offers("ls", "--sort=",
            "--sort=key --sort=age --sort=waiting "
            "--sort=lease ",
            HF_OFFER_NOTHING, NULL);
-    offers("top", "--sort=wa", "--sort=waiting ", HF_OFFER_NOTHING, NULL);
+    offers("ls", "--sort=wa", "--sort=waiting ", HF_OFFER_NOTHING, NULL);
     offers("release --token", "5", "", HF_OFFER_NOTHING, NULL);
 }
 

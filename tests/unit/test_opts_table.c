@@ -26,7 +26,7 @@ static void help_of_a_tool_that_runs_a_program(void **state)
     (void)state;
     hf_buf_init(&buf, 10000);
     is_text(
-        &buf, hf_opts_help(&run_tool, NULL, &buf),
+        &buf, hf_opts_help_all(&run_tool, NULL, &buf),
         "Usage: run [OPTION]... [--] COMMAND [ARGUMENT]...\n"
         "       run [OPTION]... -c LINE\n"
         "Run a command while a key is held.\n"
@@ -63,7 +63,8 @@ static void help_of_a_tool_that_runs_a_program(void **state)
         "  -v, --verbose           Say what is done.\n"
         "\n"
         "About:\n"
-        "  -h, --help              Show this help and exit.\n"
+        "  -h, --help              Show a short help and exit.\n"
+        "      --help-all          Show the full help and exit.\n"
         "  -V, --version           Show the version and exit.\n"
         "\n"
         "Exit status:\n"
@@ -84,7 +85,7 @@ static void help_of_a_tool_lists_its_commands(void **state)
 
     (void)state;
     hf_buf_init(&buf, 10000);
-    is_text(&buf, hf_opts_help(&ctl_tool, NULL, &buf),
+    is_text(&buf, hf_opts_help_all(&ctl_tool, NULL, &buf),
             "Usage: ctl [OPTION]... COMMAND ...\n"
             "Look at locks, and mend them.\n"
             "\n"
@@ -98,7 +99,8 @@ static void help_of_a_tool_lists_its_commands(void **state)
             "      --store PATH        The store to ask.\n"
             "\n"
             "About:\n"
-            "  -h, --help              Show this help and exit.\n"
+            "  -h, --help              Show a short help and exit.\n"
+            "      --help-all          Show the full help and exit.\n"
             "  -V, --version           Show the version and exit.\n");
 }
 
@@ -108,9 +110,10 @@ static void help_of_a_command_has_its_options_first(void **state)
 
     (void)state;
     hf_buf_init(&buf, 10000);
-    is_text(&buf, hf_opts_help(&ctl_tool, &ctl_tool.commands[1], &buf),
+    is_text(&buf, hf_opts_help_all(&ctl_tool, &ctl_tool.commands[1], &buf),
             "Usage: ctl show [OPTION]... KEY\n"
             "Show one key.\n"
+            "KEY is a whole key.\n"
             "Who holds it, since when, and who waits.\n"
             "\n"
             "Options:\n"
@@ -121,8 +124,48 @@ static void help_of_a_command_has_its_options_first(void **state)
             "      --store PATH        The store to ask.\n"
             "\n"
             "About:\n"
-            "  -h, --help              Show this help and exit.\n"
+            "  -h, --help              Show a short help and exit.\n"
+            "      --help-all          Show the full help and exit.\n"
             "  -V, --version           Show the version and exit.\n");
+}
+
+static void the_short_help_has_only_what_is_common(void **state)
+{
+    struct hf_buf buf;
+
+    (void)state;
+    hf_buf_init(&buf, 10000);
+    is_text(&buf, hf_opts_help(&run_tool, NULL, &buf),
+            "Usage: run [OPTION]... [--] COMMAND [ARGUMENT]...\n"
+            "       run [OPTION]... -c LINE\n"
+            "Run a command while a key is held.\n"
+            "\n"
+            "Common options:\n"
+            "  -w, --wait TIME          Wait for the key.\n"
+            "\n"
+            "For more, see run --help-all and run(1).\n");
+    hf_buf_init(&buf, 10000);
+    is_text(&buf, hf_opts_help(&ctl_tool, NULL, &buf),
+            "Usage: ctl [OPTION]... COMMAND ...\n"
+            "Look at locks, and mend them.\n"
+            "\n"
+            "Commands:\n"
+            "  ls [PREFIX]              List what is held.\n"
+            "\n"
+            "Other commands:\n"
+            "  show, class ls|lint\n"
+            "\n"
+            "For more, see ctl COMMAND --help, --help-all and ctl(1).\n");
+    hf_buf_init(&buf, 10000);
+    is_text(&buf, hf_opts_help(&ctl_tool, &ctl_tool.commands[1], &buf),
+            "Usage: ctl show [OPTION]... KEY\n"
+            "Show one key.\n"
+            "KEY is a whole key.\n"
+            "\n"
+            "Common options:\n"
+            "      --store PATH         Which store.\n"
+            "\n"
+            "For more, see ctl show --help-all and ctl(1).\n");
 }
 
 static void no_line_of_help_is_wider_than_79_columns(void **state)
@@ -136,7 +179,7 @@ static void no_line_of_help_is_wider_than_79_columns(void **state)
         const char *line;
 
         hf_buf_reset(&buf);
-        assert_int_equal(hf_opts_help(tools[i], NULL, &buf), HF_ERR_OK);
+        assert_int_equal(hf_opts_help_all(tools[i], NULL, &buf), HF_ERR_OK);
         for (line = buf.data; *line; line += strcspn(line, "\n") + 1) {
             size_t size = strcspn(line, "\n");
 
@@ -257,11 +300,11 @@ static void every_text_says_when_the_buffer_is_full(void **state)
     assert_int_equal(hf_opts_dump(&ctl_tool, &buf), HF_ERR_USAGE);
     hf_buf_clear(&buf);
     hf_buf_init(&buf, 500);
-    assert_int_equal(hf_opts_help(&run_tool, NULL, &buf), HF_ERR_USAGE);
+    assert_int_equal(hf_opts_help_all(&run_tool, NULL, &buf), HF_ERR_USAGE);
     hf_buf_clear(&buf);
     hf_buf_init(&buf, 50000);
     nth_malloc_fail(2);
-    assert_int_equal(hf_opts_help(&run_tool, NULL, &buf), HF_ERR_NOMEM);
+    assert_int_equal(hf_opts_help_all(&run_tool, NULL, &buf), HF_ERR_NOMEM);
     assert_true(nth_malloc_end());
     hf_buf_clear(&buf);
 }
@@ -459,6 +502,7 @@ int main(void)
         cmocka_unit_test(help_of_a_tool_that_runs_a_program),
         cmocka_unit_test(help_of_a_tool_lists_its_commands),
         cmocka_unit_test(help_of_a_command_has_its_options_first),
+        cmocka_unit_test(the_short_help_has_only_what_is_common),
         cmocka_unit_test(no_line_of_help_is_wider_than_79_columns),
         cmocka_unit_test(an_answer_is_what_was_asked_for),
         cmocka_unit_test(the_manual_gets_options_under_their_headings),

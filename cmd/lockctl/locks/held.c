@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl held KEY` tells health checks whether a job on this host holds the
- * key.
+ * key. With --token it tells whether a job on any host holds the key with that
+ * token.
  */
+#include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "api/token.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
@@ -47,8 +50,22 @@ static const struct hf_hold_info *find_ours(const struct hf_records *records,
     return waiter;
 }
 
-/* Whether the answer was truncated in a way that may have left out a record of
- * this host. */
+/* Returns the valid hold that has `token`, or NULL. */
+static const struct hf_hold_info *find_token(const struct hf_records *records,
+                                             uint64_t token)
+{
+    for (size_t i = 0; i < records->info_count; i++) {
+        const struct hf_hold_info *info = &records->infos[i];
+
+        if (hf_is_hold(info) && info->token == token &&
+            hold_is_valid(hold_state_of(info)))
+            return info;
+    }
+    return NULL;
+}
+
+/* Whether the answer was truncated in a way that may have left out the record
+ * that we look for. */
 static bool is_cut_off(const struct hf_records *records, bool counts_waiters)
 {
     uint64_t holds = 0;
@@ -86,22 +103,44 @@ static void print_json(struct lockctl *ctl, const char *key, int status,
 static void print_text(struct lockctl *ctl, const char *key,
                        const struct hf_hold_info *ours)
 {
-    if (ours && !hf_is_hold(ours))
+    if (ctl->options.token)
+        (void)hf_buf_printf(&ctl->out, "%s is %sheld with token %s\n", key,
+                            ours ? "" : "not ", ctl->options.token);
+    else if (ours && !hf_is_hold(ours))
         (void)hf_buf_printf(&ctl->out, "this host waits for %s\n", key);
     else
         (void)hf_buf_printf(&ctl->out, "%s is %sheld by this host\n", key,
                             ours ? "" : "not ");
 }
 
+/* Inside a job, selects the job's store unless --store names another. A token
+ * means something only in the store that issued it. */
+static void use_store_of_job(struct lockctl *ctl)
+{
+    const char *store = getenv("LOCK_STORE");
+
+    if (!ctl->options.store && store && store[0])
+        ctl->options.store = store;
+}
+
 int lockctl_held(struct lockctl *ctl)
 {
     struct hf_request *show = lockctl_request(ctl, HF_REQUEST_SHOW);
     const char *operand = ctl->opts.operands[0];
+    const char *token_text = ctl->options.token;
     bool counts_waiters = ctl->options.counts_waiters;
     const struct hf_hold_info *ours;
     struct hf_error error;
     int status = STATUS_NOT_HELD;
+    uint64_t token = 0;
 
+    if (token_text && !hf_token_parse(token_text, strlen(token_text), &token))
+        return lockctl_failf(HF_ERR_USAGE,
+                             "--token: \"%.64s\" is not a token; use the "
+                             "decimal number in the job's LOCK_TOKEN",
+                             token_text);
+    if (token_text)
+        use_store_of_job(ctl);
     if (operand_key(ctl, operand, show->key, &error) ||
         lockctl_open(ctl, true, &error) ||
         list_find_command_line(ctl, operand, show->key, &error) ||
@@ -111,7 +150,10 @@ int lockctl_held(struct lockctl *ctl)
         lockctl_note("cannot tell: %s", error.text);
         status = STATUS_UNKNOWN;
     }
-    ours = find_ours(&show->out.records, counts_waiters);
+    if (token_text)
+        ours = find_token(&show->out.records, token);
+    else
+        ours = find_ours(&show->out.records, counts_waiters);
     if (ours) {
         status = STATUS_HELD;
     } else if (is_cut_off(&show->out.records, counts_waiters)) {

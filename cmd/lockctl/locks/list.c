@@ -206,12 +206,13 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     begin_list(prefix, list);
     /*
-     * `lockctl ls` gets here only for the store of another user, and needs all
-     * of its pages. The other commands read one page, because they only suggest
-     * names or must be quick.
+     * `lockctl ls` gets here with --sort and for the store of another user, and
+     * needs all pages. `ls --live` and the other commands read one page,
+     * because they must be quick or only suggest names.
      */
-    list->request.in.list.all =
-        ctl->opts.command && ctl->opts.command->id == LOCKCTL_LS;
+    list->request.in.list.all = ctl->opts.command &&
+                                ctl->opts.command->id == LOCKCTL_LS &&
+                                !ctl->options.is_live;
     err = lockctl_call(ctl, &list->request, error);
     if (!err)
         err = sort_into_lines(list, error);

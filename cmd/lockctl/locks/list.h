@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The list that `lockctl ls` and `lockctl top` show: one line for each hold,
+ * The list that `lockctl ls` shows: one line for each hold,
  * with the number of jobs that wait for its key. This module reads and sorts
  * the list, and prints it as a table or as JSON.
  */
@@ -39,8 +39,8 @@ extern const char *const list_order_names[];
 
 /*
  * Reads the keys that start with `prefix` from the open store, sorted by key.
- * Except for `lockctl ls`, only the first page is read. After a success, call
- * list_clear. Errors: NOMEM, and those of lockctl_call.
+ * Except for `lockctl ls` without --live, only the first page is read. After a
+ * success, call list_clear. Errors: NOMEM, and those of lockctl_call.
  */
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,
                       struct list *list, struct hf_error *error);

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl ls [PREFIX]` lists the keys that are held, and how many jobs wait
- * for each.
+ * for each. This file also hands --waiting to queue.c, and --live to live.c.
  */
 #include <unistd.h>
 
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/locks/live.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/locks/queue.h"
 #include "cmd/lockctl/operand.h"
 
 /* Tells the user which store was searched in vain, because the lock that they
@@ -68,16 +70,33 @@ static bool print_part(void *context, const struct list *part)
     return true;
 }
 
-int lockctl_ls(struct lockctl *ctl)
+/* Prints the list in the order of --sort. Sorting needs the whole list in
+ * memory, so it is printed as a single part. */
+static enum hf_err print_sorted(struct listing *listing, const char *prefix,
+                                struct hf_error *error)
 {
-    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
-    struct listing listing = {.ctl = ctl};
-    char prefix[HF_KEY_SIZE];
-    struct hf_error error;
+    struct list list;
 
-    if (operand_prefix(ctl, what, prefix, &error) ||
-        lockctl_open(ctl, true, &error) ||
-        list_read_parts(ctl, prefix, print_part, &listing, &error))
+    if (list_read_all(listing->ctl, prefix, &list, error))
+        return error->code;
+    list_sort(&list, (enum list_order)listing->ctl->options.sort.index);
+    (void)print_part(listing, &list);
+    list_clear(&list);
+    return HF_ERR_OK;
+}
+
+/* Prints the holds of the open store once, and returns the exit status. */
+static int list_holds(struct lockctl *ctl, const char *prefix)
+{
+    struct listing listing = {.ctl = ctl};
+    struct hf_error error;
+    enum hf_err err;
+
+    if (ctl->options.sort.is_given)
+        err = print_sorted(&listing, prefix, &error);
+    else
+        err = list_read_parts(ctl, prefix, print_part, &listing, &error);
+    if (err)
         return lockctl_fail(&error);
     if (listing.has_output_failed) {
         hf_buf_reset(&ctl->out);
@@ -93,4 +112,37 @@ int lockctl_ls(struct lockctl *ctl)
     if (listing.is_incomplete)
         lockctl_note("the list is incomplete: use a longer PREFIX");
     return 0;
+}
+
+/* Returns what is wrong with this combination of options, or NULL. */
+static const char *find_conflict(const struct lockctl_options *options)
+{
+    if (!options->is_live && (options->is_batch || options->every.is_given ||
+                              options->count.is_given))
+        return "--batch, --count and --every need --live";
+    if (options->is_live && !options->is_batch &&
+        (options->is_json || options->count.is_given))
+        return "with --live, --json and --count need --batch";
+    if (options->lists_waiters && options->sort.is_given)
+        return "--waiting lists each queue in its own order: leave out --sort";
+    return NULL;
+}
+
+int lockctl_ls(struct lockctl *ctl)
+{
+    const char *operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    const char *conflict = find_conflict(&ctl->options);
+    char prefix[HF_KEY_SIZE];
+    struct hf_error error;
+
+    if (conflict)
+        return lockctl_failf(HF_ERR_USAGE, "%s", conflict);
+    if (ctl->options.lists_waiters)
+        return waiters_list(ctl, operand);
+    if (operand_prefix(ctl, operand, prefix, &error) ||
+        lockctl_open(ctl, true, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_live)
+        return live_show(ctl, prefix);
+    return list_holds(ctl, prefix);
 }

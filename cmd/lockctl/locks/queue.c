@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `lockctl queue [KEY]` lists the waiters in the order of the queue. */
+/* Lists the waiters in the order of the queue; see queue.h. */
 #include "cmd/lockctl/locks/queue.h"
 
 #include <inttypes.h>
@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "cli/user.h"
-#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/operand.h"
@@ -98,9 +97,8 @@ static void print_json(struct lockctl *ctl, const struct hf_records *answer,
 }
 
 static void print_text(struct lockctl *ctl, const struct hf_records *answer,
-                       size_t count)
+                       size_t count, bool has_keys)
 {
-    bool has_keys = ctl->opts.operand_count == 0;
     uint64_t position = 0;
     struct table table;
 
@@ -115,30 +113,29 @@ static void print_text(struct lockctl *ctl, const struct hf_records *answer,
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-int lockctl_queue(struct lockctl *ctl)
+int waiters_list(struct lockctl *ctl, const char *operand)
 {
     struct hf_request *answer = lockctl_request(ctl, HF_REQUEST_LIST);
     struct hf_error error;
+    bool is_one_key;
     size_t count;
 
     answer->in.list.limit = HF_STORE_LIST_MAX;
     answer->in.list.all = true;
-    if (ctl->opts.operand_count) {
+    if (operand_keys(ctl, operand, answer->key, &is_one_key, &error))
+        return lockctl_fail(&error);
+    if (is_one_key)
         answer->kind = HF_REQUEST_SHOW;
-        if (operand_key(ctl, ctl->opts.operands[0], answer->key, &error))
-            return lockctl_fail(&error);
-    }
     if (lockctl_open(ctl, true, &error) ||
-        (ctl->opts.operand_count &&
-         list_find_command_line(ctl, ctl->opts.operands[0], answer->key,
-                                &error)) ||
+        (is_one_key &&
+         list_find_command_line(ctl, operand, answer->key, &error)) ||
         lockctl_call(ctl, answer, &error))
         return lockctl_fail(&error);
     count = sort_waiters(&answer->out.records);
     if (ctl->options.is_json)
         print_json(ctl, &answer->out.records, count);
     else
-        print_text(ctl, &answer->out.records, count);
+        print_text(ctl, &answer->out.records, count, !is_one_key);
     if (answer->out.records.waiting > count)
         lockctl_note("showing %zu of %llu waiters", count,
                      (unsigned long long)answer->out.records.waiting);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of waiters that `lockctl queue` and `lockctl show` print. */
+/* Lists the jobs that wait for a key, in the order of the queue, for `lockctl
+ * ls
+ * --waiting` and `lockctl show`. */
 #ifndef LOCKCTL_QUEUE_H
 #define LOCKCTL_QUEUE_H
 
@@ -7,6 +9,7 @@
 
 #include "api/request.h"
 #include "cli/table.h"
+#include "cmd/lockctl/lockctl.h"
 
 /* The columns of the table, for table_init. */
 extern const struct table_column waiters_columns[];
@@ -15,5 +18,11 @@ extern const struct table_column waiters_columns[];
  * 1. Pass "" as `key` if the whole table is for one key. */
 void waiters_add(struct table *table, const struct hf_hold_info *info,
                  uint64_t position, const char *key);
+/*
+ * Implements `lockctl ls --waiting`. `operand` is a key, a prefix that ends
+ * with a slash, or "" for all keys. Opens the store, prints any error, and
+ * returns the exit status.
+ */
+int waiters_list(struct lockctl *ctl, const char *operand);
 
 #endif

@@ -69,12 +69,12 @@ enum hf_err screen_init(struct screen *screen, struct hf_error *error)
     memset(screen, 0, sizeof(*screen));
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
         return hf_error_set(error, HF_ERR_USAGE,
-                            "not a terminal: use --once or --batch for plain "
+                            "not a terminal: add --batch for plain "
                             "text");
     if (!kind || !*kind || strcmp(kind, "dumb") == 0)
         return hf_error_set(error, HF_ERR_USAGE,
                             "this terminal cannot show a full screen (see "
-                            "TERM): use --once or --batch for plain text");
+                            "TERM): add --batch for plain text");
     if (tcgetattr(STDIN_FILENO, &screen->former))
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot read the terminal settings");

@@ -161,7 +161,7 @@ void history_note_gaps(const struct history *history)
 {
     if (history->has_gaps)
         lockctl_note("runs may be missing: the arbiter's trail does not cover "
-                     "all of this time; lockaudit timeline shows the gaps");
+                     "all of this time; lockaudit who --since shows the gaps");
 }
 
 /*

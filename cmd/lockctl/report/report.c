@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands `lockctl risk` and `lockctl report`; see report.h. */
+/* The commands of `lockctl report`; see report.h. */
 #include "cmd/lockctl/report/report.h"
 
 #include <stdlib.h>
@@ -33,7 +33,7 @@ static enum hf_err read_parts(struct lockctl *ctl, struct report *report,
                               struct hf_error *error)
 {
     const struct lockctl_options *options = &ctl->options;
-    bool has_runs = ctl->opts.command->id != LOCKCTL_RISK;
+    bool has_runs = ctl->opts.command->id != LOCKCTL_REPORT_RISK;
 
     if (options->is_json && options->is_html)
         return hf_error_set(error, HF_ERR_USAGE, "use either --json or --html");
@@ -72,7 +72,7 @@ static int run(struct lockctl *ctl, struct report *report)
     return status;
 }
 
-int lockctl_risk(struct lockctl *ctl)
+int lockctl_report_risk(struct lockctl *ctl)
 {
     struct report report = {.has = {[REPORT_RISK] = true}};
     int status = run(ctl, &report);

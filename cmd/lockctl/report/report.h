@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reports of `lockctl risk` and `lockctl report`. report.c has the
+ * The reports of `lockctl report`. report.c has the
  * commands. risk.c and sum.c compute the figures, and text.c, json.c and html.c
  * print them. holdfast-reports(7) defines each figure. All times are
  * milliseconds of the wall clock.

@@ -11,7 +11,7 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "cmd/lockfence/frame.h"
-#include "cmd/lockfence/key_status.h"
+#include "cmd/lockfence/pg/key_status.h"
 #include "fence/pg.h"
 
 static const char marks_sql[] =

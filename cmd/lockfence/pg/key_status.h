@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Queries the lock store about one key: who holds it, and which tokens were
- * issued. Read-only.
+ * Queries the lock store about one key: with which token it is held, and which
+ * tokens were issued. Read-only.
  *
  * This is not a fence: the answer may be outdated as soon as it arrives.
  */
-#ifndef LOCKFENCE_KEY_STATUS_H
-#define LOCKFENCE_KEY_STATUS_H
+#ifndef LOCKFENCE_PG_KEY_STATUS_H
+#define LOCKFENCE_PG_KEY_STATUS_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,8 +17,7 @@
 
 struct key_status {
     bool is_held;
-    uint64_t token; /* the holder's; the highest of several shared holders */
-    struct hf_holder who;
+    uint64_t token;  /* the holder's; the highest of several shared holders */
     uint64_t issued; /* no token above this one was ever issued */
 };
 

@@ -1,37 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * `lockctl top [PREFIX]` shows the held keys on a full screen and keeps them up
- * to date. For programs and logs it can instead print the list as plain text at
- * intervals.
- */
+/* Implements `lockctl ls --live`; see live.h. */
+#include "cmd/lockctl/locks/live.h"
+
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/escape.h"
 #include "cli/table.h"
 #include "client/call.h"
-#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/screen.h"
-#include "cmd/lockctl/operand.h"
 
 /* The number of rows above the list: two header lines, an empty line, and the
  * column titles. */
 enum { HEAD_ROWS = 4 };
 enum { EVERY_MS = 1000 };
 
-struct top {
+struct live_view {
     struct lockctl *ctl;
-    char prefix[HF_KEY_SIZE];
+    const char *prefix;
     enum list_order order;
     size_t first; /* first visible line */
     struct screen screen;
 };
 
-static int64_t every_ms(const struct top *top)
+static int64_t every_ms(const struct live_view *view)
 {
-    const struct hf_opt_span *every = &top->ctl->options.every;
+    const struct hf_opt_span *every = &view->ctl->options.every;
 
     return every->is_given ? hf_span_to_ms_up(every->span) : EVERY_MS;
 }
@@ -55,10 +51,10 @@ static size_t count_held(const struct list *list)
 }
 
 /* Appends the two header lines and the empty line after them. */
-static void add_head(const struct top *top, const struct list *list,
+static void add_head(const struct live_view *view, const struct list *list,
                      struct hf_buf *to)
 {
-    struct lockctl *ctl = top->ctl;
+    struct lockctl *ctl = view->ctl;
     const char *store_name = ctl->transport->name;
 
     (void)hf_buf_printf(to, "%s  %s%zu held, %" PRIu64 " waiting%s  ",
@@ -68,7 +64,7 @@ static void add_head(const struct top *top, const struct list *list,
                         bold_sequence(false));
     (void)hf_escape_add(to, store_name, strlen(store_name));
     (void)hf_buf_printf(to, "\nq quit  s sort (%s first)  arrows scroll",
-                        list_order_names[top->order]);
+                        list_order_names[view->order]);
     if (list->request.out.records.more)
         (void)hf_buf_printf(
             to, "  (the first %zu by name: use a longer PREFIX)", list->count);
@@ -77,7 +73,7 @@ static void add_head(const struct top *top, const struct list *list,
 
 /* Appends the table's titles and rows, without the rows that are scrolled off
  * the top. */
-static void add_rows(const struct top *top, const struct hf_buf *table,
+static void add_rows(const struct live_view *view, const struct hf_buf *table,
                      struct hf_buf *to)
 {
     const char *end = table->data + table->size;
@@ -85,90 +81,91 @@ static void add_rows(const struct top *top, const struct hf_buf *table,
     const char *at = titles ? titles + 1 : end;
 
     (void)hf_buf_add(to, table->data, (size_t)(at - table->data));
-    for (size_t i = 0; i < top->first && at < end; i++)
+    for (size_t i = 0; i < view->first && at < end; i++)
         at = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
     (void)hf_buf_add(to, at, (size_t)(end - at));
 }
 
-static void make_picture(struct top *top, struct list *list, struct hf_buf *to)
+static void make_picture(struct live_view *view, struct list *list,
+                         struct hf_buf *to)
 {
-    struct lockctl *ctl = top->ctl;
+    struct lockctl *ctl = view->ctl;
     size_t room =
-        top->screen.rows > HEAD_ROWS ? top->screen.rows - HEAD_ROWS : 1;
+        view->screen.rows > HEAD_ROWS ? view->screen.rows - HEAD_ROWS : 1;
 
     if (list->count <= room)
-        top->first = 0;
-    else if (top->first > list->count - room)
-        top->first = list->count - room;
-    add_head(top, list, to);
+        view->first = 0;
+    else if (view->first > list->count - room)
+        view->first = list->count - room;
+    add_head(view, list, to);
     if (list->count == 0) {
         (void)hf_buf_add_str(to, "Nothing is held.\n");
         return;
     }
-    list_text(ctl, list, top->screen.columns);
+    list_text(ctl, list, view->screen.columns);
     if (ctl->out.data && !ctl->out.failed)
-        add_rows(top, &ctl->out, to);
+        add_rows(view, &ctl->out, to);
 }
 
 /* Reads the list and draws it. If the store cannot be read, draws the error
  * instead. */
-static void draw(struct top *top)
+static void draw(struct live_view *view)
 {
     struct hf_error error;
     struct hf_buf picture = HF_BUF_INIT(16 << 20);
     struct list list;
 
-    hf_buf_reset(&top->ctl->out);
-    if (list_read_all(top->ctl, top->prefix, &list, &error)) {
+    hf_buf_reset(&view->ctl->out);
+    if (list_read_all(view->ctl, view->prefix, &list, &error)) {
         (void)hf_buf_printf(&picture, "%s\n", error.text);
     } else {
-        list_sort(&list, top->order);
-        make_picture(top, &list, &picture);
+        list_sort(&list, view->order);
+        make_picture(view, &list, &picture);
         list_clear(&list);
     }
     if (!picture.failed)
-        screen_draw(&top->screen, &picture);
-    hf_buf_reset(&top->ctl->out);
+        screen_draw(&view->screen, &picture);
+    hf_buf_reset(&view->ctl->out);
     hf_buf_clear(&picture);
 }
 
-static int run_full_screen(struct top *top)
+static int run_full_screen(struct live_view *view)
 {
     enum screen_event event = SCREEN_NOTHING;
     struct hf_error error;
     int signal = 0;
 
-    if (screen_init(&top->screen, &error))
+    if (screen_init(&view->screen, &error))
         return lockctl_fail(&error);
     /* Notes on standard error would garble the screen. */
-    top->ctl->is_quiet = true;
+    view->ctl->is_quiet = true;
     while (event != SCREEN_QUIT && event != SCREEN_SIGNAL) {
-        draw(top);
-        event = screen_wait(&top->screen, (int)every_ms(top), &signal);
+        draw(view);
+        event = screen_wait(&view->screen, (int)every_ms(view), &signal);
         if (event == SCREEN_SORT)
-            top->order =
-                list_order_names[top->order + 1] ? top->order + 1 : LIST_BY_KEY;
+            view->order = list_order_names[view->order + 1] ? view->order + 1
+                                                            : LIST_BY_KEY;
         else if (event == SCREEN_DOWN)
-            top->first++;
-        else if (event == SCREEN_UP && top->first > 0)
-            top->first--;
+            view->first++;
+        else if (event == SCREEN_UP && view->first > 0)
+            view->first--;
     }
-    screen_clear(&top->screen);
+    screen_clear(&view->screen);
     if (event == SCREEN_SIGNAL)
         screen_die(signal);
     return 0;
 }
 
 /* Prints the list once, as plain text or as one line of JSON. */
-static int print_once(struct top *top, bool is_first)
+static int print_once(struct live_view *view, bool is_first)
 {
-    struct lockctl *ctl = top->ctl;
+    struct lockctl *ctl = view->ctl;
     struct hf_error error;
     struct list list;
 
-    if (list_read_all(ctl, top->prefix, &list, &error))
+    if (list_read_all(ctl, view->prefix, &list, &error))
         return lockctl_fail(&error);
-    list_sort(&list, top->order);
+    list_sort(&list, view->order);
     if (ctl->options.is_json) {
         list_json(ctl, &list);
     } else {
@@ -183,44 +180,35 @@ static int print_once(struct top *top, bool is_first)
     return lockctl_flush(ctl) ? 0 : hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
-static int run_batch(struct top *top)
+static int run_batch(struct live_view *view)
 {
-    const struct lockctl_options *options = &top->ctl->options;
-    struct lockctl *ctl = top->ctl;
+    const struct lockctl_options *options = &view->ctl->options;
+    struct lockctl *ctl = view->ctl;
     struct hf_request never = {.kind = HF_REQUEST_LIST};
     uint64_t count = UINT64_MAX;
 
-    if (options->is_once)
-        count = 1;
-    else if (options->count.is_given)
+    if (options->count.is_given)
         count = (uint64_t)options->count.number;
     for (uint64_t round = 1;; round++) {
-        int status = print_once(top, round == 1);
+        int status = print_once(view, round == 1);
 
         if (status || round == count)
             return status;
         /* `never` was not submitted, so this call only sleeps until the
          * timeout. */
-        (void)hf_call_wait(
-            &ctl->sys, ctl->transport, &never,
-            hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(every_ms(top))));
+        (void)hf_call_wait(&ctl->sys, ctl->transport, &never,
+                           hf_time_add(ctl->sys.steady(&ctl->sys),
+                                       hf_span_ms(every_ms(view))));
     }
 }
 
-int lockctl_top(struct lockctl *ctl)
+int live_show(struct lockctl *ctl, const char *prefix)
 {
-    const struct lockctl_options *options = &ctl->options;
-    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
-    struct top top = {.ctl = ctl};
-    bool is_plain = options->is_once || options->is_batch;
-    struct hf_error error;
+    struct live_view view = {
+        .ctl = ctl,
+        .prefix = prefix,
+        .order = (enum list_order)ctl->options.sort.index,
+    };
 
-    top.order = (enum list_order)options->sort.index;
-    if ((options->is_json || options->count.is_given) && !is_plain)
-        return lockctl_failf(HF_ERR_USAGE,
-                             "--json and --count need --once or --batch");
-    if (operand_prefix(ctl, what, top.prefix, &error) ||
-        lockctl_open(ctl, true, &error))
-        return lockctl_fail(&error);
-    return is_plain ? run_batch(&top) : run_full_screen(&top);
+    return ctl->options.is_batch ? run_batch(&view) : run_full_screen(&view);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asks the lock store who holds a key; see key_status.h. */
-#include "cmd/lockfence/key_status.h"
+#include "cmd/lockfence/pg/key_status.h"
 
 #include <string.h>
 
@@ -21,7 +21,6 @@ static void record_holder(const struct hf_request *show,
             continue;
         answer->is_held = true;
         answer->token = info->token;
-        answer->who = info->who;
     }
 }
 
