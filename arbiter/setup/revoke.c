@@ -54,10 +54,9 @@ static enum hf_err print_holdings(struct hf_sys *sys,
     }
     printf("holds and waits: %zu; they end with their leases\n", leased);
     if (min_holds)
-        printf(
-            "minimum holds: %zu; they stay until they run out or two persons "
-            "force them, see lockctl ls\n",
-            min_holds);
+        printf("minimum holds: %zu; they stay until they run out or two people "
+               "force them, see lockctl ls\n",
+               min_holds);
     if (!leased && !min_holds && !runs)
         arbiter_log(
             ARBITER_WARNING,

@@ -11,7 +11,7 @@ print(report)
 sys.exit(not eval(f"({sys.argv[1]})", report))' "$1"
 }
 
-queue_has() { [ "$(lockctl queue t/n/hot | grep -cw true)" = "$1" ]; }
+queue_has() { [ "$(lockctl ls --waiting t/n/hot | grep -cw true)" = "$1" ]; }
 
 # Checks the reports while one job holds a key and three jobs wait, of which one is then
 # terminated.

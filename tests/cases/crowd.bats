@@ -50,7 +50,7 @@ teardown() { lockrun_teardown; }
         children+=("$!")
     done
     within 120 says "\"waiting\":$crowd," lockctl show t/n/k --json
-    lockctl queue t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
+    lockctl ls --waiting t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
     lockrun -n --key t/n/other -- true
     # To name the holder, lockrun must not read the queue or the waiters' leases. So it
     # makes few transactions, each of which ends with LOCK_UN.

@@ -46,8 +46,7 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
          * Skip the free texts of a waiver, which would need escaping. Skip the
          * purpose too, because it may be invalid without that waiver.
          */
-        if (field->kind == HF_CLASS_FIELD_LATER ||
-            field->kind == HF_CLASS_FIELD_TEXT ||
+        if (field->kind == HF_CLASS_FIELD_TEXT ||
             strcmp(field->path, "purpose") == 0)
             continue;
         hf_buf_init(&value, 1024);
