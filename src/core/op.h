@@ -285,6 +285,7 @@ enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 enum { HF_HANDOFF_MAX = 6 };
 /* Holds that one read of a renewal checks, beside three other records. */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
+struct hf_renew_branches; /* op_renew.c */
 
 struct hf_acquire {
     struct hf_waiter *waiter; /* NULL until the client has to wait */
@@ -486,6 +487,7 @@ struct hf_op {
             unsigned retries;
             uint64_t digest; /* see hf_memo_digest; 0: remember nothing */
             size_t first;    /* of the holds that are being read */
+            struct hf_renew_branches *more; /* allocated; NULL for few holds */
             char revoked[HF_PATH_SIZE];
             char forced[HF_PATH_SIZE];
             char paths[HF_RENEW_PAGE][HF_PATH_SIZE];

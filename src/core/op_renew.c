@@ -13,6 +13,7 @@
  * remembers that, and next time reads first, so that a client which goes on
  * asking does not keep its lease alive.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/force.h"
@@ -21,6 +22,23 @@
 enum { START, KEEPALIVE, LOOK, LOOK_FIRST };
 enum { RETRIES_MAX = 2 };
 enum { READ_EPOCH, READ_SESSION, READ_HOLDS };
+
+/*
+ * A read of many holds has several branches, with HF_RENEW_PAGE holds each. The
+ * client's lease runs out while the reads follow each other, so they must be
+ * few. But etcd would commit a transaction with more than 100 reads.
+ */
+enum {
+    READ_BRANCHES_MAX = 7,
+    READ_HOLDS_MAX = READ_BRANCHES_MAX * HF_RENEW_PAGE
+};
+
+struct hf_renew_branches {
+    struct hf_branch
+        branches[READ_BRANCHES_MAX]; /* [0] copies op->txn.branch */
+    struct hf_action gets[READ_HOLDS_MAX];
+    char paths[READ_HOLDS_MAX][HF_PATH_SIZE];
+};
 
 static void keepalive(struct hf_op *op)
 {
@@ -82,7 +100,7 @@ static void renew_start(struct hf_op *op)
 /* The first hold that the current read does not cover. */
 static size_t page_end(const struct hf_op *op)
 {
-    size_t end = op->u.renew.first + HF_RENEW_PAGE;
+    size_t end = op->u.renew.first + READ_HOLDS_MAX;
 
     return end < op->request->in.renew.hold_count
                ? end
@@ -93,6 +111,46 @@ static size_t page_end(const struct hf_op *op)
 static bool is_blind(const struct hf_op *op)
 {
     return op->core->options.is_shared && !op->request->in.renew.hold_count;
+}
+
+/* Add branches for the holds that do not fit into the first branch of the
+ * current read. Returns false if there is no memory. */
+static bool add_branches(struct hf_op *op)
+{
+    const struct hf_hold_ref *holds =
+        op->request->in.renew.holds + op->u.renew.first;
+    size_t count = page_end(op) - op->u.renew.first;
+    struct hf_store_request *store = &op->txn.send.store;
+    struct hf_renew_branches *more = op->u.renew.more;
+
+    if (!more)
+        more = op->u.renew.more = malloc(sizeof(*more));
+    if (!more)
+        return false;
+    more->branches[0] = op->txn.branch;
+    store->branches = more->branches;
+    for (size_t i = HF_RENEW_PAGE; i < count; i++) {
+        if (i % HF_RENEW_PAGE == 0)
+            more->branches[store->branch_count++] =
+                (struct hf_branch){.then = &more->gets[i]};
+        hf_path_of_hold(more->paths[i], &holds[i]);
+        more->gets[i] = (struct hf_action){.kind = HF_DO_GET,
+                                           .key = hf_bytes_of(more->paths[i])};
+        more->branches[i / HF_RENEW_PAGE].then_count++;
+    }
+    return true;
+}
+
+/* The record that the current read has found for hold number `i`, or NULL. */
+static const struct hf_record *record_of_hold(const struct hf_op *op, size_t i)
+{
+    size_t branch = (i - op->u.renew.first) / HF_RENEW_PAGE;
+    const struct hf_action_result *result;
+
+    if (branch == 0)
+        return hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE);
+    result = &op->u.renew.more->branches[branch].results[i % HF_RENEW_PAGE];
+    return result->record_count ? result->records : NULL;
 }
 
 static void look(struct hf_op *op, int state)
@@ -106,7 +164,8 @@ static void look(struct hf_op *op, int state)
     op->txn.send.store.stand_until = request->in.renew.stand_until;
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.session);
-    for (i = op->u.renew.first; i < page_end(op); i++) {
+    for (i = op->u.renew.first;
+         i < page_end(op) && i < op->u.renew.first + HF_RENEW_PAGE; i++) {
         char *path = op->u.renew.paths[i % HF_RENEW_PAGE];
 
         hf_path_of_hold(path, &request->in.renew.holds[i]);
@@ -119,6 +178,10 @@ static void look(struct hf_op *op, int state)
     if (op->core->options.is_shared) {
         hf_path_of(op->u.renew.revoked, "revoked", request->session.id);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.revoked);
+    }
+    if (i < page_end(op) && !add_branches(op)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory");
+        return;
     }
     op->state = state;
     hf_op_send(op, &op->txn.send);
@@ -180,8 +243,7 @@ static void looked(struct hf_op *op)
     if (session)
         request->session.revision = session->changed;
     for (i = op->u.renew.first; i < page_end(op); i++) {
-        const struct hf_record *hold =
-            hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE);
+        const struct hf_record *hold = record_of_hold(op, i);
         struct hf_error error;
 
         /* No version of this lease would tell of the hold of another. */
@@ -272,6 +334,8 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
 
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
+        if (op->state != KEEPALIVE && store->branch_count > 1)
+            op->txn.branch = store->branches[0];
         if (op->state == KEEPALIVE) {
             kept_alive(op, store);
         } else if (revocation(op)) {

@@ -50,7 +50,7 @@ costs() {
 
 @test "renewals write nothing, and 500 holds cost as much as one" {
     costs sessions 0 0
-    costs many_holds 0 0
+    costs many_holds 0 0 530 7
     costs same_holds 0 0 3 1
     costs first_renewal 0 0 3 1
 }
