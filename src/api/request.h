@@ -720,6 +720,9 @@ struct hf_request {
     uint8_t secret[HF_SECRET_SIZE];
     /* For a remote transport: a later answer is of no use. 0: not set. */
     struct hf_time needed_by;
+    /* For a remote transport: the sender of this ACQUIRE sends a WITHDRAW after
+     * cancelling it, so the cancellation need not wait for an arbiter. */
+    bool sender_withdraws;
     struct hf_request_box *box; /* that owns it, or NULL */
 
     /* No answer changes the input, so a request can be submitted again. */

@@ -321,7 +321,7 @@ static void remote_cancel(struct hf_transport *transport,
     while (trip && trip->request != request)
         trip = trip->next;
     if (trip) {
-        if (request->kind == HF_REQUEST_ACQUIRE)
+        if (request->kind == HF_REQUEST_ACQUIRE && !request->sender_withdraws)
             leave(remote, trip);
         trip_free(remote, trip);
         return;

@@ -81,6 +81,9 @@ struct hf_locks {
     uint64_t session_count; /* ever made */
     struct hf_lock *all;
     size_t releases; /* that the transport has */
+    /* The last release has failed. RELEASES_MAX does not apply then, or each
+     * group of releases would wait for its own timeout in turn. */
+    bool has_release_failed;
 };
 
 static struct hf_time now_of(const struct hf_locks *locks)
@@ -214,6 +217,7 @@ static void acquire(struct hf_lock *lock)
     request->in.acquire.mode = lock->hold.mode;
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     request->in.acquire.holder = locks->options.holder;
+    request->sender_withdraws = true; /* blocking would delay the renewals */
     lock->stage = ACQUIRING;
     submit(locks, &lock->call);
 }
@@ -384,6 +388,7 @@ static void leaving_answered(struct hf_lock *lock)
     bool has_failed = request->answer == HF_ANSWER_FAILED;
 
     lock->locks->releases--;
+    lock->locks->has_release_failed = has_failed;
     if (lock->is_leaving)
         finish(lock,
                has_failed && lock->stage == RELEASING ? &request->error : NULL);
@@ -502,8 +507,20 @@ static void take_answer(struct hf_locks *locks,
 
 /* ---- what is due --------------------------------------------------------- */
 
+/* L8: a renewal lists lost holds only if the session has no other holds. */
+static bool lists_lost_holds(const struct hf_locks *locks,
+                             const struct session *session)
+{
+    for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (has_hold(lock, session) && !lock->state.is_lost)
+            return false;
+    }
+    return true;
+}
+
 static void renew(struct hf_locks *locks, struct session *session)
 {
+    bool lists_lost = lists_lost_holds(locks, session);
     struct hf_hold_ref *listed = calloc(session->lock_count, sizeof(*listed));
     struct hf_request *request = begin(locks, &session->call, HF_REQUEST_RENEW);
 
@@ -514,7 +531,9 @@ static void renew(struct hf_locks *locks, struct session *session)
     free(session->listed);
     session->listed = request->in.renew.holds = listed;
     for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
-        if (has_hold(lock, session)) {
+        if (lock->session == session)
+            lock->listed = NULL;
+        if (has_hold(lock, session) && (lists_lost || !lock->state.is_lost)) {
             lock->listed = listed;
             *listed++ = lock->hold;
             request->in.renew.hold_count++;
@@ -596,7 +615,9 @@ static bool waits_to_send(const struct hf_lock *lock)
 {
     return lock->stage == PLACING ||
            ((lock->stage == RELEASING || lock->stage == WITHDRAWING) &&
-            !lock->call.is_out && lock->locks->releases < RELEASES_MAX);
+            !lock->call.is_out &&
+            (lock->locks->releases < RELEASES_MAX ||
+             lock->locks->has_release_failed));
 }
 
 /* Its session has ended before the lock has asked for its key. */
