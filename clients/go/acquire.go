@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	lostSessionsMax = 5 // after the end of the wait
+	lostSessionsMax = 5 // sessions that may be lost after the wait has ended
 	longestPoll     = 30 * time.Second
 )
 
-// An acquisition is one call of Lock or TryLock.
+// An acquisition is the state of one call of Lock or TryLock, from the first request until the
+// work may start or the call has failed.
 type acquisition struct {
 	settings
 	client    *Client
-	session   *Session // nil: the arbiter opens one with the grant
+	session   *Session // if nil, the arbiter opens a session together with the grant
 	key       string
 	askedAt   instant
 	waitUntil instant
 
-	// These change when it begins again.
+	// Each attempt has a new grant id, and may use another lease.
 	grantID string
 	lease   *lease
 }
@@ -38,6 +39,8 @@ func (c *Client) newAcquisition(key string, session *Session, options []Option) 
 	return &acquisition{settings: apply(options), client: c, session: session, key: key, askedAt: now()}
 }
 
+// run makes attempts until the key is granted or refused. If waits is false, it does not wait
+// for a key that others hold.
 func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -73,10 +76,13 @@ func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
 
 func (a *acquisition) isWaiting() bool { return now() < a.waitUntil }
 
-// isFailure says whether no arbiter has decided on the request.
+// isFailure reports whether the error means that no arbiter has granted or refused the request,
+// so that asking again may help.
 func isFailure(err error) bool { return errors.Is(err, ErrUnavailable) && statusOf(err) == 0 }
 
-// attempt asks for the key with one grant id. After an error nothing of it is left.
+// attempt asks for the key with one grant id. A Session does not use the leases in avoid for it.
+// isNewLease reports whether a lease was opened for this key. After an error, attempt withdraws
+// the request and leaves the lease.
 func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock *Lock, isNewLease bool, err error) {
 	a.grantID = randomID() // S2
 	a.lease = nil
@@ -96,7 +102,8 @@ func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock 
 			return lock, isNewLease, nil
 		}
 	}
-	// Unless an arbiter has plainly refused the only copy, it may have got the key (L5).
+	// The request may have got the key, unless it was sent only once and an arbiter has
+	// definitely refused it. So it must be withdrawn (L5).
 	if strays || got == nil || got.Unsettled || got.Token != 0 {
 		a.withdraw(0)
 	}
@@ -138,7 +145,8 @@ func (a *acquisition) fits(got *answer) bool {
 	return got.status == http.StatusAccepted || got.status == http.StatusConflict
 }
 
-// ask repeats the request until the key is granted or refused.
+// ask repeats the request until the key is granted or refused, or the lease ends. strays reports
+// whether a copy of the request is unanswered, and so may still get the key.
 func (a *acquisition) ask(ctx context.Context) (got *answer, strays bool, err error) {
 	if a.lease != nil {
 		var cancel context.CancelFunc
@@ -146,7 +154,8 @@ func (a *acquisition) ask(ctx context.Context) (got *answer, strays bool, err er
 		defer cancel()
 		defer context.AfterFunc(a.lease.ctx, cancel)()
 	}
-	// Attempts may outlive this call, so they get a copy of what the next one changes.
+	// The goroutines that send the request may outlive this call. They get a copy of the
+	// acquisition, because the next attempt changes its grant id and lease.
 	asked := *a
 	r := request{method: http.MethodPost, path: "locks/" + a.key, body: asked.body, fits: asked.fits,
 		strays: &strays}
@@ -182,7 +191,8 @@ func busyError(key string, holders []Holder) error {
 	return err
 }
 
-// verify makes a lock of the grant, and waits until its work may start (S5).
+// verify creates the Lock for a grant. If the lease is already due for renewal, verify waits
+// until a renewal has confirmed the hold, because the grant may have expired on its way (S5).
 func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt instant) (*Lock, error) {
 	isOwnLease := a.lease == nil
 	if isOwnLease {
@@ -226,7 +236,8 @@ func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt insta
 	return lock, err
 }
 
-// withdraw bars all copies of the request, and gives up its hold unless that has this token.
+// withdraw tells the arbiters to refuse all copies of the request from now on. If the request
+// has got the key, that hold is released, unless token is the token of that hold.
 func (a *acquisition) withdraw(token int64) {
 	body := struct {
 		Secret string `json:"secret"`

@@ -7,7 +7,12 @@
 // the resource can refuse that write. So send [Lock.Token] with each write, or use
 // [Lock.Claim] and [Lock.Guard] for PostgreSQL.
 //
-// The numbers in the comments of this package are those of the rules in docs/protocol.md.
+// Each lock belongs to a session at the arbiters, which is a lease that this package renews in
+// the background. A lock gives its program two signals. Doubt ([Lock.Doubt]) means that renewals
+// are failing: start no new work. The fence signal ([Lock.Context]) means that the lock is lost,
+// or about to be: stop.
+//
+// Labels such as S3 or L5 in the comments name the rules in docs/protocol.md.
 package holdfast
 
 import (
@@ -22,12 +27,12 @@ import (
 	"time"
 )
 
-// A Client talks to the arbiters of one installation. It is safe for concurrent use, and
-// a program needs only one.
+// A Client talks to the arbiters of one installation. It is safe for concurrent use, so a
+// program needs only one Client.
 type Client struct {
 	transport *transport
-	secret    string // of all its sessions
-	ownerID   string // lets it pass its own duplicate windows
+	secret    string // keeps other processes from renewing or releasing our sessions
+	ownerID   string // tells the arbiter that a repeated try is ours, and no duplicate run
 	host      string
 	program   string
 
@@ -53,16 +58,18 @@ func New(config Config) (*Client, error) {
 	}, nil
 }
 
-// Close closes the idle connections. It releases nothing: unlock first.
+// Close closes the idle connections. It does not release any lock, so unlock them first.
 func (c *Client) Close() {
 	for _, endpoint := range c.transport.endpoints {
 		endpoint.reconnect()
 	}
 }
 
-// Lock acquires the key in a session of its own. While others hold the key it waits, until
-// ctx ends or for as long as the class allows; then the error is that of ctx, or [ErrBusy].
-// Once the key is granted, ctx no longer matters.
+// Lock acquires the key in a session that has no other keys. While others hold the key, Lock
+// waits. It returns the error of ctx if ctx ends first, and [ErrBusy] after the longest wait
+// that the class allows. It returns [ErrUnavailable] if no arbiter answers for 10 s before the
+// wait has begun; during the wait it keeps trying. Once Lock has returned, the end of ctx has no
+// effect on the lock.
 func (c *Client) Lock(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	return c.newAcquisition(key, nil, options).run(ctx, true)
 }
@@ -86,8 +93,9 @@ type settings struct {
 // WithClass names the class whose rules apply, instead of "default".
 func WithClass(name string) Option { return func(s *settings) { s.class = name } }
 
-// WithTTL sets how long the lease lasts without a renewal, instead of the class's default.
-// A [Session] has one TTL for all its locks.
+// WithTTL sets how long the lease lasts without a renewal, instead of the class's default. A
+// [Session] has one TTL for all its locks, so give this option to [Client.NewSession];
+// [Session.Lock] ignores it.
 func WithTTL(ttl time.Duration) Option { return func(s *settings) { s.ttl = ttl } }
 
 // WithNote sets a text of up to 200 bytes that lockctl shows with the lock.
@@ -107,16 +115,18 @@ func apply(options []Option) settings {
 	return s
 }
 
-// class has the rules that a waiter needs.
+// class has the settings of a lock class that are needed to wait for a key.
 type class struct {
 	TTLDefaultMs int64 `json:"ttl_default_ms"`
 	WaitMaxMs    int64 `json:"wait_max_ms"`
 	readAt       instant
 }
 
-// classLifetime bounds how long a change of the policy goes unnoticed.
+// classLifetime is how long the settings of a class are cached. So a change of the class is
+// noticed after this time at the latest.
 const classLifetime = 10 * time.Second
 
+// describe returns the settings of a class, from the cache or from an arbiter.
 func (c *Client) describe(ctx context.Context, name string) (class, error) {
 	c.mu.Lock()
 	known, isKnown := c.classes[name]
@@ -145,7 +155,7 @@ func randomID() string {
 	return hex.EncodeToString(id[:])
 }
 
-// cut returns valid UTF-8 of at most so many bytes.
+// cut shortens the text to at most size bytes, and removes bytes that are not valid UTF-8.
 func cut(text string, size int) string {
 	return strings.ToValidUTF8(text[:min(len(text), size)], "")
 }

@@ -8,8 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An instant is a reading of the clock that runs while the machine is suspended (S6). The
-// monotonic clock of package time does not.
+// An instant is a reading of CLOCK_BOOTTIME, which keeps running while the machine is suspended
+// (S6). The monotonic clock of package time stands still then, so a lease would seem to last
+// longer than it does.
 type instant time.Duration
 
 func now() instant {

@@ -19,17 +19,17 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Config says where the arbiters are. Empty members have their defaults.
+// Config says where the arbiters are. Fields that are empty get their defaults.
 type Config struct {
-	// File has the addresses and the credentials. The default is $HOLDFAST_CONFIG, or else
-	// /etc/holdfast/holdfast.yaml.
+	// File is the path of the YAML file with the addresses and the credentials. The default is
+	// $HOLDFAST_CONFIG, or else /etc/holdfast/holdfast.yaml.
 	File string
 	// Store is "unix:PATH" or "https://HOST:PORT,...". The default is $HOLDFAST_STORE, or
 	// else what the file says.
 	Store string
 }
 
-// configFile has the settings that concern this client.
+// configFile has the settings of holdfast.yaml that this client uses.
 type configFile struct {
 	path        string
 	Store       addressList `yaml:"store"`
@@ -42,7 +42,8 @@ type configFile struct {
 	Proxy       string      `yaml:"proxy"`
 }
 
-// An addressList is written as a list or with commas, and kept with commas.
+// An addressList is a string of addresses separated by commas. In the file it may also be
+// written as a YAML list.
 type addressList string
 
 func (l *addressList) UnmarshalYAML(node *yaml.Node) error {
@@ -59,7 +60,7 @@ func (c Config) path() string {
 	return cmp.Or(c.File, os.Getenv("HOLDFAST_CONFIG"), "/etc/holdfast/holdfast.yaml")
 }
 
-// readConfigFile takes a missing file for an empty one.
+// readConfigFile reads holdfast.yaml. It treats a missing file like an empty file.
 func readConfigFile(path string) (configFile, error) {
 	file := configFile{path: path}
 	text, err := os.ReadFile(path)
@@ -72,7 +73,7 @@ func readConfigFile(path string) (configFile, error) {
 	return file, nil
 }
 
-// addresses returns one "unix:PATH", or URLs.
+// addresses returns the addresses of the arbiters: either a single "unix:PATH", or https URLs.
 func (c Config) addresses() ([]string, error) {
 	store := cmp.Or(c.Store, os.Getenv("HOLDFAST_STORE"))
 	if store == "" {
@@ -97,7 +98,7 @@ func (c Config) addresses() ([]string, error) {
 	return urls, nil
 }
 
-// resolve makes a path relative to the folder of the file.
+// resolve interprets a relative path as starting in the folder of the configuration file.
 func (f configFile) resolve(path string) string {
 	if filepath.IsAbs(path) {
 		return path
@@ -105,7 +106,8 @@ func (f configFile) resolve(path string) string {
 	return filepath.Join(filepath.Dir(f.path), path)
 }
 
-// readPEM takes PEM text, or the path of a file with it.
+// readPEM returns the PEM text of a setting, which is either that text or the path of a file
+// that contains it.
 func readPEM(setting string) ([]byte, error) {
 	if setting == "" || strings.Contains(setting, "-----BEGIN") {
 		return []byte(setting), nil
@@ -128,7 +130,8 @@ func (f configFile) readCredentials() (ca, certificate, key []byte, err error) {
 	if own == nil || !bytes.Contains(rest, []byte("-----BEGIN CERTIFICATE-----")) {
 		return nil, nil, nil, fmt.Errorf("%s must have a certificate, its CA and its key", f.Credentials)
 	}
-	// The readers of certificates and of keys each skip the blocks of the other kind.
+	// The rest has the certificates of the CAs and the key. It can be returned for both, because
+	// the parser for certificates skips keys, and the parser for keys skips certificates.
 	return rest, pem.EncodeToMemory(own), rest, nil
 }
 
@@ -157,8 +160,9 @@ func (f configFile) tlsConfig() (*tls.Config, error) {
 	return config, nil
 }
 
-// requireSPIFFEID replaces the check of the host name. Package tls can only leave that out
-// together with the check of the chain, so the chain is checked here.
+// requireSPIFFEID makes connections check the server's SPIFFE ID instead of its host name.
+// Package tls can skip the host name only by also skipping the certificate chain, so the chain
+// is verified here.
 func requireSPIFFEID(config *tls.Config, ids []string) error {
 	if config.RootCAs == nil {
 		return errors.New("arbiter_id needs the setting ca")

@@ -19,17 +19,19 @@ import (
 
 const answerBytesMax = 1 << 20
 
-// An endpoint makes single attempts at one address.
+// An endpoint sends HTTP requests to one arbiter's address. It does not retry; the transport
+// does.
 type endpoint struct {
 	address    string
 	configPath string
 
 	mu        sync.Mutex
-	pool      *http.Transport // nil until the next attempt
-	tokenFile string          // as of the last new pool
+	pool      *http.Transport // if nil, the next attempt creates a pool
+	tokenFile string          // the setting token_file, as read when the pool was created
 }
 
-// connections returns the pool. A new one gets the credentials that the files have now (L9).
+// connections returns the connection pool, and creates it if there is none. Creating a pool
+// reads the credentials from their files again (L9).
 func (e *endpoint) connections() (*http.Transport, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -70,7 +72,7 @@ func (e *endpoint) configureTLS(pool *http.Transport) error {
 	return err
 }
 
-// reconnect makes later attempts use new connections. Open attempts go on.
+// reconnect makes later attempts use new connections. Attempts in progress are not interrupted.
 func (e *endpoint) reconnect() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -88,7 +90,8 @@ func (e *endpoint) url(r request) string {
 	return e.address + target.RequestURI()
 }
 
-// authorize reads the token for each attempt, since Kubernetes keeps replacing it.
+// authorize adds the pod's bearer token to the message, if token_file is set. It reads the file
+// for each attempt, because Kubernetes replaces the token regularly.
 func (e *endpoint) authorize(message *http.Request) error {
 	e.mu.Lock()
 	path := e.tokenFile
@@ -101,11 +104,14 @@ func (e *endpoint) authorize(message *http.Request) error {
 	return err
 }
 
-// send returns whatever has come back. An answer whose body is not JSON has only a status.
+// send makes one attempt, and returns the answer without judging it. If the body is not JSON,
+// the answer has only its status.
 //
-// A hedge is an attempt beside an open one at the same address. It gets a pool of its own.
-// Otherwise it would take the first attempt's connection as soon as that has its answer, and
-// close that connection when it is cancelled. On a slow link a new one comes too late.
+// isHedge means that an earlier attempt of the same request is still waiting at this address.
+// Such an attempt gets a separate pool. In the shared pool it would take over the earlier
+// attempt's connection as soon as that attempt is answered, and then close the connection when
+// it is itself cancelled. On a slow link, a new connection for the next renewal would take too
+// long.
 func (e *endpoint) send(ctx context.Context, r request, isHedge bool) (*answer, error) {
 	pool, err := e.connections()
 	if err != nil {
@@ -119,7 +125,7 @@ func (e *endpoint) send(ctx context.Context, r request, isHedge bool) (*answer, 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err == nil && ctx.Err() == nil && e.pool == pool {
-		e.pool, own = own, pool // it has won, so the older connections may be dead
+		e.pool, own = own, pool // the hedge was answered first, so the old pool may be dead
 	}
 	own.CloseIdleConnections()
 	return got, err

@@ -21,12 +21,13 @@ var (
 	ErrStale       = errors.New("the resource has refused the token")
 )
 
-// An Error has one of the kinds above, and details.
+// An Error is an error of this package with its details. Kind is one of the Err variables, so
+// [errors.Is] matches it.
 type Error struct {
 	Kind    error
-	Code    string   // the arbiter's, such as "sealed"; empty if no arbiter has answered
-	Detail  string   // for people
-	Holders []Holder // with ErrBusy: who is in the way
+	Code    string   // the arbiter's error code, such as "sealed", if an arbiter has sent one
+	Detail  string   // a message for people to read
+	Holders []Holder // for ErrBusy, the clients that hold the key or wait for it
 	status  int
 	revoked bool
 }
@@ -34,7 +35,8 @@ type Error struct {
 func (e *Error) Error() string { return "holdfast: " + e.Detail }
 func (e *Error) Unwrap() error { return e.Kind }
 
-// A Holder holds a key, or waits for it. Only Identity is verified by the arbiter.
+// A Holder describes a client that holds a key or waits for it. The arbiter verifies only
+// Identity; the other fields are what that client says about itself.
 type Holder struct {
 	Identity string `json:"identity"`
 	Host     string `json:"host"`

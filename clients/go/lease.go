@@ -3,49 +3,54 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 )
 
 const (
-	holdsMax        = 500 // L8
+	holdsMax        = 500 // in one session (L8)
 	holdBytes       = 100
 	renewalBytesMax = 64*1024 - 100
-	slowAnswersMax  = 5 // S5
-	// Timers stand still during a suspension, so the clock is read at least this often (S6).
+	slowAnswersMax  = 5 // slow renewals after which a new grant is given up (S5)
+	// Go's timers stand still while the machine is suspended, so keep reads the clock at least
+	// this often (S6).
 	longestSleep = 500 * time.Millisecond
-	// For how long a caller waits for a request that only cleans up.
+	// How long a caller waits for the answer to a withdrawal, or to the closing of a session.
 	cleanUpLimit = 2 * time.Second
 )
 
 var errSessionOver = newError(ErrLost, "the session is closed")
 
-// A lease is one session at the arbiters. It is renewed while it has users, which are locks
-// and acquisitions, and closed after the last one.
+// A lease is one session at the arbiters. Its users are the locks in the session, and the
+// acquisitions that are in progress in it. The lease is renewed while it has users, and closed
+// when the last user leaves.
 type lease struct {
 	client *Client
 	id     string
 	ttl    time.Duration
-	ctx    context.Context // ends when it is no longer renewed
+	ctx    context.Context // ends when the renewals stop for good
 	cancel context.CancelCauseFunc
-	wake   chan struct{} // for keep
+	wake   chan struct{} // makes keep look at the lease again
 
 	mu         sync.Mutex
-	sentAt     instant       // the deadline counts from here
-	verifyBy   instant       // an old grant may be verified until then, whatever the deadline
-	retryAt    instant       // after a failed renewal
-	doubtAt    instant       // while a renewal is under way; otherwise 0
+	sentAt     instant       // when the last successful request was sent (S3)
+	verifyBy   instant       // delays the fence while the first grant awaits its check (S5)
+	retryAt    instant       // after a failed renewal, the next one waits until then
+	doubtAt    instant       // when the renewal in progress becomes overdue; 0 without one
 	doubt      chan struct{} // closed while there is doubt
-	sure       chan struct{} // closed while there is none
-	unsure     bool          // the protocol's member of that name
+	sure       chan struct{} // closed while there is no doubt
+	unsure     bool          // a grant had the member "unsure", so releases must send it
 	locks      map[*Lock]struct{}
 	users      int
-	bytes      int  // that its users need in a renewal
-	isReleased bool // a release has closed it
+	bytes      int  // the estimated size of a renewal that lists all users
+	isReleased bool // the last release has already closed the session
 }
 
 type holdRef struct {
@@ -56,7 +61,8 @@ type holdRef struct {
 	Stands bool   `json:"stands,omitempty"`
 }
 
-// newLease returns a lease with one user, for this key. The caller must start keep.
+// newLease returns a lease whose only user is the acquisition of this key. The caller must start
+// keep in a goroutine.
 func (c *Client) newLease(id string, ttl time.Duration, sentAt instant, key string) *lease {
 	l := &lease{client: c, id: id, ttl: ttl, sentAt: sentAt, wake: make(chan struct{}, 1),
 		doubt: make(chan struct{}), sure: make(chan struct{}), locks: map[*Lock]struct{}{},
@@ -66,7 +72,7 @@ func (c *Client) newLease(id string, ttl time.Duration, sentAt instant, key stri
 	return l
 }
 
-// ---- with the mutex
+// ---- These methods must be called with l.mu locked.
 
 func (l *lease) deadline() instant    { return l.sentAt.add(l.ttl - l.ttl/128) }
 func (l *lease) grace() time.Duration { return min(l.ttl/4, 10*time.Second) }
@@ -93,7 +99,8 @@ func (l *lease) setDoubt(inDoubt bool) {
 	}
 }
 
-// end stops the renewals for good (S10), and fences all locks. It releases nothing (S11).
+// end stops the renewals for good (S10), and signals the fence to all locks, whose work must
+// stop by stopBy. It does not release any key (S11).
 func (l *lease) end(cause error, stopBy instant) {
 	l.cancel(cause)
 	l.setDoubt(true)
@@ -102,7 +109,8 @@ func (l *lease) end(cause error, stopBy instant) {
 	}
 }
 
-// isAlive reads the clock (S7), and ends the lease if its time has come.
+// isAlive reports whether the lease is still being renewed. It first reads the clock, and ends
+// the lease if the time for the fence has passed (S7).
 func (l *lease) isAlive() bool {
 	if l.ctx.Err() == nil && now() >= l.fenceAt() {
 		l.end(newError(ErrLost, "the lease could not be renewed in time"), l.deadline())
@@ -117,7 +125,8 @@ func (l *lease) notify() {
 	}
 }
 
-// nextRenewal is at once if a lock waits for the check of its hold.
+// nextRenewal returns when the next renewal is due. If a new lock is waiting for a renewal to
+// confirm its hold, only the pause after a failure delays the renewal.
 func (l *lease) nextRenewal() instant {
 	for lock := range l.locks {
 		if lock.isVerifying() {
@@ -127,9 +136,24 @@ func (l *lease) nextRenewal() instant {
 	return max(l.renewAt(), l.retryAt)
 }
 
-// ---- without the mutex
+// locksToList returns the locks for the next renewal. They are always in the same order, and
+// lost locks are left out unless there are no others. So the arbiter recognizes the list, and
+// need not read every hold from etcd again (L8).
+func (l *lease) locksToList() []*Lock {
+	locks := slices.SortedFunc(maps.Keys(l.locks), func(a, b *Lock) int {
+		return cmp.Compare(a.hold.Grant, b.hold.Grant)
+	})
+	held := slices.DeleteFunc(slices.Clone(locks), func(k *Lock) bool { return k.ctx.Err() != nil })
+	if len(held) == 0 {
+		return locks
+	}
+	return held
+}
 
-// keep starts the renewals and signals the fence. It never waits for the network (S7).
+// ---- These methods lock l.mu themselves, except for startRenewal.
+
+// keep runs until the lease ends. It starts the renewals, and signals doubt and the fence. It
+// never waits for the network, so the fence is always on time (S7).
 func (l *lease) keep() {
 	for {
 		pause, goesOn := l.tick()
@@ -144,7 +168,8 @@ func (l *lease) keep() {
 	}
 }
 
-// tick does what is due, and returns the time until more is.
+// tick starts a renewal or signals doubt if that is due. It returns how long keep may sleep, and
+// false once the lease has ended.
 func (l *lease) tick() (pause time.Duration, goesOn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,12 +191,12 @@ func (l *lease) tick() (pause time.Duration, goesOn bool) {
 	return next.sub(t), true
 }
 
-// startRenewal needs the mutex. `left` is the time until the fence.
+// startRenewal sends a renewal in a new goroutine. It must be called with l.mu locked. left is
+// the time until the fence.
 func (l *lease) startRenewal(left time.Duration) {
-	var listed []*Lock
+	listed := l.locksToList()
 	var holds []holdRef
-	for lock := range l.locks {
-		listed = append(listed, lock)
+	for _, lock := range listed {
 		holds = append(holds, lock.hold)
 	}
 	l.doubtAt = now().add(left / 2)
@@ -221,7 +246,7 @@ func (l *lease) renewalAnswered(listed []*Lock, got *answer, err error) {
 	}
 }
 
-// join adds a user, unless the lease is full or has ended.
+// join adds a user for this key. It returns false if the lease is full or has ended.
 func (l *lease) join(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -233,8 +258,8 @@ func (l *lease) join(key string) bool {
 	return true
 }
 
-// leave removes a user. The last one closes the session, as far as an arbiter answers soon;
-// otherwise the session expires.
+// leave removes a user. When the last user leaves, leave closes the session at the arbiters. If
+// no arbiter answers within cleanUpLimit, the session is left to expire.
 func (l *lease) leave(key string) {
 	l.mu.Lock()
 	l.users--
@@ -250,8 +275,9 @@ func (l *lease) leave(key string) {
 	}
 }
 
-// cleanUp sends a request that gives something up, and waits for up to `limit`. After an
-// error it goes on in the background for as long as the lease, if any, is renewed (L7).
+// cleanUp sends a release, a withdrawal or the closing of a session, and waits up to limit for
+// the answer. If that fails and l is not nil, the request is repeated in the background for as
+// long as l is renewed, because the renewals would keep the key taken (L7).
 func (c *Client) cleanUp(l *lease, limit time.Duration, r request) (*answer, error) {
 	r.hedgeAfter = min(limit/4, hedgeAfter)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)

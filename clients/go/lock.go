@@ -15,7 +15,7 @@ import (
 // lost. It must be unlocked in either case. Its methods are safe for concurrent use.
 type Lock struct {
 	lease     *lease
-	session   *Session // nil if it has a session of its own
+	session   *Session // nil for a lock from Client.Lock or Client.TryLock
 	hold      holdRef
 	ctx       context.Context // ends with the fence or the release
 	cancel    context.CancelCauseFunc
@@ -23,31 +23,35 @@ type Lock struct {
 	askedAt   instant
 	grantedAt instant
 
-	// Under the mutex of the lease.
-	stopBy      instant // once ctx has ended
+	// These fields are protected by the mutex of the lease.
+	stopBy      instant // when the work must have stopped; set when ctx ends
 	slowAnswers int
 
 	release    sync.Once
 	releaseErr error
 }
 
-// Key returns the whole key.
+// Key returns the full key, with "local/default/" in front of a name that had no slash.
 func (k *Lock) Key() string { return k.hold.Key }
 
 // Token returns the fencing token, which rises with each grant of the key.
 func (k *Lock) Token() int64 { return k.hold.Token }
 
-// SessionID returns what a fence wants to see beside the token (LOCK_SESSION of lockrun).
+// SessionID returns the id of the lock's session, which a fenced resource needs together with
+// the token. lockrun passes the same value in LOCK_SESSION.
 func (k *Lock) SessionID() string { return k.lease.id }
 
 // Context returns the fence signal: a context that ends when the work must stop. If the lease
-// cannot be renewed, that is a quarter of the TTL before its deadline, but at most 10 s
-// before. [context.Cause] is then [ErrLost]; after Unlock it is [ErrReleased]. The context has
-// the values of the one that the key was acquired with.
+// cannot be renewed, the context ends a quarter of the TTL before the lease's deadline, but at
+// most 10 s before it. [context.Cause] is then [ErrLost]; after Unlock it is [ErrReleased]. The
+// context has the values of the context that was passed to Lock or TryLock.
+//
+// Its Err and Done methods read the clock, so they are right immediately after the process was
+// paused. A context that is derived from it may end a moment later.
 func (k *Lock) Context() context.Context { return clockedContext{k.ctx, k} }
 
-// A clockedContext reads the clock whenever it is asked, because after a pause the program
-// may run before the goroutine of the lease does (S7).
+// A clockedContext checks the deadline of the lease in each call of Done and Err. After a pause,
+// the program may run before the goroutine that would signal the fence (S7).
 type clockedContext struct {
 	context.Context
 	lock *Lock
@@ -63,8 +67,8 @@ func (c clockedContext) Err() error {
 	return c.Context.Err()
 }
 
-// Err returns nil while the key is held, and otherwise the cause of the end of its context.
-// It reads the clock, so it is right after a pause too.
+// Err returns nil while the key is held, and otherwise the reason why the lock's context has
+// ended. It reads the clock, so it is right even immediately after the process was paused.
 func (k *Lock) Err() error {
 	k.lease.mu.Lock()
 	defer k.lease.mu.Unlock()
@@ -72,8 +76,8 @@ func (k *Lock) Err() error {
 	return context.Cause(k.ctx)
 }
 
-// Remaining returns for how long nobody else can get the key, unless operators force it.
-// After the fence, that is the time that is left to stop.
+// Remaining returns how long it is certain that nobody else can get the key, unless operators
+// force its release. After the fence signal, this is the time that the work has left to stop.
 func (k *Lock) Remaining() time.Duration {
 	k.lease.mu.Lock()
 	defer k.lease.mu.Unlock()
@@ -93,8 +97,8 @@ func (k *Lock) Doubt() <-chan struct{} {
 	return k.lease.doubt
 }
 
-// Ready waits while there is doubt. It returns nil if new work may start, and otherwise the
-// error of Err or of ctx.
+// Ready waits while there is doubt. It returns nil if new work may start. Otherwise it returns
+// the error of [Lock.Err], or that of ctx.
 func (k *Lock) Ready(ctx context.Context) error {
 	k.lease.mu.Lock()
 	sure := k.lease.sure
@@ -110,9 +114,9 @@ func (k *Lock) Ready(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Unlock releases the key; the work must have stopped. It returns [ErrLost] if the lock did
-// not last until now, and [ErrUnavailable] if no arbiter has answered within 10 s, so that the
-// key may stay taken for a while. Later calls return the same.
+// Unlock releases the key; the work must have stopped. It returns [ErrLost] if the lock was lost
+// before this call. It returns [ErrUnavailable] if no arbiter has answered within 10 s; the key
+// may then stay taken for a while. Later calls return the same result.
 func (k *Lock) Unlock() error { return k.unlock(url.Values{}) }
 
 // Finish is like Unlock, and records the outcome for lockctl jobs: a success if workErr is
@@ -156,7 +160,7 @@ func (k *Lock) sendRelease(query url.Values) error {
 	l.mu.Lock()
 	k.drop()
 	isLast := l.users == 1
-	if isLast { // S12: nobody may join the lease any more
+	if isLast { // the release closes the session, so nobody may join it now (S12)
 		l.end(errSessionOver, now())
 		query.Set("last", "true")
 	}
@@ -180,11 +184,12 @@ func (k *Lock) sendRelease(query url.Values) error {
 	return err
 }
 
-// ---- with the mutex of the lease
+// ---- These methods must be called with the mutex of the lease locked.
 
 func (k *Lock) isVerifying() bool { return !isClosed(k.verified) && k.ctx.Err() == nil }
 
-// fence ends the context. The time to stop can only get shorter.
+// fence ends the lock's context. The work must stop by stopBy, or by the lease's deadline if
+// that is earlier. A later call can only shorten that time.
 func (k *Lock) fence(cause error, stopBy instant) {
 	if k.ctx.Err() == nil {
 		k.stopBy = k.lease.deadline()
@@ -193,13 +198,14 @@ func (k *Lock) fence(cause error, stopBy instant) {
 	k.cancel(cause)
 }
 
-// drop tells the program that it does not hold the key, and leaves it out of the renewals.
+// drop ends the lock's context, and removes the lock from the renewals of its lease.
 func (k *Lock) drop() {
 	k.fence(ErrReleased, now())
 	delete(k.lease.locks, k)
 }
 
-// checked takes what a renewal has said about the hold (S5, S8).
+// checked handles what a renewal has said about this hold. A hold that no longer exists is
+// fenced (S8). A new hold is confirmed if the answer came quickly enough (S5).
 func (k *Lock) checked(stands bool) {
 	switch {
 	case !stands:

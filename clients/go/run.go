@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// electionPause keeps a candidate that is refused at once from asking without pause.
+// electionPause is the pause before Lead asks for the key again. It prevents a busy loop when
+// requests are refused immediately.
 const electionPause = time.Second
 
 var errPanicked = errors.New("the work has panicked")
 
-// Do waits for the key, runs the work, and releases the key with the outcome. The context of
-// the work ends with ctx, or with the fence. Do returns [ErrLost] if the lock has not lasted,
-// together with the error of the work.
+// Do waits for the key, runs work, and releases the key with [Lock.Finish]. The context of work
+// ends when ctx ends or the lock is lost. Do returns the error of work joined with that of the
+// release, which is [ErrLost] if the lock was lost meanwhile.
 func (c *Client) Do(ctx context.Context, key string, work func(context.Context, *Lock) error, options ...Option) error {
 	lock, err := c.Lock(ctx, key, options...)
 	if err != nil {
@@ -25,12 +26,14 @@ func (c *Client) Do(ctx context.Context, key string, work func(context.Context, 
 	return errors.Join(lock.run(ctx, work))
 }
 
-// Lead takes part in the election of a leader. Whenever this program gets the key, it runs
-// lead, which must return soon after its context has ended. If the lock was lost, Lead stands
-// for election again; it also outlasts outages and freezes.
+// Lead takes part in the election of a leader. Whenever this program gets the key, Lead calls
+// lead, which must return soon after its context has ended. If the lock was lost, Lead ignores
+// the result of lead and waits for the key again. It also keeps trying while no arbiter answers
+// or the key is frozen.
 //
-// Lead returns when ctx ends, when lead returns while it is still the leader, or after an error
-// that waiting does not mend, such as [ErrDenied]. The key is released by then.
+// Lead returns when ctx ends, when lead returns while the key is still held, or after an error
+// that trying again cannot fix: [ErrDenied], [ErrInvalid] or [ErrConfig]. It releases the key
+// before it returns.
 func (c *Client) Lead(ctx context.Context, key string, lead func(context.Context, *Lock) error, options ...Option) error {
 	for {
 		lock, err := c.Lock(ctx, key, options...)
@@ -48,6 +51,7 @@ func (c *Client) Lead(ctx context.Context, key string, lead func(context.Context
 	}
 }
 
+// run calls work, and then releases the key, even if work panics.
 func (k *Lock) run(ctx context.Context, work func(context.Context, *Lock) error) (workErr, releaseErr error) {
 	workCtx, cancel := context.WithCancelCause(k.ctx)
 	defer cancel(nil)

@@ -11,31 +11,33 @@ import (
 	"sync"
 )
 
-// parallelReleases bounds the connections that Close needs.
+// parallelReleases is how many keys Close releases at a time. Each release needs a connection.
 const parallelReleases = 8
 
 // A Session holds many keys, and renews up to 500 of them with one request. It opens as many
 // sessions at the arbiters as it needs, at least one for each etcd cluster. It is safe for
-// concurrent use, and stays usable when locks are lost.
+// concurrent use, and can acquire keys again after locks were lost.
 //
-// If operators force a key of a fenced class, only that lock is lost. In an advisory class,
-// all locks that are renewed with it are lost too.
+// If operators force the release of a key whose class has "enforcement: fenced", only that lock
+// is lost. In other classes, all locks that are renewed together with that key are lost too.
 type Session struct {
 	client  *Client
 	options []Option
-	opening chan struct{} // has an item while somebody chooses or opens a lease
-	leases  []*lease      // for that one
+	opening chan struct{} // a mutex for join, for which a caller can stop waiting
+	leases  []*lease      // protected by opening
 
 	mu    sync.Mutex
 	locks map[*Lock]struct{}
 }
 
-// NewSession sends nothing yet. Its options apply to all its locks.
+// NewSession returns a Session without contacting an arbiter. The options apply to all locks of
+// the Session.
 func (c *Client) NewSession(options ...Option) *Session {
 	return &Session{client: c, options: options, opening: make(chan struct{}, 1), locks: map[*Lock]struct{}{}}
 }
 
-// Lock is like [Client.Lock]. A key that the session holds already gives [ErrBusy] at once.
+// Lock is like [Client.Lock]. If the session already holds the key, Lock returns [ErrBusy]
+// without waiting.
 func (s *Session) Lock(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	return s.acquire(ctx, key, options, true)
 }
@@ -45,8 +47,8 @@ func (s *Session) TryLock(ctx context.Context, key string, options ...Option) (*
 	return s.acquire(ctx, key, options, false)
 }
 
-// Close unlocks all locks that the session has now; their work must have stopped. It returns
-// their errors.
+// Close unlocks all locks that the session has now; their work must have stopped. It returns the
+// errors of these releases, joined. Calls of Lock that are still waiting are not affected.
 func (s *Session) Close() error {
 	s.mu.Lock()
 	locks := slices.Collect(maps.Keys(s.locks))
@@ -61,7 +63,7 @@ func (s *Session) Close() error {
 			select {
 			case turns <- struct{}{}:
 				defer func() { <-turns }()
-			case <-outage.Done(): // then they need not fail one after the other
+			case <-outage.Done(): // send the rest at once, or each would wait for its timeout in turn
 			}
 			if errs[i] = lock.Unlock(); errors.Is(errs[i], ErrUnavailable) {
 				noteOutage()
@@ -82,7 +84,7 @@ func (s *Session) acquire(ctx context.Context, key string, options []Option, wai
 	return lock, err
 }
 
-// forget takes a nil session.
+// forget removes a released lock from the session. It does nothing if s is nil.
 func (s *Session) forget(lock *Lock) {
 	if s != nil {
 		s.mu.Lock()
@@ -91,7 +93,8 @@ func (s *Session) forget(lock *Lock) {
 	}
 }
 
-// join makes the caller a user of a lease that has room for the key (L8).
+// join makes the caller a user of a lease that has room for the key and is not in avoid. If
+// there is no such lease, join opens one and sets isNew (L8).
 func (s *Session) join(ctx context.Context, key string, avoid map[*lease]bool) (l *lease, isNew bool, err error) {
 	select {
 	case s.opening <- struct{}{}:

@@ -17,32 +17,35 @@ import (
 )
 
 const (
-	hedgeAfter    = 4 * time.Second  // of silence, before the next arbiter is asked too
-	retryFor      = 10 * time.Second // outlasts the restart of an arbiter
-	timeLimit     = 25 * time.Second // for a request that no arbiter answers
+	hedgeAfter    = 4 * time.Second  // without an answer by then, the next arbiter is asked too
+	retryFor      = 10 * time.Second // how long failures are retried; longer than a restart
+	timeLimit     = 25 * time.Second // how long to wait if no arbiter answers at all
 	retryPause    = 500 * time.Millisecond
 	retryAfterMax = 4 * time.Second
 )
 
-// A request may be sent several times, also at once.
+// A request describes an HTTP request to the arbiters. It may be sent several times, also
+// concurrently; each copy is called an attempt.
 type request struct {
 	method string
 	path   string // below /v1/
 	query  url.Values
-	body   func() any // called for each attempt, since a wait gets shorter
-	// fits says whether an arbiter can have given this answer, which is no error (S1).
+	body   func() any // called for each attempt, because the remaining wait shrinks
+	// fits reports whether an answer without an error code has the form that an arbiter gives to
+	// this request. Any other answer may be from a proxy, and counts as a failure (S1).
 	fits func(*answer) bool
 
-	poll       time.Duration // for how long the arbiter may keep its answer
-	hedgeAfter time.Duration // if not the usual time
+	poll       time.Duration // how long the arbiter may delay its answer to a waiter
+	hedgeAfter time.Duration // unless 0, replaces the constant hedgeAfter
 	isOneRound bool          // give up when as many attempts have failed as there are addresses
-	strays     *bool         // set if an attempt may arrive later, or has without an answer
+	strays     *bool         // set if an unanswered attempt may have been, or may yet be, executed
 }
 
-// An answer has the members of all answers that this client reads.
+// An answer is an HTTP response. It has the JSON members of all kinds of responses that this
+// client reads.
 type answer struct {
 	status     int
-	sentAt     instant // of its attempt
+	sentAt     instant // when the answered attempt was sent
 	retryAfter time.Duration
 
 	class
@@ -61,7 +64,7 @@ type answer struct {
 
 func isDone(a *answer) bool { return a.status == http.StatusNoContent }
 
-// A transport finds an arbiter that answers (L1, L2).
+// A transport sends a request to one arbiter after the other until an arbiter answers (L1, L2).
 type transport struct {
 	endpoints []*endpoint
 	current   atomic.Int64 // the index of the endpoint that has answered last
@@ -76,13 +79,14 @@ func newTransport(config Config) (*transport, error) {
 	for _, address := range addresses {
 		t.endpoints = append(t.endpoints, &endpoint{address: address, configPath: config.path()})
 	}
-	// Report bad credentials now, and not as an outage.
+	// Load the credentials now, so that New reports bad ones. Later they would look like an
+	// outage.
 	_, err = t.endpoints[0].connections()
 	return t, err
 }
 
 type attempt struct {
-	index  int // of its endpoint
+	index  int // of the endpoint to which the attempt was sent
 	answer *answer
 	err    error
 }
@@ -93,15 +97,16 @@ type call struct {
 	transport *transport
 	began     time.Time
 	next      int   // the index of the next endpoint
-	open      int   // attempts
-	openAt    []int // the same for each endpoint
+	open      int   // the number of attempts in progress
+	openAt    []int // the number of attempts in progress at each endpoint
 	failures  int
 	has401    bool
-	causes    []string // for each endpoint, its last failure
-	code      string   // of the last failure that an arbiter has reported
+	causes    []string // the last failure at each endpoint
+	code      string   // the error code of the last failure that an arbiter has reported
 }
 
-// call returns an answer that fits, an arbiter's refusal, ErrUnavailable, or the error of ctx.
+// call sends the request until an arbiter answers. It returns an answer that r.fits accepts, or
+// an error: the arbiter's refusal, ErrUnavailable, or the error of ctx.
 func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 	c := call{request: r, transport: t, began: time.Now(), next: int(t.current.Load()),
 		causes: make([]string, len(t.endpoints)), openAt: make([]int, len(t.endpoints))}
@@ -164,7 +169,9 @@ func (c *call) start(ctx context.Context, results chan<- attempt) {
 	}()
 }
 
-// judge says whether the attempt ends the call, and with which refusal.
+// judge reports whether the result of an attempt ends the call. If the arbiter has refused the
+// request, judge also returns that error. A result that does not end the call is counted as a
+// failure.
 func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 	endpoint, got, cause := c.transport.endpoints[result.index], result.answer, result.err
 	switch {
@@ -175,7 +182,7 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 		cause = fmt.Errorf("an answer with status %d is not from an arbiter", got.status)
 	case got.status == http.StatusUnauthorized && !c.has401:
 		c.has401 = true
-		c.failures-- // it is worth one more attempt, however few there are
+		c.failures-- // not counted, so that new credentials always get an attempt (L9)
 		cause = errors.New(got.Detail)
 		for _, other := range c.transport.endpoints {
 			other.reconnect()
@@ -189,14 +196,16 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 	c.failures++
 	c.causes[result.index] = fmt.Sprintf("%s: %v", endpoint.address, cause)
 	c.noteStray(!errors.Is(cause, syscall.ECONNREFUSED))
-	// A new connection may reach another arbiter. One that is overloaded is spared that.
+	// Behind a load balancer, a new connection may reach another arbiter. But keep the
+	// connections to an overloaded arbiter, because handshakes would add to its load.
 	if got == nil || got.Code != "overloaded" {
 		endpoint.reconnect()
 	}
 	return false, nil
 }
 
-// pauseAfter returns the time from this failure to the next attempt, if there is to be one.
+// pauseAfter returns how long to wait after this failure before the next attempt. goesOn is
+// false if the call should start no more attempts.
 func (c *call) pauseAfter(failure attempt) (pause time.Duration, goesOn bool) {
 	if c.failures == 0 || c.failures%len(c.transport.endpoints) != 0 {
 		return 0, true
@@ -213,7 +222,7 @@ func (c *call) unavailable() error {
 	return &Error{Kind: ErrUnavailable, Code: c.code, Detail: strings.Join(causes, "; ")}
 }
 
-// sleep returns false if ctx has ended first.
+// sleep waits for d, and returns false if ctx ends before that.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -81,7 +81,7 @@ def a_holder_that_is_stopped_for_30_s_is_fenced_and_its_late_write_refused(scene
     assert scene.holder_token(key) == tokens[1]
 
 
-@case("S8 L1", TOGETHER)
+@case("S8 L1 L8", TOGETHER)
 def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(scene):
     arbiter, path = scene.start_arbiter()
     scene.use_arbiters([path, ARBITERS[1]])
@@ -102,6 +102,8 @@ def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(sce
     assert len({each.name for each in scene.proxy.seen("renew")}) == 1, "several sessions"
     assert all(len(each.members["holds"]) >= 499 for each in renewals)
     assert sum("stands" in hold for hold in renewals[-1].answer[1]["holds"]) == 499
+    assert len(renewals[-1].members["holds"]) == 499, "the forced key is still listed"
+    assert renewals[-1].members["holds"] == renewals[-2].members["holds"], "the order changes"
     # One for each third of the TTL; a slow one may be sent twice.
     assert len(renewals) <= 2 * ((time.monotonic() - held_at) / 5 + 1)
     assert [key for key in keys if not client.holds(key)] == [keys[7]]
@@ -148,6 +150,20 @@ def a_release_that_has_failed_is_repeated_while_the_session_lives(scene):
     scene.proxy.heal()
     scene.take_over(scene.key)
     assert client.holds(scene.other_key)
+
+
+@case("L1", TOGETHER)
+def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
+    client = scene.client(ttl=120)
+    keys = [f"{scene.key}-{number}" for number in range(40)]
+    for key in keys:
+        client.hold(key)
+    scene.proxy.rule = lambda _: UNAVAILABLE
+    began_at = time.monotonic()
+    for key in keys:
+        client.send("release", key)
+    assert {client.expect("released", key)[1] for key in keys} == {"unavailable"}
+    assert time.monotonic() - began_at < PATIENCE, "the releases have timed out in turn"
 
 
 @case("L1")
@@ -468,6 +484,24 @@ def a_wait_that_is_cancelled_while_its_grant_is_on_its_way_frees_the_key(scene):
     assert client.result(scene.key) == "cancelled"
     scene.take_over(scene.key)
     assert client.holds(scene.other_key)
+
+
+@case("L2 L5", TOGETHER)
+def cancelled_waits_delay_no_renewal_while_an_arbiter_is_silent(scene):
+    keys = [f"{scene.key}-{number}" for number in range(24)]
+    for key in keys:
+        scene.take_over(key)
+    client = scene.client(ttl=30)  # a second for each key is more than the time until the fence
+    client.hold(scene.key)
+    for key in keys:
+        client.begin(key, wait=120)
+    until("the client waits", lambda: all(scene.records(key, "waiter") for key in keys))
+    scene.proxy.rule = lambda each: each.forward() if each.index else scene.proxy.silence()
+    for key in keys:
+        client.send("cancel", key)
+    assert {client.result(key) for key in keys} == {"cancelled"}
+    scene.await_renewals(1)
+    assert client.holds(scene.key)
 
 
 @case("L2 L6", BOTH)

@@ -5,14 +5,22 @@ The rules of the protocol are in the conformance suite, tests/clients.
 """
 
 import asyncio
+import copy
+import gc
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
 import unittest
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
+from unittest import mock
 
 import holdfast
 
@@ -98,6 +106,68 @@ class Blocking(WithArbiter):
         lock.acquire()
         self.client.close()
         self.assertTrue(fenced.is_set() and not lock.held)
+        self.assertRaises(holdfast.LockLost, lock.release)
+
+    def test_close_may_race_with_close_and_with_acquire(self) -> None:
+        submit = asyncio.run_coroutine_threadsafe
+
+        def submit_late(*arguments: Any) -> Any:
+            time.sleep(0.1)  # so that the other threads check whether the client is closed
+            return submit(*arguments)
+
+        def acquire() -> None:
+            with suppress(holdfast.HoldfastError):
+                self.client.lock(KEY).acquire()
+
+        def run(work: Callable[[], None]) -> None:
+            work()
+            ended.release()
+
+        ended = threading.Semaphore(0)
+        with mock.patch("asyncio.run_coroutine_threadsafe", submit_late):
+            for work in self.client.close, self.client.close, acquire:
+                threading.Thread(target=run, args=[work], daemon=True).start()
+            self.assertTrue(all(ended.acquire(timeout=30) for _ in range(3)))
+
+    def test_exit_in_a_callback_does_not_end_the_renewals(self) -> None:
+        lock = self.client.lock(KEY, ttl=6, on_fence=sys.exit)
+        lock.acquire()
+        with self.assertLogs("holdfast"):
+            self.end_all_sessions()
+            lock.wait_lost()
+            self.assertRaises(holdfast.LockLost, lock.release)
+
+    def test_release_wakes_wait_lost(self) -> None:
+        lock = self.client.lock(KEY)
+        with ThreadPoolExecutor() as pool:
+            with lock:
+                woken = pool.submit(lock.wait_lost, 30)
+                self.assertRaises(TimeoutError, woken.result, 0.1)
+            self.assertTrue(woken.result(20))
+
+    def test_two_releases_at_once_keep_the_other_keys_of_the_session(self) -> None:
+        session = self.client.session()
+        with session.lock("t/n/other") as other:
+            with suppress(holdfast.LockLost), session.lock(KEY) as lock:
+                copy.copy(lock).release()  # like a thread that has just passed the same checks
+            self.assertTrue(other.held)
+
+    def test_host_names_are_looked_up_after_the_main_thread_has_ended(self) -> None:
+        program = """if True:
+            import holdfast, os, socket, threading
+            server = socket.create_server(("127.0.0.1", 0))
+            server.settimeout(20)
+            client = holdfast.Client(f"https://localhost:{server.getsockname()[1]}", config="none")
+
+            def work():
+                threading.main_thread().join()
+                threading.Thread(target=client.lock("k").acquire, daemon=True).start()
+                server.accept()
+                os.write(1, b"connected")
+
+            threading.Thread(target=work).start()
+        """
+        self.assertEqual(subprocess.check_output([sys.executable, "-c", program]), b"connected")
 
     def test_mistakes_are_reported_at_once(self) -> None:
         self.assertRaises(holdfast.Invalid, self.client.lock, "t/n/../k")
@@ -127,6 +197,33 @@ class Asyncio(WithArbiter, unittest.IsolatedAsyncioTestCase):
                 limit.reschedule(0)
                 await asyncio.sleep(60)
         await self.locks.lock(KEY, timeout=0).acquire()
+
+    async def test_cancelled_wait_logs_nothing(self) -> None:
+        with self.assertNoLogs("asyncio", "ERROR"):
+            async with self.locks.lock(KEY):
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(self.locks.lock(KEY).acquire(), 0.1)
+            gc.collect()
+
+    async def test_release_wakes_wait_lost(self) -> None:
+        async with self.locks.lock(KEY) as lock:
+            woken = asyncio.create_task(lock.wait_lost())
+            await asyncio.sleep(0)
+        await asyncio.wait_for(woken, 20)
+
+    async def test_many_acquisitions_open_only_a_few_connections_at_a_time(self) -> None:
+        connections: asyncio.Queue[asyncio.StreamWriter] = asyncio.Queue()
+        silent = await asyncio.start_server(lambda _, it: connections.put_nowait(it), "127.0.0.1")
+        store = f"https://127.0.0.1:{silent.sockets[0].getsockname()[1]}"
+        async with holdfast.AsyncClient(store, config="none") as client:
+            tasks = [asyncio.create_task(client.lock(KEY).acquire()) for _ in range(100)]
+            opened = [await connections.get() for _ in range(8)]
+            await asyncio.sleep(0.3)
+            self.assertTrue(connections.empty())
+        await asyncio.gather(*tasks, return_exceptions=True)
+        silent.close()
+        for connection in opened:
+            connection.close()
 
     async def test_blocked_event_loop_loses_no_lock(self) -> None:
         async with self.locks.lock(KEY, ttl=6) as lock:

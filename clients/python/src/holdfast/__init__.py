@@ -6,7 +6,12 @@ program that is paused may wake up and write after somebody else has got the key
 resource can refuse that write. So send `Lock.token` with each write, or use `Lock.claim` and
 `Lock.transaction` for PostgreSQL.
 
-The numbers in the comments of this package are those of the rules in docs/protocol.md.
+Each lock belongs to a session at the arbiters, which is a lease that a thread of this package
+renews. A lock gives its program two signals. Doubt (`Lock.in_doubt`) means that renewals are
+failing: start no new work. The fence signal (`Lock.held` becomes false) means that the lock is
+lost, or about to be: stop.
+
+Labels such as S3 or L5 in the comments name the rules in docs/protocol.md.
 """
 
 from ._asyncio import AsyncClient, AsyncLock, AsyncSession

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From the request for a key to a hold whose work may start. Runs in the client's thread."""
+"""Acquires a key: from the first request until the work may start.
+
+All of this module runs in the client's thread.
+"""
 
 import asyncio
 import math
@@ -18,13 +21,17 @@ from ._errors import Busy, Cancelled, Holder, HoldfastError, Invalid, LockLost, 
 from ._lease import Hold, Lease, Signals
 from ._transport import has_ttl, is_done, is_failure
 
-_LOST_SESSIONS_MAX = 5  # after the end of the wait
+_LOST_SESSIONS_MAX = 5  # sessions that may be lost after the wait has ended
 _LONGEST_POLL = 30.0
 _SEGMENT = re.compile(r"(?!\.\.?$)[A-Za-z0-9._@:+=%-]{1,128}")
 
 
 def complete_key(name: str) -> str:
-    """The arbiter checks keys too, but httpx would first resolve a ".." in the path."""
+    """Returns the full key for a name, or raises Invalid.
+
+    The arbiter checks keys too, but it would never see a "..", because httpx resolves that in the
+    path.
+    """
     key = name if "/" in name else f"local/default/{name}"
     if not all(_SEGMENT.fullmatch(segment) for segment in key.split("/")):
         raise Invalid(f"{name!r} is not a key: use segments of A-Za-z0-9._@:+=%- between slashes")
@@ -37,6 +44,8 @@ def _cut(text: str, size: int) -> str:
 
 @dataclass(frozen=True)
 class Wanted:
+    """The key that the program asks for, with its options. Times are in seconds."""
+
     key: str
     lock_class: str
     ttl: float | None
@@ -56,7 +65,10 @@ class Leases:
         self._choosing = asyncio.Lock()
 
     async def join(self, key: str, avoid: set[Lease]) -> tuple[Lease, bool]:
-        """Makes the caller a user of a lease, and says whether that was opened for the key."""
+        """Makes the caller a user of a lease that has room for the key and is not in `avoid`.
+
+        Returns the lease, and whether it was opened for this key.
+        """
 
         def fits(answer: Answer) -> bool:
             return answer.status == 200 and "session" in answer.members and has_ttl(answer)
@@ -73,8 +85,10 @@ class Leases:
 
 
 class Acquisition:
+    """The state of one call of `acquire`."""
+
     def __init__(self, core: Core, leases: Leases | None, wanted: Wanted, signals: Signals) -> None:
-        """Without `leases`, the arbiter opens a session with the grant."""
+        """If `leases` is None, the arbiter opens a session together with the grant."""
         self._core = core
         self._leases = leases
         self._wanted = wanted
@@ -84,7 +98,7 @@ class Acquisition:
         self._task: asyncio.Task[Hold] | None = None
         self._is_cancelled = False
         self._other_clusters: set[Lease] = set()
-        # These change when it begins again.
+        # Each attempt has a new grant id, and may use another lease.
         self._grant_id = ""
         self._lease: Lease | None = None
         self._is_new_lease = False
@@ -104,7 +118,7 @@ class Acquisition:
         self._is_cancelled = True
 
     async def abandon(self) -> None:
-        """The caller of `run` has gone: also release a key that was granted just now."""
+        """Cancels the wait because its caller has gone, and releases the key if it was granted."""
         await self.cancel()
         if self._task:
             await asyncio.wait([self._task])
@@ -139,7 +153,10 @@ class Acquisition:
         )
 
     async def _attempt(self) -> Hold:
-        """Asks for the key with one grant id. After an error nothing of it is left."""
+        """Asks for the key with one grant id.
+
+        After an error or a cancellation, it withdraws the request and leaves the lease.
+        """
         key = self._wanted.key
         self._grant_id = secrets.token_hex(16)  # S2
         self._lease = None
@@ -156,7 +173,7 @@ class Acquisition:
             return await self._verify(answer, first_sent_at)
         except BaseException as error:
             is_refused = isinstance(error, HoldfastError) and error.status and answer is None
-            # A cancellation must not cut this short, or the key may stay taken.
+            # A further cancellation must not interrupt the withdrawal, or the key may stay taken.
             await asyncio.shield(self._give_up(request.has_strays or not is_refused))
             raise
 
@@ -223,7 +240,11 @@ class Acquisition:
             request.poll = min((self._ttl or math.inf) / 6, _LONGEST_POLL)
 
     async def _verify(self, answer: Answer, first_sent_at: float) -> Hold:
-        """Makes a hold of the grant, and waits until its work may start (S5)."""
+        """Creates the Hold for a grant.
+
+        If the lease is already due for renewal, this waits until a renewal has confirmed the hold,
+        because the grant may have expired on its way (S5).
+        """
         key = self._wanted.key
         self._lease = self._lease or Lease(self._core, answer.members, first_sent_at, key)
         self._lease.unsure |= bool(answer.members.get("unsure"))
@@ -240,7 +261,10 @@ class Acquisition:
         return hold
 
     async def _withdraw(self, token: str) -> None:
-        """Bars all copies of the request, and gives up its hold unless that has this token."""
+        """Tells the arbiters to refuse all copies of the request from now on.
+
+        If the request has got the key, that hold is released, unless `token` is its token.
+        """
         members = {"secret": self._core.secret, "grant": self._grant_id, "token": token}
         members["mode"] = self._wanted.mode
         request = Request("PUT", f"withdrawn/{self._wanted.key}", lambda: members, is_done)

@@ -7,7 +7,7 @@ import asyncio
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
 from concurrent.futures import Future
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import Any, Self, TypeVar, Unpack
 
 from ._acquire import Leases
@@ -21,33 +21,33 @@ from ._base import (
     LockOptions,
 )
 from ._core import Core
-from ._errors import HoldfastError, LockLost, Unavailable
+from ._errors import Closed, HoldfastError, LockLost, Unavailable
 from ._lease import Signals
 
 T = TypeVar("T")
 
 
 async def _result(future: Future[T]) -> T:
-    """The work goes on in the thread of the client if the caller is cancelled."""
-    return await asyncio.shield(asyncio.wrap_future(future))
+    """Awaits work in the client's thread. Cancelling the caller does not cancel that work."""
+    wrapped = asyncio.wrap_future(future)
+    # After a cancellation nobody reads the exception, and asyncio would log that.
+    wrapped.add_done_callback(lambda done: done.cancelled() or done.exception())
+    return await asyncio.shield(wrapped)
 
 
 class AsyncLock(BaseLock):
-    """One key. `async with` acquires it, and releases it with the outcome of the block.
+    """A lock on one key. `async with` acquires it, and releases it with the outcome of the block.
 
-    The fence cancels that block, and `async with` then raises LockLost, in the way of
-    `asyncio.timeout`. Callbacks run in the event loop that has acquired the lock.
+    When the lock is lost, the block is cancelled and `async with` raises LockLost, just as
+    `asyncio.timeout` raises TimeoutError. Callbacks run in the event loop that acquired the lock.
     """
 
     _fenced: asyncio.Event
-    _block: asyncio.Task[Any] | None = None  # that is inside of `async with`
+    _block: asyncio.Task[Any] | None = None  # the task that runs the block of `async with`
     _has_cancelled = False
 
     async def acquire(self) -> None:
-        """Raises Busy if others still hold the key at the end of the wait.
-
-        To end the wait early, cancel the task.
-        """
+        """Like `Lock.acquire`. To end the wait early, cancel the task."""
         loop, fenced = asyncio.get_running_loop(), asyncio.Event()
         on_doubt = self._options.get("on_doubt", lambda _: None)
         acquisition, granted = self._begin_acquire(
@@ -60,7 +60,8 @@ class AsyncLock(BaseLock):
         try:
             self._take(await _result(granted))
         except asyncio.CancelledError:
-            await _result(self._core.submit(acquisition.abandon))
+            with suppress(Closed):
+                await _result(self._core.submit(acquisition.abandon))
             raise
         finally:
             self._acquisition = None
@@ -76,16 +77,18 @@ class AsyncLock(BaseLock):
     async def release(self, status: int | None = None) -> None:
         """Like `Lock.release`."""
         self._block = None
-        await _result(self._begin_release(status))
+        released = self._begin_release(status)
+        self._fenced.set()  # wakes wait_lost in other tasks
+        await _result(released)
 
     async def wait_lost(self) -> None:
-        """Returns at the fence."""
+        """Returns when the lock is lost or released."""
         if self.held:
             await self._fenced.wait()
 
     async def __aenter__(self) -> Self:
         await self.acquire()
-        if self._fenced.is_set():  # before this task has got its turn
+        if self._fenced.is_set():  # already lost, so the release raises LockLost
             await self.release()
         self._block, self._has_cancelled = asyncio.current_task(), False
         return self
@@ -93,7 +96,8 @@ class AsyncLock(BaseLock):
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         task = asyncio.current_task()
         assert task
-        # If others have cancelled the task too, their cancellation goes on.
+        # Undo the cancellation that the fence has caused. If other code has cancelled the task
+        # too, CancelledError must propagate instead of LockLost.
         is_only_fence = self._has_cancelled and task.uncancel() == 0
         if self._hold is None or self._core.is_inherited:
             return
@@ -103,7 +107,8 @@ class AsyncLock(BaseLock):
             if not error or (is_only_fence and isinstance(error, asyncio.CancelledError)):
                 raise
         except HoldfastError as failure:
-            # The work is done, and the key will be free. An error of the block matters most.
+            # An error of the release must not hide an error of the block. And if no arbiter
+            # answers, the work was still done under the lock, and the key will become free later.
             if not error and not isinstance(failure, Unavailable):
                 raise
 
@@ -151,7 +156,7 @@ class AsyncClient:
         ttl: float | None = None,
         **options: Unpack[LockOptions],
     ) -> AsyncLock:
-        """A lock with a session of its own. The default `ttl` is that of the class."""
+        """Like `Client.lock`."""
         return AsyncLock(self._core, None, key, lock_class, ttl, options)
 
     def session(self, *, lock_class: str = "default", ttl: float | None = None) -> AsyncSession:
@@ -165,7 +170,7 @@ class AsyncClient:
         lock_class: str = "default",
         ttl: float | None = None,
     ) -> T:
-        """Like `Client.lead`. The fence cancels `leader`."""
+        """Like `Client.lead`. When the lock is lost, `leader` is cancelled."""
         while True:
             lock = self.lock(key, lock_class=lock_class, ttl=ttl)
             is_leading = False

@@ -9,14 +9,14 @@ from typing import TypedDict
 from ._acquire import Acquisition, Leases, Wanted, complete_key
 from ._clock import now, to_ms
 from ._core import Core
-from ._errors import ConfigError, Denied, HoldfastError, Invalid, StaleToken
+from ._errors import Closed, ConfigError, Denied, HoldfastError, Invalid, LockLost, StaleToken
 from ._lease import Hold, Signals
 
 CLAIM = "SELECT holdfast.claim(%s, %s, %s)"
 GUARD = "SELECT holdfast.guard(%s, %s, %s)"
 READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
 
-ELECTION_PAUSE = 1.0  # keeps a candidate that is refused at once from asking without pause
+ELECTION_PAUSE = 1.0  # seconds before `lead` asks again; prevents a busy loop
 ERRORS_THAT_LAST = (ConfigError, Denied, Invalid)
 
 
@@ -74,34 +74,43 @@ class BaseLock:
 
     @property
     def token(self) -> int:
-        """The fencing token, which rises with each grant of the key."""
+        """The fencing token, which rises with each grant of the key. Send it with each write."""
         return self._granted().token
 
     @property
     def session_id(self) -> str:
-        """What a fence wants to see beside the token (LOCK_SESSION of lockrun)."""
+        """The id of the lock's session, which a fenced resource needs together with the token.
+
+        lockrun passes the same value in LOCK_SESSION.
+        """
         return self._granted().lease.id
 
     @property
     def held(self) -> bool:
-        """False from the fence on. Reads the clock, so it is right after a pause too."""
+        """True from the grant until the fence signal or the release.
+
+        This reads the clock, so it is right even immediately after the process was paused.
+        """
         hold = self._hold
         return hold is not None and hold.state().error is None
 
     @property
     def in_doubt(self) -> bool:
-        """True while renewals fail, and unless the key is held: start no new work."""
+        """True while renewals are failing, and whenever the key is not held: start no new work."""
         hold = self._hold
         return hold is None or hold.state().in_doubt
 
     @property
     def remaining(self) -> float:
-        """Seconds in which nobody else can get the key, unless operators force it."""
+        """For how many seconds nobody else can get the key, unless operators force its release.
+
+        After the fence signal, this is the time that the work has left to stop.
+        """
         hold = self._hold
         return hold.state().remaining if hold else 0
 
     def check(self) -> None:
-        """Raises LockLost after the fence."""
+        """Raises LockLost if the lock is lost, so that the work must stop."""
         if error := self._granted().state().error:
             raise type(error)(*error.args)
 
@@ -123,7 +132,7 @@ class BaseLock:
         self._hold, self._granted_at = hold, now()
 
     def _begin_release(self, status: int | None) -> Future[None]:
-        """The future raises LockLost if the lock has not lasted until now."""
+        """Starts the release. The future raises LockLost if the lock was lost before."""
         hold, outcome = self._granted(), {}
         lost = hold.state().error
         if status is not None:
@@ -145,13 +154,17 @@ class BaseLock:
             if lost:
                 raise type(lost)(*lost.args)
 
-        released = self._core.submit(release)
+        try:
+            released = self._core.submit(release)
+        except Closed:
+            released = Future()
+            released.set_exception(LockLost("the client is closed"))
         self._hold = None
         return released
 
     @contextmanager
     def _presenting(self) -> Iterator[tuple[str, str, str]]:
-        """Yields the parameters of CLAIM and GUARD, and translates their refusal."""
+        """Yields the parameters for CLAIM and GUARD, and turns a refusal into StaleToken."""
         try:
             yield self.key, str(self.token), self.session_id
         except Exception as error:

@@ -5,7 +5,10 @@ import time
 
 
 def now() -> float:
-    """Seconds on a clock that runs during a suspension (S6). `time.monotonic` does not."""
+    """Returns seconds on CLOCK_BOOTTIME, which keeps running while the machine is suspended (S6).
+
+    `time.monotonic` stands still then, so a lease would seem to last longer than it does.
+    """
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 

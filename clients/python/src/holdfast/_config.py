@@ -19,7 +19,7 @@ def config_path(given: str | os.PathLike[str] | None) -> Path:
 
 
 def read_settings(path: Path) -> dict[str, Any]:
-    """A missing file is like an empty one."""
+    """Reads holdfast.yaml. A missing file is treated like an empty file."""
     try:
         settings = yaml.safe_load(path.read_text()) or {}
     except FileNotFoundError:
@@ -32,7 +32,7 @@ def read_settings(path: Path) -> dict[str, Any]:
 
 
 def addresses(given: str | None, path: Path) -> list[str]:
-    """One "unix:PATH", or URLs."""
+    """Returns the addresses of the arbiters: either a single "unix:PATH", or https URLs."""
     store = given or os.environ.get("HOLDFAST_STORE") or read_settings(path).get("store", "")
     store = ",".join(map(str, store)) if isinstance(store, list) else str(store)
     if store.startswith("unix:"):
@@ -47,12 +47,12 @@ def addresses(given: str | None, path: Path) -> list[str]:
 
 
 def _read_pem(setting: str) -> str:
-    """The setting is PEM text, or the path of a file with it."""
+    """Returns the PEM text of a setting, which is that text or the path of a file with it."""
     return setting if not setting or "-----BEGIN" in setting else Path(setting).read_text()
 
 
 def _read_credentials(settings: dict[str, Any], path: Path) -> tuple[str, str]:
-    """The certificates of the CAs; and that of the host with its key."""
+    """Returns two PEM texts: the certificates of the CAs, and the host's certificate and key."""
     if "credentials" not in settings:
         ca, certificate, key = (
             _read_pem(str(settings.get(name, ""))) for name in ("ca", "certificate", "key")
@@ -66,7 +66,10 @@ def _read_credentials(settings: dict[str, Any], path: Path) -> tuple[str, str]:
 
 
 def _require_spiffe_id(context: ssl.SSLContext, ids: list[str]) -> None:
-    """Checks the ID instead of the host name, before anything is sent."""
+    """Makes connections check the server's SPIFFE ID instead of its host name.
+
+    The check is part of the handshake, so nothing is sent to a wrong server.
+    """
 
     class Connection(ssl.SSLObject):
         def do_handshake(self) -> None:
@@ -93,7 +96,7 @@ def tls_context(settings: dict[str, Any], path: Path) -> ssl.SSLContext:
                 raise ValueError("arbiter_id needs the setting ca")
             _require_spiffe_id(context, str(settings["arbiter_id"]).split(","))
         if own:
-            # The module ssl takes a key only from a file. This one is never on a disk.
+            # The ssl module loads keys only from files. A memfd keeps the key off the disk.
             with open(os.memfd_create("holdfast"), "w") as file:
                 print(own, file=file, flush=True)
                 context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")

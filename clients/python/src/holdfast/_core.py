@@ -8,6 +8,7 @@ and fences are signalled while the program blocks.
 import asyncio
 import os
 import secrets
+import socket
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
@@ -17,50 +18,77 @@ from typing import Any, TypeVar
 from ._clock import now
 from ._config import addresses, config_path
 from ._endpoint import Answer, Members, Request
-from ._errors import HoldfastError, Invalid, Unavailable
+from ._errors import Closed, HoldfastError, Invalid, Unavailable
 from ._transport import Transport
 
 T = TypeVar("T")
 
-CLEAN_UP_LIMIT = 2.0  # for how long a caller waits for a request that only cleans up
-_CLASS_LIFETIME = 10.0  # bounds how long a change of the policy goes unnoticed
+CLEAN_UP_LIMIT = 2.0  # seconds to wait for a withdrawal, or for the closing of a session
+_CLASS_LIFETIME = 10.0  # seconds for which the settings of a class are cached
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
+        """Looks up a host name in a new thread.
+
+        The usual thread pool refuses work once the main thread has ended, although other
+        threads of the program may still hold locks.
+        """
+        found: Future[Any] = Future()
+        found.set_running_or_notify_cancel()
+
+        def look_up() -> None:
+            try:
+                found.set_result(socket.getaddrinfo(host, port, **options))
+            except Exception as error:
+                found.set_exception(error)
+
+        threading.Thread(target=look_up, name="holdfast-lookup", daemon=True).start()
+        return await asyncio.wrap_future(found)
 
 
 class Core:
     def __init__(self, store: str | None, config: str | os.PathLike[str] | None) -> None:
         path = config_path(config)
         self.transport = Transport(addresses(store, path), path)
-        self.secret = secrets.token_hex(16)  # of all its sessions
-        self.owner_id = secrets.token_hex(16)  # lets it pass its own duplicate windows
+        self.secret = secrets.token_hex(16)  # keeps other processes from using our sessions
+        # Tells the arbiter that a repeated try is ours, and not a duplicate run of another host.
+        self.owner_id = secrets.token_hex(16)
         self._classes: dict[str, Answer] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
         self._pid = os.getpid()
         self._is_closed = False
-        self._loop = asyncio.new_event_loop()
+        # Protects _is_closed. It is reentrant because a signal handler may call close.
+        self._mutex = threading.RLock()
+        self._loop = _Loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="holdfast", daemon=True)
         self._thread.start()
 
     @property
     def is_inherited(self) -> bool:
-        """A child of fork has no thread, and must not release the keys of its parent."""
+        """True in a child of fork, which lacks the client's thread and must not release keys."""
         return os.getpid() != self._pid
 
     def submit(self, work: Callable[[], Coroutine[Any, Any, T]]) -> Future[T]:
-        """For the threads of the program."""
+        """Runs the work in the client's thread. Only other threads may call this."""
         if self.is_inherited:
             raise Invalid("this client belongs to the parent process; after a fork, make a new one")
-        if self._is_closed:
-            raise Invalid("this client is closed")
         if threading.current_thread() is self._thread:
             raise Invalid("a callback must not acquire or release")
-        return asyncio.run_coroutine_threadsafe(work(), self._loop)
+        with self._mutex:
+            if self._is_closed:
+                raise Closed("this client is closed")
+            return asyncio.run_coroutine_threadsafe(work(), self._loop)
 
     def close(self) -> None:
-        """For the threads of the program. Fences all locks, and ends all waits."""
-        if self._is_closed or self.is_inherited:
+        """Fences all locks, ends all waits, and stops the client's thread."""
+        if self.is_inherited:
             return
-        stopped = self.submit(self._stop)
-        self._is_closed = True
+        with self._mutex:  # no work may be submitted after _stop
+            if self._is_closed:
+                return
+            stopped = self.submit(self._stop)
+            self._is_closed = True
         stopped.result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
@@ -69,20 +97,20 @@ class Core:
     async def _stop(self) -> None:
         for task in self._tasks:
             task.cancel()
-        # What they do to clean up ends by itself.
+        # Cancelled acquisitions withdraw their requests. That has a time limit, so wait for it.
         while others := asyncio.all_tasks() - {asyncio.current_task()}:
             await asyncio.wait(others)
         await self.transport.close()
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """Runs the work until it is done, or the client is closed."""
+        """Starts a task that is cancelled when the client is closed."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
     async def describe(self, name: str) -> Members:
-        """The rules of a class."""
+        """Returns the settings of a class, from the cache or from an arbiter."""
         known = self._classes.get(name)
         if known is None or now() - known.sent_at > _CLASS_LIFETIME:
             known = self._classes[name] = await self.transport.call(
@@ -98,9 +126,10 @@ class Core:
     async def clean_up(
         self, request: Request, limit: float, session_ended: asyncio.Event | None
     ) -> Answer:
-        """Sends a request that gives something up, and waits for up to `limit` seconds.
+        """Sends a release, a withdrawal or the closing of a session, and waits `limit` seconds.
 
-        After an error it goes on in the background until the session, if any, has ended (L7).
+        If that fails and `session_ended` is given, the request is repeated in the background until
+        the session has ended, because its renewals would keep the key taken (L7).
         """
         request.hedge_after = min(request.hedge_after, limit / 4)
         try:

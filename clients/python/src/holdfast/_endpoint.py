@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Single attempts at one address."""
+"""HTTP requests to one arbiter's address, and the connections for them."""
 
-from collections import Counter
+import asyncio
+import ssl
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -14,6 +16,11 @@ from ._clock import now
 from ._config import read_settings, tls_context
 
 Members = dict[str, Any]
+
+_IDLE_CONNECTIONS_MAX = 256
+# How many connections to one address are opened at a time. Hundreds of TLS handshakes at once
+# would all time out together, and would delay the renewals.
+_OPENING_MAX = 8
 
 
 @dataclass
@@ -27,92 +34,134 @@ class Answer:
 
 @dataclass
 class Request:
-    """It may be sent several times, also at once."""
+    """A request to the arbiters.
+
+    It may be sent several times, also concurrently. Each copy is called an attempt.
+    """
 
     method: str
     path: str
-    """Below /v1/."""
+    """The path after "/v1/"."""
     members: Callable[[], Members]
-    """Called for each attempt, since a wait gets shorter. Empty members are left out."""
+    """Called for each attempt, because the remaining wait shrinks. Empty members are not sent."""
     fits: Callable[[Answer], bool]
-    """Can an arbiter have given this answer, which is no error (S1)?"""
+    """Tells whether an answer without an error code has the form that an arbiter gives to this
+    request. Any other answer may be from a proxy, and counts as a failure (S1).
+    """
     poll: float = 0
-    """For how long the arbiter may keep its answer."""
+    """How many seconds the arbiter may delay its answer to a waiter."""
     hedge_after: float = 4
-    """After this much more silence, the next arbiter is asked too."""
-    is_one_round: bool = False
+    """If there is no answer this many seconds after `poll`, the next arbiter is asked too."""
+    is_renewal: bool = False
+    """A renewal never queues for a connection, and fails when each address has failed once."""
     has_strays: bool = field(default=False, init=False)
-    """An attempt may arrive later, or has arrived without an answer."""
+    """Set if an attempt without a definite answer may have been, or may yet be, executed."""
+
+
+class _Pool:
+    """Connections to one address, with the credentials that were read when the pool was made.
+
+    Each connection is a separate transport of httpx. In a shared transport, the work for each
+    request grows with the square of the number of connections. A few hundred waiters would then
+    keep the client's thread from renewing leases.
+    """
+
+    def __init__(self, address: str, config: Path) -> None:
+        self.idle: list[httpx.AsyncHTTPTransport] = []
+        self.opening = asyncio.Semaphore(_OPENING_MAX)
+        self._socket = address.removeprefix("unix:") if address.startswith("unix:") else None
+        self._settings = {} if self._socket else read_settings(config)
+        if self._socket:  # unused, but otherwise httpx would build a context for each connection
+            self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        else:
+            self._tls = tls_context(self._settings, config)
+
+    def take(self) -> httpx.AsyncHTTPTransport:
+        """Returns the connection that was used last, or a new one if none is idle."""
+        if self.idle:
+            return self.idle.pop()
+        return httpx.AsyncHTTPTransport(
+            uds=self._socket,
+            verify=self._tls,
+            proxy=self._settings.get("proxy"),
+            limits=httpx.Limits(keepalive_expiry=60),
+        )
+
+    def authorize(self, message: httpx.Request) -> None:
+        """Adds the pod's bearer token. It is read each time, because Kubernetes replaces it."""
+        if path := self._settings.get("token_file"):
+            message.headers["Authorization"] = f"Bearer {Path(path).read_text().strip()}"
 
 
 class Endpoint:
+    """Sends HTTP requests to one arbiter's address. It does not retry; `Transport` does."""
+
     def __init__(self, address: str, config: Path) -> None:
         self.address = address
         self._config = config
         self._is_socket = address.startswith("unix:")
-        self._token_file: str | None = None
-        self._attempts: Counter[httpx.AsyncHTTPTransport] = Counter()
-        self._pool: httpx.AsyncHTTPTransport | None = None
+        self._pool: _Pool | None = None
+        self._retired: list[httpx.AsyncHTTPTransport] = []  # connections that are to be closed
 
-    def pool(self) -> httpx.AsyncHTTPTransport:
-        """A new pool gets the credentials that the files have now (L9)."""
+    def pool(self) -> _Pool:
+        """Returns the pool. Creating a pool reads the credentials from their files again (L9)."""
         if self._pool is None:
-            self._pool = self._new_pool()
-            self._attempts[self._pool] = 0
+            self._pool = _Pool(self.address, self._config)
         return self._pool
 
-    def _new_pool(self) -> httpx.AsyncHTTPTransport:
-        # With a limit, waiters could use up the connections that a renewal needs.
-        limits = httpx.Limits(max_connections=None, keepalive_expiry=60)
-        if self._is_socket:
-            path = self.address.removeprefix("unix:")
-            return httpx.AsyncHTTPTransport(uds=path, verify=False, limits=limits)
-        settings = read_settings(self._config)
-        self._token_file = settings.get("token_file")
-        return httpx.AsyncHTTPTransport(
-            verify=tls_context(settings, self._config), proxy=settings.get("proxy"), limits=limits
-        )
-
-    def _authorize(self, message: httpx.Request) -> None:
-        """Reads the token for each attempt, since Kubernetes keeps replacing it."""
-        if self._token_file:
-            token = Path(self._token_file).read_text().strip()
-            message.headers["Authorization"] = f"Bearer {token}"
-
     def reconnect(self) -> None:
-        """Later attempts use new connections. Open attempts go on."""
+        """Makes later attempts use new connections. Attempts in progress are not interrupted."""
+        if self._pool:
+            self._retired += self._pool.idle
         self._pool = None
 
-    async def close_unused(self) -> None:
-        unused = [p for p, count in self._attempts.items() if p is not self._pool and not count]
-        for pool in unused:
-            del self._attempts[pool]
-        for pool in unused:
-            await pool.aclose()
+    async def close_retired(self) -> None:
+        while self._retired:
+            await self._retired.pop().aclose()
 
     async def send(self, request: Request) -> Answer:
-        await self.close_unused()
+        """Makes one attempt, and returns the answer without judging it."""
+        await self.close_retired()
+        pool = self.pool()
+        with ExitStack() as turn:
+            if not pool.idle and not request.is_renewal:
+                await pool.opening.acquire()
+                turn.callback(pool.opening.release)
+
+            async def end_turn_when_connected(event: str, _: object) -> None:
+                if event == "http11.send_request_headers.started":
+                    turn.close()
+
+            message = self._message(request)
+            message.extensions["trace"] = end_turn_when_connected
+            return await self._exchange(pool, message)
+
+    def _message(self, request: Request) -> httpx.Request:
         base = "http://arbiter" if self._is_socket else self.address
         members = {name: value for name, value in request.members().items() if value}
         has_body = request.method in ("POST", "PUT")
-        message = httpx.Request(
+        return httpx.Request(
             request.method,
             f"{base}/v1/{quote(request.path)}",
             params=None if has_body else members,
             json=members if has_body else None,
         )
-        pool = self.pool()
-        self._authorize(message)
-        self._attempts[pool] += 1
+
+    async def _exchange(self, pool: _Pool, message: httpx.Request) -> Answer:
+        pool.authorize(message)
+        connection = pool.take()
         sent_at = now()  # S3
         try:
-            response = await pool.handle_async_request(message)
+            response = await connection.handle_async_request(message)
             try:
                 await response.aread()
             finally:
                 await response.aclose()
-        finally:
-            self._attempts[pool] -= 1
+        except BaseException:
+            self._retired.append(connection)
+            raise
+        is_kept = pool is self._pool and len(pool.idle) < _IDLE_CONNECTIONS_MAX
+        (pool.idle if is_kept else self._retired).append(connection)
         return _answer_of(response, sent_at)
 
 

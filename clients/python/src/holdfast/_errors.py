@@ -17,7 +17,7 @@ class HoldfastError(Exception):
 
 @dataclass(frozen=True)
 class Holder:
-    """Somebody who holds a key or waits for it. The arbiter verifies only the identity."""
+    """A client that holds a key or waits for it. The arbiter verifies only `identity`."""
 
     identity: str
     host: str
@@ -53,7 +53,11 @@ class Denied(HoldfastError):
 
 
 class Invalid(HoldfastError):
-    """A wrong argument, or a call out of turn."""
+    """A wrong argument, or a call at the wrong time, such as a release before the acquisition."""
+
+
+class Closed(Invalid):
+    """The client is closed."""
 
 
 class ConfigError(HoldfastError):

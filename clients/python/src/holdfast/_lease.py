@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One session at the arbiters, with its holds. Only `Hold.state` is for other threads."""
+"""One session at the arbiters, with its holds.
+
+Other threads may call `Hold.state`. Everything else runs in the client's thread.
+"""
 
 import asyncio
 import logging
@@ -20,7 +23,7 @@ _HOLDS_MAX = 500  # L8
 _HOLD_BYTES = 100
 _RENEWAL_BYTES_MAX = 64 * 1024 - 100
 _SLOW_ANSWERS_MAX = 5  # S5
-# Timers stand still during a suspension, so the clock is read at least this often (S6).
+# Timers stand still while the machine is suspended, so the clock is read at least this often (S6).
 _LONGEST_SLEEP = 0.5
 _TOO_LATE = "the lease could not be renewed in time"
 
@@ -35,6 +38,8 @@ class State:
 
 @dataclass(frozen=True)
 class Signals:
+    """The callbacks that tell the program about doubt and about the fence."""
+
     on_doubt: Callable[[bool], object]
     on_fence: Callable[[], object]
 
@@ -42,11 +47,13 @@ class Signals:
 def _signal(callback: Callable[[], object]) -> None:
     try:
         callback()
-    except Exception:
+    except BaseException:  # SystemExit would end the thread that renews all leases
         logging.getLogger("holdfast").exception("a callback has failed")
 
 
 class Hold:
+    """A key that was granted to a lease."""
+
     def __init__(self, lease: "Lease", key: str, mode: str, granted: Members) -> None:
         self.lease = lease
         self.key = key
@@ -54,14 +61,23 @@ class Hold:
         self.ref = {"key": key, "token": granted["token"], "grant": granted["grant"]}
         if mode:
             self.ref["mode"] = mode
-        self.settled = asyncio.Event()  # the work may start, or never will
+        self.settled = asyncio.Event()  # set when the hold is confirmed or fenced (S5)
         self.signals: Signals | None = None  # set when the program gets the hold
         self._error: HoldfastError | None = None
         self._stop_by = math.inf
         self._slow_answers = 0
+        self._is_released = False
+
+    @property
+    def is_fenced(self) -> bool:
+        return self._error is not None
 
     def state(self) -> State:
-        """Reads the clock, since after a pause the program may run before our thread (S7)."""
+        """Returns the state of the hold as of now.
+
+        This reads the clock, because after a pause the program may run before the client's thread
+        has signalled the fence (S7).
+        """
         if self.lease.core.is_inherited:
             return State(LockLost("the lock belongs to the parent process"), True, 0)
         with self.lease.mutex:
@@ -72,7 +88,10 @@ class Hold:
             return State(error, self.lease.in_doubt or error is not None, remaining)
 
     def fence(self, error: HoldfastError, stop_by: float) -> None:
-        """The first error stays, and the time to stop can only get shorter."""
+        """Signals that the work must stop by `stop_by`.
+
+        A later call keeps the first error, and can only shorten the time to stop.
+        """
         with self.lease.mutex:
             is_first = self._error is None
             self._error = self._error or error
@@ -82,13 +101,17 @@ class Hold:
             _signal(self.signals.on_fence)
 
     def drop(self) -> None:
-        """Tells the program that it does not hold the key, and leaves it out of the renewals."""
+        """Marks the hold as released without calling `on_fence`, and stops renewing it."""
         self.signals = None
         self.fence(LockLost(f"the lock on {self.key} is released"), now())
         self.lease.holds.discard(self)
 
     def checked(self, listed: Members) -> None:
-        """Takes what a renewal has said about this hold (S5, S8)."""
+        """Handles what a renewal has said about this hold.
+
+        A hold that no longer exists is fenced (S8). A new hold is confirmed if the answer came
+        quickly enough (S5).
+        """
         if not listed.get("stands") or listed.get("token") != self.ref["token"]:
             why = "it was forced, or released by somebody else"
             self.fence(LockLost(f"the lock on {self.key} is gone: {why}"), now())
@@ -104,10 +127,13 @@ class Hold:
                 self.fence(Unavailable(why), now())
 
     async def release(self, outcome: Members) -> None:
+        if self._is_released:  # two threads have called release at the same time
+            return
+        self._is_released = True
         lease = self.lease
         self.drop()
         is_last = lease.users == 1
-        if is_last:  # S12: nobody may join the lease any more
+        if is_last:  # the release closes the session, so nobody may join it now (S12)
             lease.end(LockLost("the session is closed"), now())
         members = {**self.ref, **outcome, "key": "", "secret": lease.core.secret}
         members |= {"session": lease.id, "last": is_last, "unsure": lease.unsure}
@@ -122,21 +148,26 @@ class Hold:
 
 
 class Lease:
-    """It is renewed while it has users, which are holds and acquisitions, and then closed."""
+    """One session at the arbiters.
+
+    Its users are its holds, and the acquisitions that are in progress in it. The lease is renewed
+    while it has users, and closed when the last user leaves.
+    """
 
     def __init__(self, core: Core, opened: Members, sent_at: float, key: str) -> None:
         self.core = core
         self.id = str(opened["session"])
         self.ttl: float = opened["ttl_ms"] / 1000
-        self.mutex = threading.Lock()  # for the times, which other threads read
+        self.mutex = threading.Lock()  # protects what Hold.state reads from other threads
         self.ended = asyncio.Event()
         self.holds: set[Hold] = set()
         self.users = 1
         self.in_doubt = False
-        self.unsure = False  # the protocol's member of that name
+        self.unsure = False  # a grant had the member "unsure", so releases must send it
         self.is_closed = False
-        self._sent_at = sent_at  # the deadline counts from here
-        # An old grant may be verified until then, whatever the deadline.
+        self._sent_at = sent_at  # when the last successful request was sent (S3)
+        # If the lease is already due for renewal, no work has started under it yet. So the fence
+        # is put off until this time, to let a renewal confirm the grant (S5).
         self.verify_by = now() + TIME_LIMIT if self.is_old else 0
         self._grace = min(self.ttl / 4, 10)
         self._bytes = _HOLD_BYTES + len(key)
@@ -158,6 +189,7 @@ class Lease:
 
     @property
     def is_old(self) -> bool:
+        """True if a renewal is due: a third of the TTL has passed."""
         return now() >= self._sent_at + self.ttl / 3
 
     def add(self, hold: Hold) -> None:
@@ -171,7 +203,7 @@ class Lease:
             hold.settled.set()
 
     def end(self, error: HoldfastError, stop_by: float) -> None:
-        """Stops the renewals for good (S10), and fences all holds. Releases nothing (S11)."""
+        """Stops the renewals for good (S10), and fences all holds. No key is released (S11)."""
         self.ended.set()
         self._wake.set()
         if self._renewal:
@@ -180,7 +212,7 @@ class Lease:
             hold.fence(error, stop_by)
 
     def join(self, key: str) -> bool:
-        """Adds a user, unless the lease is full or has ended."""
+        """Adds a user for this key. Returns False if the lease is full or has ended."""
         size = self._bytes + _HOLD_BYTES + len(key)
         if not self._is_alive() or self.users == _HOLDS_MAX or size > _RENEWAL_BYTES_MAX:
             return False
@@ -189,7 +221,10 @@ class Lease:
         return True
 
     async def leave(self, key: str) -> None:
-        """The last user closes the session, if an arbiter answers soon. Otherwise it expires."""
+        """Removes a user, and closes the session after the last user.
+
+        If no arbiter answers soon, the session is left to expire.
+        """
         self.users -= 1
         self._bytes -= _HOLD_BYTES + len(key)
         if self.users:
@@ -224,7 +259,7 @@ class Lease:
                     await self._wake.wait()
 
     def _tick(self) -> float:
-        """Does what is due, and returns when more is."""
+        """Starts a renewal or signals doubt if that is due. Returns when to call this again."""
         if self._renewal is None:
             is_awaited = any(not hold.settled.is_set() for hold in self.holds)
             due = max(0 if is_awaited else self._sent_at + self.ttl / 3, self._retry_at)
@@ -239,15 +274,17 @@ class Lease:
         return math.inf
 
     async def _renew(self, left: float) -> None:
-        """`left` is the time until the fence."""
-        holds = list(self.holds)
+        """Sends one renewal and handles its answer. `left` is the time until the fence."""
+        # Lost holds are left out unless there are no others. With a lost hold in the list, the
+        # arbiter reads every hold from etcd in each renewal (L8).
+        holds = [hold for hold in self.holds if not hold.is_fenced] or list(self.holds)
         members = {"secret": self.core.secret, "holds": [hold.ref for hold in holds]}
 
         def fits(answer: Answer) -> bool:
             listed = answer.members.get("holds", [])
             return answer.status == 200 and has_ttl(answer) and len(listed) == len(holds)
 
-        request = Request("PUT", f"sessions/{self.id}", lambda: members, fits, is_one_round=True)
+        request = Request("PUT", f"sessions/{self.id}", lambda: members, fits, is_renewal=True)
         request.hedge_after = min(max(left / 8, 0.1), request.hedge_after)
         try:
             self._renewed(holds, await self.core.transport.call(request))
@@ -264,7 +301,7 @@ class Lease:
 
     def _renewed(self, holds: list[Hold], answer: Answer) -> None:
         with self.mutex:
-            if now() >= self.fence_at:  # S10: the program may have seen that
+            if now() >= self.fence_at:  # the program may already have seen the fence (S10)
                 return
             self._sent_at = answer.sent_at
         for hold, listed in zip(holds, answer.members.get("holds", []), strict=False):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds an arbiter that answers (L1, L2)."""
+"""Sends a request to one arbiter after the other until an arbiter answers (L1, L2)."""
 
 import asyncio
 import math
@@ -11,8 +11,8 @@ from ._clock import now
 from ._endpoint import Answer, Endpoint, Request
 from ._errors import BY_CODE, ConfigError, HoldfastError, Revoked, Unavailable
 
-RETRY_FOR = 10.0  # outlasts the restart of an arbiter
-TIME_LIMIT = 25.0  # for a request that no arbiter answers
+RETRY_FOR = 10.0  # seconds for which failures are retried; longer than the restart of an arbiter
+TIME_LIMIT = 25.0  # seconds to wait if no arbiter answers at all
 _RETRY_PAUSE = 0.5
 _RETRY_AFTER_MAX = 4.0
 
@@ -27,7 +27,7 @@ def has_ttl(answer: Answer) -> bool:
 
 
 def is_failure(error: BaseException) -> bool:
-    """Has no arbiter decided on the request?"""
+    """True if no arbiter has granted or refused the request, so that asking again may help."""
     return isinstance(error, Unavailable) and not error.status
 
 
@@ -35,16 +35,21 @@ class Transport:
     def __init__(self, addresses: list[str], config: Path) -> None:
         self.endpoints = [Endpoint(address, config) for address in addresses]
         self.current = 0  # the index of the endpoint that has answered last
-        self.endpoints[0].pool()  # reports bad credentials now, and not as an outage
+        # Load the credentials now, so that bad ones are reported at once. Later they would look
+        # like an outage.
+        self.endpoints[0].pool()
 
     async def call(self, request: Request) -> Answer:
-        """Returns an answer that fits. Raises an arbiter's refusal, or Unavailable."""
+        """Returns an answer that `request.fits` accepts.
+
+        Raises the error with which an arbiter has refused the request, or Unavailable.
+        """
         return await _Call(self, request).run()
 
     async def close(self) -> None:
         for endpoint in self.endpoints:
             endpoint.reconnect()
-            await endpoint.close_unused()
+            await endpoint.close_retired()
 
 
 class _Call:
@@ -55,7 +60,8 @@ class _Call:
         self._request = request
         self._began = self._next_at = now()
         self._next = transport.current
-        self._open: dict[asyncio.Task[Answer], int] = {}  # with the index of its endpoint
+        # The attempts in progress, each with the index of its endpoint.
+        self._open: dict[asyncio.Task[Answer], int] = {}
         self._failures = 0
         self._has_401 = False
         self._causes: dict[str, str] = {}  # for each address, its last failure
@@ -96,7 +102,11 @@ class _Call:
         return done
 
     def _judge(self, attempt: asyncio.Task[Answer]) -> Answer | None:
-        """Returns the answer, raises a refusal, or notes a failure."""
+        """Handles a finished attempt.
+
+        Returns an arbiter's answer, or raises its refusal. Any other result is counted as a
+        failure, and None is returned.
+        """
         index = self._open.pop(attempt)
         endpoint = self._transport.endpoints[index]
         try:
@@ -124,7 +134,8 @@ class _Call:
             self._transport.current = index
             raise _refusal(answer, code, detail)
         self._code = code or self._code
-        # A new connection may reach another arbiter. One that is overloaded is spared that.
+        # Behind a load balancer, a new connection may reach another arbiter. But keep the
+        # connections to an overloaded arbiter, because handshakes would add to its load.
         if code != "overloaded":
             endpoint.reconnect()
         self._fail(endpoint, detail, answer.retry_after)
@@ -135,7 +146,7 @@ class _Call:
         self._failures += 1
         if self._failures % len(self._transport.endpoints):
             self._next_at = now()
-        elif not self._request.is_one_round and now() - self._began < RETRY_FOR:
+        elif not self._request.is_renewal and now() - self._began < RETRY_FOR:
             self._next_at = now() + min(max(_RETRY_PAUSE, retry_after), _RETRY_AFTER_MAX)
         elif not self._open:
             self._next_at = math.inf
