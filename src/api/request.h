@@ -960,6 +960,9 @@ struct hf_request {
     /* For a remote transport: an answer after this time is useless. 0 means no
      * such time. */
     struct hf_time needed_by;
+    /* For a remote transport: the sender of this ACQUIRE sends a WITHDRAW after
+     * cancelling it, so the cancellation need not wait for an arbiter. */
+    bool sender_withdraws;
     struct hf_request_box *box; /* the box that owns the request, or NULL */
 
     /* The input; use only the member that belongs to `kind`. An answer never

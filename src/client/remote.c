@@ -353,7 +353,7 @@ static void remote_cancel(struct hf_transport *transport,
     while (flight && flight->request != request)
         flight = flight->next;
     if (flight) {
-        if (request->kind == HF_REQUEST_ACQUIRE)
+        if (request->kind == HF_REQUEST_ACQUIRE && !request->sender_withdraws)
             cancel_acquire(remote, flight);
         flight_free(remote, flight);
         return;

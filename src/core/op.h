@@ -80,6 +80,7 @@ enum { HF_HANDOFF_MAX = 6 };
  * actions of the transaction read the epoch, the session and its revocation.
  */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
+struct hf_renew_branches; /* op_renew.c */
 
 /* The state of an ACQUIRE; see core/acquire.h. */
 struct hf_acquire {
@@ -333,6 +334,8 @@ struct hf_op {
             uint64_t digest;
             /* The index of the first hold in the current read. */
             size_t first;
+            /* The further branches of a read, allocated; NULL for few holds. */
+            struct hf_renew_branches *more;
             char revoked[HF_PATH_SIZE];
             char forced[HF_PATH_SIZE];
             char paths[HF_RENEW_PAGE][HF_PATH_SIZE];

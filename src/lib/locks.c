@@ -101,6 +101,9 @@ struct hf_locks {
     uint64_t session_count; /* the number of sessions ever created */
     struct hf_lock *all;
     size_t releases; /* releases and withdrawals in flight */
+    /* The last release has failed. RELEASES_MAX does not apply then, or each
+     * group of releases would wait for its own timeout in turn. */
+    bool has_release_failed;
 };
 
 static struct hf_time now_of(const struct hf_locks *locks)
@@ -242,6 +245,7 @@ static void acquire(struct hf_lock *lock)
     request->in.acquire.mode = lock->hold.mode;
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     request->in.acquire.holder = locks->options.holder;
+    request->sender_withdraws = true; /* blocking would delay the renewals */
     lock->stage = ACQUIRING;
     submit(locks, &lock->call);
 }
@@ -433,6 +437,7 @@ static void leaving_answered(struct hf_lock *lock)
     bool has_failed = request->answer == HF_ANSWER_FAILED;
 
     lock->locks->releases--;
+    lock->locks->has_release_failed = has_failed;
     if (lock->is_leaving)
         finish(lock,
                has_failed && lock->stage == RELEASING ? &request->error : NULL);
@@ -561,8 +566,20 @@ static void dispatch_answer(struct hf_locks *locks,
 
 /* ---- what is due --------------------------------------------------------- */
 
+/* L8: a renewal lists lost holds only if the session has no other holds. */
+static bool lists_lost_holds(const struct hf_locks *locks,
+                             const struct session *session)
+{
+    for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (has_hold(lock, session) && !lock->state.is_lost)
+            return false;
+    }
+    return true;
+}
+
 static void renew(struct hf_locks *locks, struct session *session)
 {
+    bool lists_lost = lists_lost_holds(locks, session);
     struct hf_hold_ref *listed = calloc(session->lock_count, sizeof(*listed));
     struct hf_request *request =
         init_request(locks, &session->call, HF_REQUEST_RENEW);
@@ -574,7 +591,9 @@ static void renew(struct hf_locks *locks, struct session *session)
     free(session->listed);
     session->listed = request->in.renew.holds = listed;
     for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
-        if (has_hold(lock, session)) {
+        if (lock->session == session)
+            lock->listed = NULL;
+        if (has_hold(lock, session) && (lists_lost || !lock->state.is_lost)) {
             lock->listed = listed;
             *listed++ = lock->hold;
             request->in.renew.hold_count++;
@@ -659,7 +678,9 @@ static bool waits_to_send(const struct hf_lock *lock)
 {
     return lock->stage == PLACING ||
            ((lock->stage == RELEASING || lock->stage == WITHDRAWING) &&
-            !lock->call.is_in_flight && lock->locks->releases < RELEASES_MAX);
+            !lock->call.is_in_flight &&
+            (lock->locks->releases < RELEASES_MAX ||
+             lock->locks->has_release_failed));
 }
 
 /*
