@@ -89,6 +89,7 @@ static bool is_given(const union filled *filled, const struct hf_opt *row)
     case HF_OPT_KIND_HEADING:
     case HF_OPT_KIND_REFUSED:
     case HF_OPT_KIND_HELP:
+    case HF_OPT_KIND_HELP_ALL:
     case HF_OPT_KIND_VERSION:
     case HF_OPT_KIND_DUMP:
         break;
@@ -162,6 +163,7 @@ static void add_option(struct line *line, const union filled *filled,
     case HF_OPT_KIND_HEADING:
     case HF_OPT_KIND_REFUSED:
     case HF_OPT_KIND_HELP:
+    case HF_OPT_KIND_HELP_ALL:
     case HF_OPT_KIND_VERSION:
     case HF_OPT_KIND_DUMP:
         break;

@@ -22,7 +22,7 @@ copy_dev() {
     PATH=$PWD/bin:$PATH
 }
 
-@test "G66: the unit tests, and a mistyped suite, install no servers" {
+@test "the unit tests, and a mistyped suite, install no servers" {
     copy_dev
     ./dev check unit
     run ./dev check unti

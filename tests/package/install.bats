@@ -58,7 +58,7 @@ inside() {
 }
 
 # The static tools come from the packages' build directory, with another prefix.
-@test "G64: configuring another prefix leaves no old path in the programs" {
+@test "configuring another prefix leaves no old path in the programs" {
     cd "$BATS_TEST_TMPDIR"
     tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
     for tool in lockrun lockctl lockfence; do
