@@ -12,8 +12,9 @@ is_locked=
 [ $# = 2 ] || { echo "usage: backup.sh DIRECTORY ARCHIVE.tar.gz" >&2; exit 64; }
 key=site/backup/$(basename "$2" .tar.gz)
 
-# Without the lock, start this script again under lockrun. An argument tells it so,
-# because a variable would stay set in processes that outlive the lock.
+# Without the lock, start this script again under lockrun. The argument --locked tells the
+# new process that it holds the lock. An environment variable would not do, because it
+# would stay set in processes that outlive the lock.
 if [ -z "$is_locked" ]; then
     exec lockrun --key="$key" --nested=join -w "${WAIT:-30m}" --max-run="${LIMIT:-4h}" \
         --note="backup of $1" -- "$0" --locked "$@"

@@ -31,7 +31,7 @@ await() {
     done
 }
 
-# Three ports for clients of etcd, three for its peers, two for the arbiters.
+# Find eight free ports: three for etcd's clients, three for its peers, two for the arbiters.
 ports=()
 for ((port = 12000 + RANDOM % 7000; ${#ports[@]} < 8; port++)); do
     (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || ports+=("$port")
@@ -39,7 +39,7 @@ done
 url() { echo "https://127.0.0.1:${ports[$1]}"; }
 urls=$(url 0),$(url 1),$(url 2)
 
-# certificate NAME [OPTION...]
+# certificate NAME [OPTION...]: write NAME.key and NAME.pem. The options go to openssl req.
 certificate() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 \
         -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" "${@:2}" 2>>openssl.log
@@ -51,7 +51,8 @@ for name in etcd arbiter alpha beta; do
 done
 
 ctl() { etcdctl --cacert=ca.pem --cert=arbiter.pem --key=arbiter.key "$@"; }
-# as_member NUMBER COMMAND...
+# as_member NUMBER COMMAND...: replace this shell with COMMAND, and add the options that
+# identify that member of etcd.
 as_member() {
     exec "${@:2}" --name="m$1" --data-dir="m$1" \
         --initial-cluster="m0=$(url 3),m1=$(url 4),m2=$(url 5)" \
@@ -71,7 +72,7 @@ kill_member() {
     unset "members[$1]"
 }
 
-# start_arbiter NUMBER HOST: an arbiter, and the file of the host that uses it.
+# start_arbiter NUMBER HOST: start an arbiter, and write the settings with which HOST uses it.
 unsafe=()
 start_arbiter() {
     mkdir -p "state$1" classes
@@ -93,7 +94,7 @@ operator() {
     echo "  \$ lockctl $*"
     lockctl --store="unix:$work/socket1" "$@" 2>&1 | show
 }
-# job HOST: run a job there. Its token must be the highest so far.
+# job HOST: run a job on HOST, and check that its fencing token is the highest so far.
 highest=0
 job() {
     local token
@@ -103,7 +104,7 @@ job() {
     ((token > highest)) || die 'the token has not risen'
     highest=$token
 }
-# refused STATUS HOST KEY
+# refused STATUS HOST KEY: check that lockrun on HOST is refused KEY, and exits with STATUS.
 refused() {
     local status=0
     echo "  $2 \$ lockrun -n --key=$3 -- true"

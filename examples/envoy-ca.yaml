@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For envoy.yaml: who signs the certificates of clients and of the arbiters.
+# Part of envoy.yaml: the CA with which Envoy verifies the certificates of clients and arbiters.
 resources:
   - "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret
     name: ROOTCA

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For envoy.yaml: Envoy's own certificate, towards clients and towards the arbiters.
+# Part of envoy.yaml: the certificate that Envoy presents to clients and to the arbiters.
 resources:
   - "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret
     name: default

@@ -2,10 +2,10 @@
 # Envoy in front of two arbiters that share an etcd cluster: envoy -c envoy.yaml
 #
 # Change the addresses, the name arbiter.example.org and the files in /etc/envoy/holdfast.
-# Each arbiter needs the name in envoy.pem in its setting "proxies"; see arbiter(8).
+# Add the name in Envoy's certificate to the setting "proxies" of each arbiter; see arbiter(8).
 #
-# envoy-certificate.yaml and envoy-ca.yaml name the files. Envoy reads them again whenever a
-# file is renamed into their directory. To take them from SPIRE, apply envoy-spire.patch.
+# envoy-certificate.yaml and envoy-ca.yaml give the paths of the certificates. Envoy reloads these
+# when a file is renamed into their directory. To get them from SPIRE, apply envoy-spire.patch.
 node: {id: holdfast, cluster: holdfast}
 static_resources:
   listeners:
@@ -33,7 +33,7 @@ static_resources:
                 codec_type: HTTP1
                 use_remote_address: true
                 request_timeout: 10s
-                # Drop what the client says about itself, and send its certificate.
+                # Replace any certificate header from the client with its verified certificate.
                 forward_client_cert_details: SANITIZE_SET
                 set_current_client_cert_details: {cert: true}
                 http_filters:
@@ -53,14 +53,14 @@ static_resources:
                           route:
                             cluster: arbiters
                             priority: HIGH
-                            # Keep a session at one arbiter: each move costs a write.
+                            # Keep a session at one arbiter: a switch costs a write to etcd.
                             hash_policy: [{header: {header_name: ":path"}}]
                             hedge_policy: {hedge_on_per_try_timeout: true}
                             retry_policy:
                               retry_on: 5xx
                               per_try_timeout: 1s
-                              # Maglev tries neighbouring entries of its table, and
-                              # hundreds of them can name the same arbiter.
+                              # A retry tries the next entries of Maglev's hash table, and
+                              # hundreds in a row can name the arbiter that has failed.
                               host_selection_retry_max_attempts: 2000
                               retry_host_predicate: &another_arbiter
                                 - name: envoy.retry_host_predicates.previous_hosts
@@ -69,14 +69,14 @@ static_resources:
                         - match: {prefix: /}
                           route:
                             cluster: arbiters
-                            timeout: 0s # waits and watches take long
-                            # The path without the query: all requests for one key meet
-                            # at one arbiter, which knows who waits for it.
+                            timeout: 0s # no limit, since a request may wait long for a lock
+                            # Hash the path without the query, so that all requests for a key go
+                            # to the same arbiter, which knows who waits for that key.
                             hash_policy:
                               - header:
                                   header_name: ":path"
                                   regex_rewrite: {pattern: {regex: "[?].*"}, substitution: ""}
-                            # Repeat only what no arbiter has seen.
+                            # Retry only requests that have not reached any arbiter.
                             retry_policy:
                               retry_on: connect-failure
                               host_selection_retry_max_attempts: 2000
@@ -92,14 +92,14 @@ static_resources:
               - endpoint: {address: {socket_address: {address: 192.0.2.1, port_value: 7420}}}
               - endpoint: {address: {socket_address: {address: 192.0.2.2, port_value: 7420}}}
       health_checks:
-        # Not /readyz: an arbiter that takes no new locks still renews its sessions.
+        # Do not check /readyz: an arbiter that grants no new locks may still renew leases.
         - http_health_check: {path: /renewz}
           interval: 2s
           no_traffic_interval: 2s
           timeout: 5s
           unhealthy_threshold: 2
           healthy_threshold: 1
-      # Each waiting client needs a connection. Renewals have their own.
+      # Each waiting client needs a connection. Renewals (HIGH) have a separate pool.
       circuit_breakers:
         thresholds:
           - {priority: DEFAULT, max_connections: 12000, max_requests: 12000, max_pending_requests: 12000, max_retries: 1000}

@@ -20,8 +20,9 @@ cd "$work"
 say() { printf '\n%s\n' "$*"; }
 show() { sed 's/^/  /'; }
 
-# on HOST COMMAND...: run a command as if on that host: with its name and its file. Where
-# that is allowed it has its own processes, so that killing the first one ends all.
+# on HOST COMMAND...: run a command as if on HOST, with that host's settings. If unshare is
+# permitted, the command also gets the host's name and its own PID namespace, so that killing
+# the first process ends all the others.
 if unshare --uts --pid --fork --kill-child true 2>/dev/null; then
     apart=(unshare --uts --pid --fork --kill-child)
 elif unshare --user --map-root-user --uts --pid --fork --kill-child true 2>/dev/null; then
@@ -40,7 +41,8 @@ on() {
         HOLDFAST_CONFIG=$work/$host.yaml exec setsid "$@"
     fi
 }
-# loses_power PID: everything on that host ends at once, and nobody can tell the arbiter.
+# loses_power PID: kill all processes of the host that `on` started as PID, so that none of
+# them can release its lock.
 loses_power() {
     if [ ${#apart[@]} != 0 ]; then kill -9 "$1"; else kill -9 -- "-$1"; fi
     wait "$1" 2>/dev/null || :

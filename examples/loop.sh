@@ -18,8 +18,8 @@ for file in "$directory"/*; do
     held=0
     lockfence held --margin "$step" || held=$?
     if [ "$held" != 0 ]; then
-        # 1: the lock may be lost before that. 2: unknown, because this is not running
-        # under lockrun, for example.
+        # Status 1 means that the lock may be lost within STEP. Status 2 means that this is
+        # unknown, for example because the script is not running under lockrun.
         echo "loop: the lock may be lost within $step: stopping before $file" >&2
         exit 3
     fi

@@ -19,7 +19,7 @@ gzip -n "$directory/report.json"
 lockfence held --margin 5s
 
 # If a newer run has uploaded its report meanwhile, S3 refuses this one and lockfence
-# exits with 80. --stamp makes each upload different, even if the report has not
-# changed, because S3 recognises the current version by its content.
+# exits with 80. --stamp makes the bytes of each upload different, even if the report has
+# not changed. That is needed because S3 tells versions apart by a hash of their content.
 lockfence s3 put "$url" "$directory/report.json.gz" --stamp=gzip \
     --content-type application/json --header Content-Encoding=gzip

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What lockrun does that flock does not, in ten seconds. `./dev demo` runs this. It
-# checks each of its claims, and keeps its locks in a temporary directory.
+# Shows in ten seconds what lockrun does that flock does not. `./dev demo` runs this script.
+# It checks each of its claims, and keeps its locks in a temporary directory.
 set -eu -o pipefail
 work=$(mktemp -d)
 cd "$work"
 pids=()
 trap 'kill -9 "${pids[@]}" 2>/dev/null || :; rm -rf "$work"' EXIT
-# In the store of a group, the next holder does not kill a job that has outlived its
-# lease. So the paused job below survives, as it would on another machine.
+# Keep the locks in a group-writable directory. With such a store, the next holder of a lock
+# does not kill a job whose lease has expired. So the paused job below survives, as it would
+# on another machine.
 mkdir -m 2770 locks
 echo "store: $work/locks/lock.db" >holdfast.yaml
 export HOLDFAST_CONFIG=$work/holdfast.yaml SHELL=/bin/sh
@@ -34,7 +35,8 @@ run() {
     indent <output
     [ $status = "$1" ] || die "exit status $status instead of $1"
 }
-# start LINE: run it in the background. Sets locker, job and the job's parent.
+# start LINE: run LINE in the background. Sets three PIDs: locker (flock or lockrun), job,
+# and parent (the job's parent).
 start() {
     rm -f started
     echo "   \$ $1 &"
@@ -81,7 +83,7 @@ say "(The job, pid $job, is gone.)"
 
 title '3. A paused job wakes up too late, and its write is refused.'
 start 'lockrun --key=report --ttl=5s -- sh slow-report'
-# Do not stop it in the middle of a write to the store.
+# Wait until the lock is recorded, so that lockrun is not stopped while it writes to the store.
 eventually lockctl held report >/dev/null
 run 0 "kill -STOP $locker $parent $job    # as if its machine froze"
 run 0 'lockrun --key=report -w 1m -- sh new-report 2>log'

@@ -12,8 +12,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* With time left, the loop below ends after its step. If it has not by the
- * deadline, it hangs, and must not wake up beside the next holder. */
+/* The library calls this when the lock is about to be lost. While left_ms is
+ * above 0, the loop in work() can still end after its current step. At 0 the
+ * time is up and another process may get the lock, so exit at once. */
 static void fence(void *context, const char *key, int64_t left_ms)
 {
     (void)key;
@@ -26,7 +27,8 @@ static void work(struct holdfast_session *session, const char *key, long steps)
 {
     for (long i = 1; i <= steps && holdfast_status(session, key) == HOLDFAST_OK;
          i++) {
-        /* Send the token with each write, so that a late one is refused. */
+        /* A real program sends the fencing token with each write, so that the
+         * resource can refuse a write that comes after the lock was lost. */
         printf("step %ld with token %" PRId64 "\n", i,
                holdfast_token(session, key));
         fflush(stdout);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 ---
-# Three or five, by the names under which all machines reach them.
+# List three or five servers, by the names under which all machines reach them.
 holdfast_servers:
   hosts:
     s1:

@@ -8,7 +8,8 @@ spec:
   schedule: "30 2 * * *"
   jobTemplate:
     spec:
-      # A second try would find the minimum hold, and turn the failure into a success.
+      # Do not retry a failed job. The retry would find the lock still taken (--hold-min) and
+      # exit with 0 (--skip), which would hide the failure.
       backoffLimit: 0
       template:
         spec:
@@ -21,8 +22,8 @@ spec:
             - name: report
               image: localhost/holdfast:latest
               imagePullPolicy: IfNotPresent
-              # A pod may start minutes late, so the key stays taken for longer than that. With
-              # --skip, a pod that finds it taken succeeds.
+              # A pod may start minutes late, so --hold-min keeps the lock taken for ten minutes.
+              # With --skip, a pod that finds the lock taken exits with 0.
               command: [lockrun, --require-arbiter, --key=shop/report, --hold-min=10m, --skip, --]
               args: [/usr/local/bin/report]
               securityContext:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A service of which one replica works, while the others wait for its lock.
+# A service in which one replica holds the lock and works, while the others wait for the lock.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# What the pods of one namespace need. Nothing here is secret. Change the addresses, and add
-# the certificate of the arbiters' CA as docs/operations.md says.
+# The service account and the settings with which the pods of one namespace reach the arbiters.
+# Nothing here is secret. Change the addresses, and add the certificate of the arbiters' CA as
+# docs/operations.md says.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

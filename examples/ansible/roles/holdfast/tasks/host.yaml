@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 ---
-# First, so that their jobs can read the credentials as soon as they need them.
+# Add the users to the group before enrolling the host: from then on, their jobs fail unless
+# they can read the host's credentials.
 - name: Let users take locks
   ansible.builtin.user:
     name: "{{ item }}"

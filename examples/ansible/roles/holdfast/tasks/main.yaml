@@ -4,7 +4,7 @@
   ansible.builtin.import_tasks: server.yaml
   when: inventory_hostname in groups.holdfast_servers
 
-# A server uses the socket of its own arbiter.
+# Servers are not enrolled, because their jobs use the Unix socket of the local arbiter.
 - name: Enroll the hosts
   ansible.builtin.import_tasks: host.yaml
   when: inventory_hostname not in groups.holdfast_servers

@@ -6,7 +6,8 @@
     get_checksum: false
   register: holdfast_authority
 
-# Only a server that has joined knows the CAs. In a new cluster, the first one makes them.
+# Choose a server that has already joined, because only such a server has the cluster's CAs.
+# In a new cluster, choose the first server, which then creates them.
 - name: Choose the server that writes the join files
   ansible.builtin.set_fact:
     holdfast_source: >-
@@ -15,7 +16,7 @@
          | selectattr('holdfast_authority.stat.exists')
          | map(attribute='inventory_hostname') | first | default(groups.holdfast_servers[0]) }}
 
-# Otherwise a run that is limited to a new machine would found a second cluster.
+# Without this check, a run that is limited to a new machine would create a second cluster.
 - name: Check that new CAs are made only with all servers present
   ansible.builtin.assert:
     that: >-
@@ -24,7 +25,7 @@
     fail_msg: Run the role for all servers, or for one that has joined as well.
     quiet: true
 
-# The files have the keys of the cluster, so they stay on no disk.
+# The join files contain the cluster's private keys, so write them only to /run, not to a disk.
 - name: Get the join files
   ansible.builtin.shell: |
     set -e
@@ -41,7 +42,7 @@
   changed_when: false
   no_log: true
 
-# The status 69 means that another server was just starting.
+# Retry after exit status 69, which means that another server was just starting.
 - name: Join the cluster
   ansible.builtin.command:
     cmd: arbiter join /dev/stdin
@@ -62,8 +63,8 @@
     fail_msg: "{{ holdfast_join.stderr }}"
     quiet: true
 
-# Not if the servers had joined before: an empty cluster has then lost its data, and an
-# operator must decide between a restore and a new beginning.
+# Initialize the cluster only in the run that creates it. If the servers had joined before, an
+# empty cluster has lost its data, and an operator must choose to restore it or to start anew.
 - name: Start the first epoch
   ansible.builtin.command: lockctl cluster init {{ holdfast_cluster | quote }} --yes
   when: inventory_hostname == holdfast_source and not holdfast_authority.stat.exists
