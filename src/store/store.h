@@ -237,7 +237,7 @@ struct hf_branch {
      * client of the lease must learn of the change. See `lease_version` in
      * struct hf_store_request. */
     hf_lease_id disturbs;
-    /* A hint that the lease `disturbs` is about to be revoked. */
+    /* A hint that the lease named in `disturbs` is about to be revoked. */
     bool is_last;
     /* Allows the store to treat the conditions as failed even though they hold,
      * as in a weak compare-and-swap. If that happens, the caller submits the
@@ -535,7 +535,8 @@ struct hf_store_checks {
     /* The last epoch that this handle saw while the store was not sealed, or
      * 0. */
     uint32_t witness_here;
-    /* The last such epoch of the handle that sealed the store. */
+    /* The last epoch that the handle which sealed the store saw without a
+     * seal. */
     uint32_t witness_sealer;
     /* This handle can write its state file, so `witness_here` survives a
      * restart. */

@@ -28,7 +28,10 @@ enum {
     SKIPPED_MAX = 64
 };
 
-/* A turn waits at most this long for the answers of the previous turn. */
+/*
+ * Queued reads and queued writes are sent in alternating turns. A turn waits at
+ * most this long for the answers of the previous turn.
+ */
 #define TURN_MAX hf_span_ms(20)
 /*
  * If a group has had no answer for this long, the answer may be lost, so other
@@ -70,8 +73,8 @@ struct group {
     TAILQ_ENTRY(group) entry;
     enum purpose purpose;
     struct members members;
-    /* Writes that conflict with this group. They get a dry run after its
-     * commit. */
+    /* Writes that conflict with this group. After its commit they are first
+     * sent without their writes (see enum purpose). */
     struct members rivals;
     size_t count; /* the number of members, including cancelled ones */
     size_t reads;

@@ -96,9 +96,9 @@ static void fail_waiting(struct hf_etcd *etcd, struct hf_task *task)
     const char *failed = etcd->last_seen.memory.failed;
     struct hf_error *error = &task->request->error;
 
-    /* The error is SUSPENDED rather than SEALED, because this handle's
-     * knowledge may be outdated: other arbiters may have seen the seal
-     * lifted. */
+    /* This handle remembers that the store was sealed, but other arbiters may
+     * have seen the seal lifted since. So the error is SUSPENDED rather than
+     * SEALED. */
     if (failed[0])
         (void)hf_error_set(error, HF_ERR_SUSPENDED,
                            "sealed: failed check %s; repair etcd first",

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps etcd from filling up; see space.h. A full etcd accepts no put, so no
- * session could move to another arbiter. Therefore, once 80 % of the quota is
- * used, only operators can add keys.
+ * Keeps etcd from filling up; see space.h. A session moves to another arbiter
+ * by a put of its lease record, and a full etcd accepts no put. To keep room
+ * for such puts, once 80 % of the quota is used, only operators can add keys.
  */
 #include "store/etcd/space.h"
 

@@ -63,10 +63,11 @@ struct hf_etcd {
     char last_notice[HF_ERROR_TEXT_MAX];
 
     /* ---- the state of the checks for lost data (seal/) ---- */
-    /* The number of the connection on which a round has been started. Setting
-     * it to 0 forces a new round. */
+    /* The number of the connection on which a round of checks has been started.
+     * Setting it to 0 forces a new round. */
     uint64_t connection;
-    /* The connection has passed its round, so requests may be sent. */
+    /* The connection has passed its round of checks, so requests may be
+     * sent. */
     bool is_ready;
     struct hf_store_identity identity;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
@@ -121,7 +122,7 @@ struct hf_etcd {
     /* The timers of all leases, indexed by their `is_fixed`. */
     struct hf_timers timers[2];
     /* The last lease_version (store.h) that was given out. The value 1 is
-     * reserved for leases that were never disturbed. */
+     * reserved for leases that no transaction has named in `disturbs`. */
     uint64_t versions;
     bool is_turn_of_fixed; /* which of `timers` is served next */
     bool has_timers_in_flight;

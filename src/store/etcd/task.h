@@ -61,7 +61,8 @@ struct hf_task {
      * queued. */
     uint64_t own_revision;
     /* For a renewal: the index of its operation in the shared transaction. For
-     * a lookup: the position of its first change in the feed. */
+     * HF_TASK_LOOKUP: the position of its first change in the watch's buffer
+     * (feed.h). */
     size_t index;
     bool is_reading; /* The call changes nothing, so it is safe to repeat. */
     bool is_flat;    /* the transaction has no nested ones; see txn.c */
@@ -69,8 +70,9 @@ struct hf_task {
     bool is_split;
     /* The branches are nested one level deeper, inside a common transaction. */
     bool is_wrapped;
-    /* A condition of the outermost transaction has failed before. So the next
-     * try does not move a common condition there; see txn.c. */
+    /* A condition of the outermost transaction has failed before. It may have
+     * been a condition that txn.c moved there because several branches share
+     * it. So the next try leaves that condition in the branches. */
     bool has_outer_failed;
     /* The renewal, or at least one renewal in this page, is confirmed by a
      * compare rather than by a read. */

@@ -26,9 +26,12 @@ bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
 
 /*
  * Kill all processes in the cgroup, and wait up to a second until it is empty.
- * `file` is the status of the session file. Nothing is killed unless the cgroup
- * is the one that `job` identifies, has a name that lockrun gives, and belongs
- * to the owner of the session file, and no other user can write that file.
+ * `file` is the status of the session file.
+ *
+ * The cgroup is killed only if it is the one that `job` identifies, has a name
+ * of the form that lockrun uses, and belongs to the owner of the session file.
+ * In addition, no other user may be able to write that file.
+ *
  * Returns false if processes are known to be still running in the job's cgroup.
  */
 bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,

@@ -39,9 +39,10 @@ static void announce(struct hf_sqlite *sq)
                 hf_sqlite_session_announce(sq, leases[i], revision);
         }
     }
-    /* Skip the update while this handle is claiming its keys after a recovery.
-     * The claim must be committed before our liveness lock moves to a new
-     * revision, which tells others that we have claimed. */
+    /* Skip the update while this handle is writing its keys back after a
+     * recovery. The update would move our liveness lock to the new revision,
+     * and other processes take that as a sign that our keys are back. So the
+     * keys must be committed first. */
     if (sq->reclaimed == sq->recovery)
         hf_sqlite_cache_update(sq);
     hf_sqlite_wake(sq);
@@ -64,8 +65,8 @@ static void handle_failed_commit(struct hf_sqlite *sq, bool was_begun)
     is_unchanged = hf_db_begin(db) && hf_db_read_meta(db) && db->has_tables &&
                    db->meta.revision == sq->commit.revision;
     if (is_unchanged) {
-        /* If the failed commit was a claim, keep the key caches: they are the
-         * only record of our keys. */
+        /* If the failed commit was to write our keys back after a recovery,
+         * keep the key caches: they are the only record of our keys. */
         if (sq->reclaimed == sq->recovery)
             hf_sqlite_cache_update(sq);
         hf_sqlite_record_commit(sq);

@@ -97,8 +97,8 @@ struct hf_sqlite_lease {
     bool is_fixed;
     /* The lease had keys after our last change to them, or may have had. */
     bool has_keys;
-    /* The lease certainly had keys then, so they may be claimed after a
-     * loss. */
+    /* The lease certainly had keys then, so they may be written back after a
+     * loss of data. */
     bool may_claim;
     struct hf_buf cache;
     enum hf_lease_phase phase;
@@ -124,8 +124,8 @@ struct hf_sqlite {
     /* The time limit of the current request (see store.h), or 0 if it has
      * none. */
     struct hf_time block_until;
-    /* The current request can still be retried while it waits for a late job to
-     * be killed. */
+    /* If the job of an expired lease has not been killed yet, the current
+     * request may still wait for that and try again. */
     bool waits_for_jobs;
     hf_lease_id late_job; /* the lease of that job, or 0 */
     struct hf_sqlite_paths paths;
@@ -189,7 +189,8 @@ struct hf_sqlite {
     bool liveness_is_old;
     /* The last request was a renewal that did not take the store lock. */
     bool has_renewed;
-    /* A key cache with the last key without a lease that a GET has read. */
+    /* A copy, in the format of a key cache, of the last key that a GET has read
+     * and that has no lease, such as the epoch. */
     struct hf_buf unleased;
     uint64_t unleased_at; /* commit.unleased at the time of that GET */
     /* A database was quarantined since the last recovery. */

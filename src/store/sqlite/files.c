@@ -121,9 +121,9 @@ static int open_directory(struct hf_sqlite *sq, const char *path, int flags,
 
 /*
  * Returns whether this is the default store of the directory's owner, even if
- * it was reached by another path. The path must not change where the session
- * files are looked for. Otherwise living holders would look dead, and dead ones
- * alive.
+ * it was reached by another path. All processes must look for the session files
+ * in the same directory, whichever path they use. Otherwise living holders
+ * would look dead, and dead ones alive.
  */
 static bool is_default_store(struct hf_sqlite *sq)
 {

@@ -202,9 +202,9 @@ bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
 }
 
 /*
- * An expired lease claims nothing, because other processes may have been
- * granted locks that conflict with its keys. If two leases claim the same key,
- * the record with the later revision wins.
+ * The keys of an expired lease are not written back, because other processes
+ * may have been granted locks that conflict with its keys. If two leases write
+ * back the same key, the record with the later revision wins.
  */
 void hf_sqlite_claim(struct hf_sqlite *sq, const struct hf_sqlite_lease *lease)
 {

@@ -115,8 +115,8 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
                                     .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
-    /* This is the first lease of the handle, so there are no keys to claim. The
-     * call only marks the last recovery as handled. */
+    /* This is the first lease of the handle, so there are no keys to write
+     * back. The call only marks the last recovery as handled. */
     if (!sq->leases && sq->reclaimed != sq->recovery)
         hf_sqlite_reclaim(sq);
     sq->leases = own;
@@ -330,9 +330,9 @@ void hf_sqlite_lease_locked(struct hf_sqlite *sq,
 }
 
 /*
- * Create a placeholder for the lost session file of another process. The time
- * of its last renewal was lost with the file, so the placeholder expires a
- * whole TTL from now.
+ * Create a placeholder: a session file that stands in for the lost one of
+ * another process. The time of its last renewal was lost with the file, so the
+ * placeholder expires a whole TTL from now.
  */
 static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
 {
@@ -348,9 +348,9 @@ static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
 }
 
 /*
- * The loop stops at the first key that stays. The prefix is then not absent,
- * whatever the other keys are. With a thousand waiters this saves a thousand
- * checks.
+ * The loop stops at the first key whose lease cannot be removed. That key
+ * already makes a condition "no key has this prefix" fail, so the other keys
+ * need no check. With a thousand waiters this saves a thousand checks.
  */
 hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
                                    const struct hf_condition *condition)
@@ -391,8 +391,8 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
 
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
-        /* Claim our keys if the database lacks them. During a grace period
-         * claim them in any case, because the keys in the database may come
+        /* Write our keys back if the database lacks them. During a grace period
+         * write them in any case, because the keys in the database may come
          * from an outdated session file. */
         if (hf_db_stored_ttl_ms(db, own->id))
             claims = db->meta.grace_until > db->now.ns;

@@ -39,8 +39,8 @@ hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
                                    const struct hf_condition *condition);
 
 /*
- * Claim the keys of our own leases after a recovery, and commit them. A
- * transaction is open again afterwards.
+ * Write the keys of our own leases back to the database after a recovery, and
+ * commit them. A transaction is open again afterwards.
  */
 bool hf_sqlite_reclaim(struct hf_sqlite *sq);
 

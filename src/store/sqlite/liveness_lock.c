@@ -25,7 +25,8 @@ enum level { FOLDER, PARENT };
 #define TTL_AT HF_DB_REVISION_END
 /*
  * The longest TTL that a lock can show. The limit is lower for the parent
- * directory, because usually every user can lock it.
+ * directory, because usually every user can lock it, and could so fake a long
+ * TTL.
  */
 static const uint64_t ttl_max_ms[] = {[FOLDER] = 86400000, [PARENT] = 3600000};
 
@@ -163,9 +164,9 @@ struct search {
 
 /*
  * Handle an error while examining a process. Unless the process is gone, it may
- * hold the highest lock, so that lock is believed. But most machines have
+ * hold the highest lock, so we assume that it does. But most machines have
  * processes that even their own user cannot examine, such as ssh-agent. So
- * after EACCES a process counts only if its name contains "lockrun".
+ * after EACCES we assume it only if the name of the process contains "lockrun".
  */
 static void handle_search_error(struct search *search, int errnum)
 {

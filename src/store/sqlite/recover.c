@@ -46,8 +46,8 @@ struct plan {
      * jump ahead to the clock or to the superblock's bound. */
     bool jumps;
     bool raises_epoch; /* the epoch must be raised */
-    /* The reason for that raise is that the files are from before an earlier
-     * raise. */
+    /* The epoch must be raised because the files have a lower epoch than one
+     * that was already used. */
     bool is_epoch_outdated;
     uint8_t id[16];
     uint8_t generation[16];
@@ -242,10 +242,10 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
  * the jump were restored later, it would continue below them. So that jump is
  * made only if the clock is in doubt.
  *
- * A database from before a raise of the epoch causes another raise, because its
- * contents at some revision may differ from what was later issued under that
- * number. So does a store that was created again after everything was deleted,
- * as soon as a process that knows the last epoch uses it.
+ * The epoch is also raised if the database is from before an earlier raise,
+ * because one revision could otherwise name two different changes. And it is
+ * raised if all files were deleted and created again, as soon as a process that
+ * remembers a higher epoch uses the store.
  */
 static void find_floor(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -332,8 +332,9 @@ static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
 
 /*
  * Delete a session file that is from another boot. If the commit record was
- * lost, also delete placeholders, because their holders may have renewed in
- * another session directory.
+ * lost, also delete a placeholder, the stand-in that a process creates for
+ * another holder's missing session file. That holder may have renewed in
+ * another session directory, so the placeholder's expiry may be too early.
  */
 static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
                          void *argument)
@@ -349,9 +350,9 @@ static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
 }
 
 /*
- * Claim the keys of another holder from its session file, as the holder would
- * itself. A unit with PrivateTmp needs this: it shares the session files with
- * other jobs, but they cannot reach its database.
+ * Write the keys of another holder back to the database from its session file,
+ * as the holder would itself. A unit with PrivateTmp needs this: it shares the
+ * session files with other jobs, but they cannot reach its database.
  */
 static void claim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
                              void *argument)
@@ -405,7 +406,7 @@ static void unlink_ended(struct hf_sqlite *sq, hf_lease_id lease, void *unused)
 
 /*
  * Return the length of the grace period, which is how long holders may need to
- * claim their keys. Returns 0 if all keys have already been claimed.
+ * write their keys back. Returns 0 if all keys are already back.
  */
 static int64_t find_grace_ms(struct hf_sqlite *sq, const struct plan *plan)
 {
@@ -545,9 +546,10 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     struct hf_sqlite_superblock super;
 
     find_floor(sq, plan);
-    /* Changing `recovery` forces every renewal to take the store lock, so no
-     * renewal can outlast the grace period. No file has the identity 0, so if
-     * this process dies now, the next one repeats the repair. */
+    /* Changing `recovery` makes every holder take the store lock at its next
+     * renewal, and so notice the repair. No holder can then extend its lease
+     * past the grace period unnoticed. A file_id of 0 matches no database file,
+     * so if this process dies now, the next one repeats the repair. */
     if (plan->commit_ok) {
         sq->commit.recovery++;
         sq->commit.file_id = 0;
@@ -561,9 +563,10 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
         return;
     update_commit_record(sq, plan);
     /* A new store gets its superblock last. So a partly created store has none,
-     * and is not mistaken for a store that has lost data. A new directory is
-     * also recorded last, because the liveness locks on the parent count only
-     * until then. */
+     * and is not mistaken for a store that has lost data. The inode number of a
+     * replaced directory is also recorded last. Once it is recorded, the
+     * liveness locks on the parent are ignored, and a repeated repair would
+     * need them. */
     super = sq->super;
     if (plan->is_first) {
         update_superblock(sq, plan);

@@ -23,7 +23,7 @@ void hf_sqlite_recover(struct hf_sqlite *sq);
 
 /*
  * The function `admits` of struct hf_db_mode. If all running holders have
- * claimed their keys, it ends the grace period and returns true.
+ * written their keys back, it ends the grace period and returns true.
  */
 bool hf_sqlite_admits(struct hf_db *db, const struct hf_action *put);
 

@@ -41,14 +41,15 @@ struct hf_sqlite_session {
         uint64_t cgroup_parent_ino;
         int64_t left_wall_ms; /* the two members of struct hf_lease_left */
         int64_t left_status;
-        /* The lease is never renewed, so no guardian process ends its job. */
+        /* The lease is never renewed. It has no job, so there is no need to
+         * wait for a job to be killed when it expires. */
         uint64_t is_fixed;
         uint64_t sum; /* the checksum of the members above and of `cgroup` */
     } job;
     uint8_t unused[56];
     /* Another process that wants the keys of an expired lease copies
-     * term.expires here. That tells the job's guardian to stop waiting for a
-     * renewal. */
+     * term.expires here. That tells the job's guardian, the process that kills
+     * the job when the lease runs out, to stop waiting for a renewal. */
     int64_t wanted;
     /* The revision at which another process last changed the keys of this
      * lease, or HF_SQLITE_ENDED. */

@@ -53,8 +53,8 @@ bool hf_sqlite_is_same_recovery(struct hf_sqlite *sq);
 
 /*
  * Like hf_sqlite_is_same_recovery, but also check that the database and the
- * superblock were not replaced, and that our keys are claimed. If so, a renewal
- * does not need the store lock.
+ * superblock were not replaced, and that we have written our keys back since
+ * the last recovery. If so, a renewal does not need the store lock.
  */
 bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq);
 

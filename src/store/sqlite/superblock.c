@@ -127,6 +127,10 @@ uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
 }
 
 /*
+ * Return the revision to use for the next change, normally `revision`. First
+ * write the superblock if that revision is above its bound, or if the
+ * transaction starts a new epoch.
+ *
  * The bound in the superblock keeps revisions rising even if the clock is
  * wrong. A new epoch is written to the superblock before its transaction, so
  * that the epoch stays known if the database is lost later.
@@ -138,9 +142,10 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     uint64_t since_ns = (uint64_t)db->now.ns - (uint64_t)super.jumped_at;
     bool raises = db->epoch > super.epoch_min;
 
-    /* After a jump ahead of the clock, revisions must not stand still until the
-     * clock catches up. They advance at about half its speed: one revision in
-     * 2^17 ns, where the clock advances by two. */
+    /* A recovery may have made revisions jump ahead of the clock. They must
+     * still rise with time, so that a copy which is restored later continues
+     * above them. They rise at about half the clock's speed, one revision in
+     * 2^17 ns, so that the clock catches up. */
     if (super.jumped_to && db->now.ns >= super.jumped_at)
         revision = MAX(revision, super.jumped_to + (since_ns >> 17));
     if (revision <= super.bound && !raises)

@@ -56,7 +56,7 @@ static bool condition_holds(struct hf_db *db,
 /*
  * Returns whether a grace period forbids this put. A put that creates a key, or
  * moves it to another lease, grants a lock, and a forgotten holder may still
- * claim that lock. A transaction that starts an epoch is allowed: it grants
+ * hold that lock. A transaction that starts an epoch is allowed: it grants
  * nothing, and no lease can be renewed without the epoch's record.
  */
 static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)

@@ -104,8 +104,8 @@ static void visit_watcher(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
 /*
  * Wake the processes that watch a prefix of `key` that has at least `least`
  * bytes. All prefixes sort at or before the key, so the rows are read backwards
- * from there. At a row that is not a prefix, the search skips to the part that
- * the row has in common with the key.
+ * from there. If a row is not a prefix of the key, the search continues at the
+ * longest prefix that the row and the key have in common.
  */
 static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
 {

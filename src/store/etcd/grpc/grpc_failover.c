@@ -169,9 +169,12 @@ static struct hf_time waiting_since(const struct hf_grpc *grpc)
     return call ? call->started : HF_TIME_NEVER;
 }
 
-/* Returns the side connection of another member that answers quickly, or NULL.
- * If the member in use answers quickly on its side connection, then our own
- * calls are what makes it slow, and they would do the same to any member. */
+/*
+ * Returns the side connection of another member that answers quickly, or NULL.
+ * The result is also NULL if the member in use answers quickly on its side
+ * connection. Our own calls are then what makes it slow, and they would slow
+ * down any other member too.
+ */
 static const struct hf_grpc *find_quicker_member(const struct hf_grpc *grpc)
 {
     const struct hf_endpoint_list *endpoints = &grpc->dialer->endpoints;

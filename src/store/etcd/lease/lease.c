@@ -29,7 +29,8 @@ enum {
      * revokes a lease, and each handle then reads the deleted keys. Their cost
      * is measured in keys. */
     REVOKE_COST = 32, /* the cost of a revocation besides its keys */
-    /* The cost that each of the two queues may have in flight. */
+    /* The highest total cost of the revocations in flight, for each of the two
+     * queues in etcd->revoke_queues. */
     REVOKING_MAX = 500,
     /* The number of keys to assume for a lease while the cache is being
      * filled. */
@@ -268,10 +269,10 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 
 /*
  * The key ended/ID proves that the lease record was deleted by an expiry (rule
- * 4 in etcd-store.md), and the backing lease of an expired lease is never
- * reused. So any handle may revoke that backing lease. Normally the timekeeper
- * does so at once, which also deletes ended/ID. This handle does so if the key
- * is still there after a second.
+ * 4 of the leases in etcd-store.md), and the backing lease of an expired lease
+ * is never reused. So any handle may revoke that backing lease. Normally the
+ * timekeeper does so at once, which also deletes ended/ID. This handle does so
+ * if the key is still there after a second.
  */
 void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
 {

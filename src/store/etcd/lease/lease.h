@@ -50,8 +50,8 @@ struct hf_etcd_lease {
      * `changed` then. */
     bool has_lapsed;
     uint64_t version; /* see lease_version in store.h */
-    /* The number of unanswered transactions that disturb the lease (see
-     * `disturbs` in store.h). */
+    /* The number of unanswered transactions that change this lease's keys in a
+     * way that its client must learn of (`disturbs` in store.h). */
     unsigned int disturbed;
 
     /* The remaining members are used only if this handle has granted the
@@ -106,9 +106,10 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Revoke the backing lease of `lease`, which deletes its keys. The lease must
- * be fixed, or its record must be gone. `task` is the task of the request to
- * answer afterwards, or NULL for a revocation in the background.
+ * Revoke the backing lease of `lease`, which deletes its keys. Call this only
+ * for a lease that is never renewed (`is_fixed`), or whose lease record is
+ * already deleted. `task` is the task of the request to answer afterwards, or
+ * NULL for a revocation in the background.
  */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);

@@ -22,8 +22,9 @@ enum { READS, WRITES };
 
 /*
  * One call costs etcd as much as 50 renewals inside a call, so it pays to
- * collect renewals. A page that is not full is sent GATHER after the previous
- * page, or GATHER_BEHIND after it if the previous page has no answer yet.
+ * collect renewals. Such a shared call is a page. A page that is not full is
+ * sent GATHER after the previous page. If the previous page has no answer yet,
+ * the delay is GATHER_BEHIND.
  */
 #define GATHER hf_span_ms(8)
 #define GATHER_BEHIND hf_span_ms(50)
@@ -110,11 +111,13 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 }
 
 /*
- * Make a request for HF_LEASE_ALL wait until a sweep has read all lease
- * records. A request that may lag is answered from what is known, or by the
- * running sweep. It never aborts a sweep to get a new one, because frequent
- * requests could then keep every sweep from reaching its second step, which
- * reads the keys.
+ * Make a request for HF_LEASE_ALL wait until a sweep (sweep.h) has read all
+ * lease records.
+ *
+ * A request with `may_lag` accepts an outdated answer. It is answered at once
+ * if the handle already knows the leases, and otherwise by the running sweep or
+ * the next one. It never restarts a sweep, because frequent requests could then
+ * keep every sweep from reaching its second step, which reads the keys.
  */
 static void await_sweep(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -231,9 +234,10 @@ static bool send_page(struct hf_etcd *etcd, int which)
         hf_task_free(task);
         return true;
     }
-    /* Read the key of the guard condition, and add a read even if there is no
-     * guard. etcd answers a transaction that has only compares from the
-     * member's local copy, without asking a quorum. */
+    /* Read the key that the renewals' `guard` condition (store.h) names. Add
+     * this read even if there is no such condition: etcd would answer a
+     * transaction that has only compares from the member's local copy, which
+     * may be stale. */
     if (which == READS)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
@@ -290,8 +294,8 @@ static void handle_missing_record(struct hf_etcd *etcd, struct hf_task *member)
     else if (member->request->kind == HF_STORE_LEASE_SHOW)
         answer_show(etcd, member, lease);
     else
-        /* The lease has just lost its last key and its record, but this handle
-         * still has it. */
+        /* The lease has just lost its last key and its record, but it is still
+         * in this handle's table. So start the renewal again. */
         hf_task_retry(etcd, member);
 }
 
@@ -346,8 +350,9 @@ static void handle_record_written(struct hf_etcd *etcd, struct hf_task *member)
 
     if (lease && !hf_etcd_is_private(lease)) {
         hf_etcd_lease_written(etcd, lease, member);
-        /* The write gave the lease a new version. That makes the caller read
-         * the keys again, so the guard condition need not be checked. */
+        /* The write gave the lease a new version. A caller that sees a new
+         * version reads its keys again anyway, so its `guard` condition
+         * (store.h) need not be checked here. */
         if (member->request && lease->own_revision == member->revision)
             member->request->lease_version = lease->version;
     }
@@ -387,7 +392,8 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
             handle_missing_record(etcd, member);
         else if (task->call.end != HF_RPC_ANSWERED)
             /* Even a write may be repeated. If the lost write is executed late,
-             * it only acts as an adoption, which is always safe. */
+             * it only restarts the timer of the lease, like an adoption. That
+             * is always safe. */
             hf_task_retry(etcd, member);
         else
             hf_task_fail(etcd, member, &task->call);

@@ -31,8 +31,8 @@ struct hf_etcd_sweep {
     struct hf_time page_at;
     struct hf_time leases_at; /* when the next sweep begins */
     struct hf_time keys_at; /* when the next sweep that reads the keys begins */
-    /* The last page came back short after hf_etcd_narrow, so read it again with
-     * the full range. */
+    /* hf_etcd_narrow shortened the range of the last page, and too few keys
+     * came back. So read that page again with the full range. */
     bool is_wide;
     bool reads_keys;
     /* This sweep also sends keep-alives for the backing leases. */

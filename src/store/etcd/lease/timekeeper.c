@@ -24,23 +24,24 @@
 
 enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
 /*
- * The most pages that a hand-over writes. More would delay the renewals at the
- * other arbiters.
+ * The most calls in which a closing handle writes the remaining times of its
+ * leases (the hand-over). More would delay the renewals at the other arbiters.
  */
 enum { HAND_OVER_PAGES_MAX = 50 };
 
 #define RETRY_AFTER hf_span_ms(1000)
 /*
- * A page of expiries and adoptions counts as hanging after HANGS_AFTER. A
- * failed page counts as a failure for FAILURE_LASTS, which is longer than the
- * time until the next try.
+ * Limits for hf_etcd_timers_are_stuck. The timers count as stuck if a call that
+ * expires or adopts leases has had no answer for HANGS_AFTER. They also count
+ * as stuck for FAILURE_LASTS after such a call has failed, which is longer than
+ * the time until the next try.
  */
 #define HANGS_AFTER hf_span_ms(5000)
 #define FAILURE_LASTS hf_span_ms(1500)
 /*
- * Every handle runs a timer for a fixed lease. The handles that have not
- * granted the lease end it this much later, so that etcd usually gets only one
- * revocation.
+ * Every handle runs a timer for a fixed-term lease, which is one that is never
+ * renewed. The handles that have not granted the lease end it this much later,
+ * so that etcd usually gets only one revocation.
  */
 #define FIXED_STAGGER hf_span_ms(500)
 
@@ -49,8 +50,8 @@ enum { HAND_OVER_PAGES_MAX = 50 };
 struct record {
     uint32_t version;
     int64_t ttl_ms;
-    /* The name of the timekeeper. It is 0 for a fixed lease, for which every
-     * handle runs a timer. */
+    /* The name of the timekeeper. It is 0 for a lease that is never renewed,
+     * for which every handle runs a timer. */
     uint64_t keeper;
     /* The time that was left when the timekeeper shut down, or 0. See
      * build_hand_over. */
@@ -182,8 +183,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
         lease = hf_etcd_lease_add(etcd, id);
     if (!lease)
         return NULL;
-    /* A fixed lease is never renewed, so a timer that was started earlier
-     * remains a valid limit. */
+    /* A fixed-term lease is never renewed. So if its timer is already running,
+     * a remaining time in the record must not make the lease end later. */
     ends_by =
         lease->is_fixed && lease->timer.place ? lease->timer.at : HF_TIME_NEVER;
     lease->ttl_ms = record.ttl_ms;
@@ -263,9 +264,9 @@ static bool handle_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
     }
-    /* No renewal can race with the end of a fixed lease. So its record need not
-     * be deleted first: one revocation deletes the record and the keys, in one
-     * revision. */
+    /* A fixed-term lease is never renewed, so no renewal can race with its end.
+     * So its record need not be deleted first: one revocation deletes the
+     * record and the keys, in one revision. */
     if (lease->is_fixed) {
         lease->has_lapsed = true;
         check_later(etcd, lease); /* try again if the revocation fails */
@@ -318,7 +319,7 @@ static struct hf_time next_timer(const struct hf_etcd *etcd)
 }
 
 /*
- * Take the next timer that has fired, or return NULL. Renewable and fixed
+ * Take the next timer that has fired, or return NULL. Renewable and fixed-term
  * leases take turns, so that a large number of one kind cannot delay the other
  * kind.
  */
@@ -459,7 +460,8 @@ static Hf__Op *build_hand_over(struct hf_build *build,
     /* Subtract the 1 % that end_of has added, because each handle that reads
      * the record adds it again. */
     left.ns -= left.ns / 101;
-    /* The timer of a fixed lease may include FIXED_STAGGER. */
+    /* The timer of a fixed-term lease may exceed the TTL by FIXED_STAGGER. Do
+     * not hand over more than the TTL. */
     if (left.ns > hf_span_ms(lease->ttl_ms).ns)
         left = hf_span_ms(lease->ttl_ms);
     lease->own_revision = 0;

@@ -37,13 +37,14 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
                                          const Hf__KeyValue *kv);
 /*
  * Note that the lease had no record at `revision`. The lease is forgotten,
- * unless this handle knows better.
+ * unless this handle knows a newer record, is creating or deleting the record,
+ * or has granted the lease and knows that it has no record.
  */
 void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
                           uint64_t revision);
 /*
- * Return the longest TTL among the known leases that may have keys and are not
- * fixed, or 0 if there is no such lease.
+ * Return the longest TTL among the known leases that may have keys and can be
+ * renewed (no `is_fixed`), or 0 if there is no such lease.
  */
 int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd);
 /*

@@ -27,14 +27,15 @@
  */
 #define REFUSAL_LASTS hf_span_ms(10000)
 /*
- * How long a quorum is assumed to exist after an answer. This is shorter than a
- * request waits for a connection, so a request that times out during an outage
- * reports the outage.
+ * How long a quorum is assumed to exist after an answer. This is shorter than
+ * the time that a request waits for a connection. So when a request times out
+ * during an outage, the assumption has ended, and the error names the outage.
  */
 #define QUORUM_LASTS hf_span_ms(4000)
 /*
- * How often the heartbeat key is written. This must be much less than the five
- * minutes of history that compaction leaves.
+ * How often the heartbeat key is written. That key takes over as evidence of a
+ * rollback when our last put has been compacted. So this must be much less than
+ * the five minutes of history that compaction leaves.
  */
 #define HEARTBEAT_EVERY hf_span_ms(60000)
 /*
@@ -50,8 +51,8 @@
 enum { CALL_BUFFER_SIZE = 16 * HF_BUILD_OP };
 
 /*
- * Abort the round. If requests are waiting for it, also switch to another
- * member.
+ * Abort the round of checks. If requests are waiting for it, also switch to
+ * another member.
  */
 static void abort_round(struct hf_etcd *etcd, const char *why)
 {
@@ -408,10 +409,11 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     uint64_t revision = (uint64_t)answer->header->revision;
     struct hf_error error;
 
-    /* The applied index was read between two reads of the revision. Subtracting
-     * the later revision gives a lower bound for how far the log is ahead,
-     * which is safe to record. The check in seal.c subtracts the earlier
-     * revision, which gives an upper bound. */
+    /* Compute how far etcd's applied Raft index is ahead of its revision. A
+     * restore makes that difference fall. The index was read between two reads
+     * of the revision, so the difference is not known exactly. We record its
+     * lower bound, from the later revision, and seal.c checks its upper bound,
+     * from the earlier one. So the inexactness cannot cause a false alarm. */
     etcd->log_ahead = round->applied - answer->header->revision;
     switch (hf_etcd_evaluate_round(etcd, hf_etcd_last_read(answer), &error)) {
     case HF_VERDICT_ERROR:

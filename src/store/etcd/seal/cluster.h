@@ -75,8 +75,8 @@ void hf_etcd_round_start(struct hf_etcd *etcd);
 void hf_etcd_round_answer(struct hf_etcd *etcd, struct hf_task *answered);
 /*
  * Compare the store record from an answer with the revision that the handle
- * knows. `kv` is NULL if the answer had no record. If they differ, this
- * requires a new round and returns false.
+ * knows. `kv` is NULL if the answer had no record. If they differ, this returns
+ * false, and requests wait for a new round of checks.
  */
 bool hf_etcd_check_identity(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 /* Handle etcd's CORRUPT alarm: stop using the cluster, and seal the store. */
@@ -86,7 +86,9 @@ void hf_etcd_found_corrupt(struct hf_etcd *etcd);
  * for requests, NOSPACE or SUSPENDED. Otherwise return NULL.
  */
 const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd);
-/* Hold back all requests until a new round has passed. */
+/*
+ * Hold back all requests until a new round of checks has succeeded.
+ */
 void hf_etcd_require_round(struct hf_etcd *etcd);
 /*
  * Make sure that no transaction in flight can be executed later. The store

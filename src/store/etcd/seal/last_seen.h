@@ -73,7 +73,10 @@ struct hf_etcd_last_seen {
  */
 enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
                                    struct hf_error *error);
-/* Save the state file with the mark of a clean stop, and close it. Blocks. */
+/*
+ * Save the state file with `is_closed` set, which shows a clean stop, and close
+ * it. Blocks.
+ */
 void hf_etcd_last_seen_close(struct hf_etcd *etcd);
 /*
  * Write the state file now, and wait for the disk. A failure is only reported
@@ -115,8 +118,9 @@ void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /*
  * Remember that the roster of the unsealed store has `count` arbiters. A lower
  * count replaces a higher one only after a minute. The reason is that each
- * advance of the epoch empties the roster, and other arbiters may rejoin and
- * grant leases before this arbiter has noticed.
+ * advance of the epoch empties the roster. Other arbiters may rejoin it and
+ * grant leases before this arbiter reads it again, so for a while the old count
+ * is the safer one.
  */
 void hf_etcd_last_seen_arbiters(struct hf_etcd *etcd, uint32_t count);
 /*

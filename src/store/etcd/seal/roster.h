@@ -23,9 +23,10 @@ struct hf_roster_entry {
     /* The arbiter has reported its longest TTL since the store was sealed. */
     bool has_reported;
     /* Another arbiter has joined with the same `place`, so the state file of
-     * this arbiter is gone. This arbiter cannot grant a lease without joining
-     * again, which clears the mark. So any data that has the mark also has all
-     * leases of this arbiter, and nobody needs to wait for its report. */
+     * this arbiter is gone. This arbiter cannot grant another lease without
+     * joining again, which clears this flag. So all its leases were granted
+     * before the flag was set. Restored data that has the flag therefore has
+     * those leases too, and nobody needs to wait for this arbiter's report. */
     bool is_replaced;
 };
 

@@ -176,8 +176,8 @@ static const char *check_record(const struct hf_etcd *etcd,
         return "cluster-id: the data was restored or copied into another etcd "
                "cluster";
     /* Check the members only on a new connection. If the connection has stayed
-     * open since the last successful round, the members were changed in the
-     * regular way. */
+     * open since the last successful round, the cluster was not rebuilt, and
+     * any change of its members was a regular one. */
     if (round->passed_on != etcd->connection &&
         2 * common_members(etcd, record) <= record->member_count)
         return "members: half or more of the members are gone, as after "
@@ -227,11 +227,11 @@ static const char *check_memory(const struct hf_etcd *etcd,
 }
 
 /*
- * Fail if the cluster has an unsealed store with a later epoch that this handle
- * has never used. The cluster may have been rebuilt while the handle was away,
- * but the former store may just as well still be in use, and only an operator
- * can know. If the epoch of the other store is not later, check_memory seals
- * that store instead.
+ * Fail if the cluster has another store than the one that this handle
+ * remembers, and that store is unsealed and has a later epoch. The cluster may
+ * have been rebuilt while the handle was away, but the former store may just as
+ * well still be in use, and only an operator can know. If the epoch of the
+ * other store is not later, check_memory seals that store instead.
  */
 static enum hf_err check_other_store(const struct hf_etcd *etcd,
                                      const struct record *record,

@@ -315,7 +315,8 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
 
 /*
  * Build the operation that tells the timekeeper of a lease that the lease was
- * disturbed (rule 6 in etcd-store.md). It puts the lease record again,
+ * disturbed: a transaction has changed its keys in a way that its client must
+ * learn of (rule 6 in etcd-store.md). It puts the lease record again,
  * unchanged, so that the timekeeper finds a new revision. The put is skipped if
  * this handle is still the timekeeper, because it knows of the change anyway.
  */
@@ -330,8 +331,9 @@ static Hf__Op *touch_lease_record(struct hf_build *build,
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_GREATER, use->own_revision);
     /* Leave the put out if etcd is full, because releases must still work then.
-     * The holder need not be told: a transaction without any other put is a
-     * release that the holder's own identity has asked for. */
+     * The holder then misses nothing important. A full etcd executes only
+     * transactions without puts, and the only such transaction that disturbs a
+     * lease is a release which the holder's own identity has asked for. */
     if (!build->etcd->has_alarm)
         txn->success[txn->n_success++] = put;
     return hf_build_txn_op(build, txn);
@@ -353,9 +355,10 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 
 /*
  * Build the operation that deletes the lease record, provided that no other
- * handle has put a key on the lease (there is no marker under more/). For a
- * weak branch that condition is added to the branch itself, which saves etcd
- * two children.
+ * handle has put a key on the lease (there is no marker under more/). A branch
+ * with `is_weak` may fail although its own conditions hold. So there this
+ * condition is added to the branch itself, which saves etcd two nested
+ * transactions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

@@ -120,8 +120,8 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
                       const struct side *side,
                       const struct hf_etcd_lease *lease)
 {
-    /* A fixed lease is never closed for reuse, because any handle may revoke
-     * its backing lease at any later time. */
+    /* The backing lease of a fixed-term lease (one that is never renewed) must
+     * not be reused, because any handle may revoke it at any later time. */
     if (!lease || !lease->has_record || lease->is_fixed ||
         lease->forbids_reuse || lease->in_flight || find_use(task, lease->id))
         return false;
@@ -133,9 +133,9 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
 }
 
 /*
- * Record that the branch `index` disturbs a lease. No second use is added if
- * the transaction already writes the lease record, because etcd allows only one
- * write of a key.
+ * Record that the branch `index` changes a lease in a way that its client must
+ * learn of (`disturbs` in store.h). No second use is added if the transaction
+ * already writes the lease record, because etcd allows only one write of a key.
  */
 static void use_for_disturb(struct hf_etcd *etcd, struct hf_task *task,
                             size_t index)

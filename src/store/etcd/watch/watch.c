@@ -34,9 +34,9 @@ enum {
     /* A feed that is more than this many revisions behind counts as catching
      * up. */
     BACKLOG_SMALL = 100,
-    /* Whether a key was deleted with its lease shows in an earlier revision
-     * (see is_by_lease). So a feed that reads the history begins this many
-     * revisions early. */
+    /* To tell whether a key was deleted because its lease ended, we must have
+     * seen the earlier deletion of the lease record (see is_by_lease). So a
+     * feed that reads the history begins up to this many revisions early. */
     LOOK_BACK = 1000
 };
 
@@ -570,8 +570,8 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
         feed_stop(etcd, feed);
     if (task->call.is_broken) {
         etcd->feeds->allows_fragments = true;
-        /* The next live feed must not look back, or it would get the oversized
-         * response again. */
+        /* The next live feed must not begin at an earlier revision (see
+         * LOOK_BACK), or it would get the oversized response again. */
         etcd->feeds->previous_live_end = UINT64_MAX;
     }
     hf_task_free(task);
@@ -581,8 +581,9 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Create a feed for the changes above the revision `after`, without opening its
- * watch. The feed begins earlier, at the revision `known` but by at most
- * LOOK_BACK, to see which leases have ended. Returns NULL if memory ran out.
+ * watch. To see which leases have ended, the feed begins earlier: at the
+ * revision `known`, but no more than LOOK_BACK revisions early. Returns NULL if
+ * memory ran out.
  */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
                                 uint64_t known)
@@ -626,9 +627,9 @@ static bool start_live(struct hf_etcd *etcd)
         return feeds != NULL;
     feeds->live_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
     /* Look back to where the previous live feed stopped, because a lease may
-     * have ended in the gap. Looking back also keeps the watch from beginning
-     * at a future revision, during which etcd would send no progress
-     * notification on the whole stream. */
+     * have ended in the gap. Starting early also keeps the watch from beginning
+     * at a revision that etcd has not reached. While such a watch exists, etcd
+     * sends no progress notification on the whole stream. */
     feeds->live = feed_new(etcd, etcd->revision,
                            feeds->first ? feeds->previous_live_end : 0);
     if (!feeds->live)
