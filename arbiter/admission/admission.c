@@ -27,7 +27,7 @@ static const struct {
     unsigned int identity_seats;
 } levels[HF_PRIORITIES] = {
     [HF_PRIORITY_URGENT] = {8, UINT_MAX, 512},
-    /* 256 grants fill four group commits. */
+    /* 256 grants fill four of the batches in which writes are sent to etcd. */
     [HF_PRIORITY_GRANT] = {3, 256, 128},
     [HF_PRIORITY_QUERY] = {1, 16, 8},
 };
@@ -138,10 +138,9 @@ struct admission {
      * at once. */
     bool may_have_ready;
 
-    /* All renewals that were answered since this time were slow. */
+    /* When the latest series of slow renewals began; see measure_renewal. */
     struct hf_time slow_since;
-    /* When that run of slow renewals ends, unless another slow renewal extends
-     * it. */
+    /* When that series ends, unless another slow renewal extends it. */
     struct hf_time slow_until;
     struct hf_time window_ends;
     /* The seats that non-urgent requests have asked for in the current
@@ -410,8 +409,8 @@ static void measure_renewal(struct admission *admission,
 
     if (took.ns < SLOW_MIN.ns ||
         took.ns < hf_span_ms(ttl_ms).ns / SLOW_TTL_DIVISOR) {
-        /* End the run of slow renewals only if this renewal was fast in
-         * absolute terms. One that is merely fast enough for its long TTL says
+        /* End the series of slow renewals only if this renewal took less than
+         * SLOW_MIN. One that is merely fast enough for its long TTL says
          * nothing about renewals with shorter TTLs. */
         if (took.ns < SLOW_MIN.ns)
             admission->slow_until = admission->context->now;
@@ -523,8 +522,9 @@ exceeded_limit(const struct admission *admission,
         (ticket->priority != HF_PRIORITY_URGENT ||
          flow_of(ticket)->requests >= admission->connections.most))
         return &admission->connections;
-    /* Grants get twice the limit, because a waiter is counted twice while its
-     * next long poll is in the queue. */
+    /* Grants get twice the limit. A waiting client repeats its request as a
+     * long poll, and while the repetition is queued, it is counted in addition
+     * to the original request. */
     if (ticket->priority == HF_PRIORITY_GRANT)
         requests_max *= 2;
     if (flow_of(ticket)->requests >= requests_max)
@@ -636,8 +636,8 @@ static void unseat_waiting(struct level *level, struct hf_time now)
                 ticket->overdue_seats = ticket->seats;
             unseat(level, ticket);
         } else if (ticket->priority == HF_PRIORITY_URGENT) {
-            /* The remaining tickets are younger, and urgent requests never wait
-             * for a key. */
+            /* No later ticket can lose its seats: they are all younger than
+             * this one, and urgent requests never wait for a key. */
             return;
         }
     }

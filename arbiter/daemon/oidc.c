@@ -186,8 +186,11 @@ enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
         if (err != HF_ERR_SUSPENDED)
             return err;
         cluster->fetch_at = cluster->not_before;
-        /* Anybody can name an unknown key. While the issuer answers, that must
-         * not keep a session alive whose real token has expired. */
+        /* The token names a signing key that we do not have. If we return the
+         * identity that it claims, the pod may go on using its session, which
+         * is meant for an outage of the issuer. But anybody can forge such a
+         * token, for example after the real one has expired. So return no
+         * identity while we can fetch the issuer's keys. */
         if (usable_keys(cluster, sys) && !cluster->has_failed)
             identity[0] = '\0';
         return err;

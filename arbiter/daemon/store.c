@@ -101,8 +101,9 @@ enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
         return error->code;
     if (arbiter_cluster(options))
         return HF_ERR_OK;
-    /* Also search the database's folder for state files. If the etcd settings
-     * were removed by mistake, etcd.state is probably gone too. */
+    /* The settings name a SQLite database. Also search its folder for state
+     * files of etcd clusters: if the etcd settings were removed by mistake, the
+     * setting etcd.state, which names their folder, is probably gone too. */
     if (arbiter_database(options, database, error))
         return error->code;
     return check_state_files(options, dirname(database), error);

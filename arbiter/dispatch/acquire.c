@@ -23,10 +23,13 @@
  * arbiters. */
 #define FAILOVER_LIMIT hf_span_ms(8000)
 /*
- * How long a waiter may stay here after it has found no faster arbiter. This is
- * longer than FAILOVER_LIMIT, so the other slow arbiters have forgotten the
- * waiter when it is sent to them again. They then turn it away once more
- * without starting a wait, and its wait continues here.
+ * If a waiter comes back after we told it to try other arbiters, we do not send
+ * it away again for this long, even if our store is slow.
+ *
+ * This must be longer than FAILOVER_LIMIT, so that the other slow arbiters have
+ * forgotten the waiter before it tries them again. An arbiter that remembered
+ * it would take it for a returning client and keep it. One that has forgotten
+ * it sends it on, so it comes back here and keeps its place in the queue.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -112,8 +115,9 @@ static void abandon_own_session(struct dispatcher *dispatcher,
 /* ---- long polls ---------------------------------------------------------- */
 
 /* Compress the request of a waiter to save memory, until the lock service or
- * the client needs it again. A request that still has seats is left alone,
- * because admission control reads it. */
+ * the client needs it again. A request that admission control still counts as
+ * running (it has "seats") is left alone, because admission control reads
+ * it. */
 static void pack_waiter(struct pending_request *pending)
 {
     if (pending->box.request->waiter &&
@@ -425,8 +429,9 @@ void acquire_withdraw(struct dispatcher *dispatcher,
         if (waiting->exchange)
             reply_still_waiting(dispatcher, waiting);
         /* Release the key only if the session belongs to the client. A session
-         * that the arbiter has opened is taken back instead, since a release
-         * would appear in the history as a job that ran. */
+         * that the arbiter has opened is closed instead, which undoes the
+         * grant, since a release would appear in the history as a job that
+         * ran. */
         if (waiting->stage == PENDING_GRANTED && !waiting->has_own_session)
             release_grant(dispatcher, waiting);
         take_back_own_session(dispatcher, waiting, false);

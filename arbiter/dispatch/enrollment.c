@@ -16,9 +16,8 @@
 #define CERTIFICATE_LASTS_MS (INT64_C(90) * 86400000)
 /*
  * Certificates are backdated by this much, for arbiters whose clocks are
- * behind. This does not help with a stolen certificate: a revocation covers all
- * certificates that begin before it, so an earlier start is covered by more
- * revocations.
+ * behind. Backdating cannot make a certificate escape a revocation, because a
+ * revocation covers all certificates whose validity began before it.
  */
 #define BACKDATE_MS INT64_C(300000)
 

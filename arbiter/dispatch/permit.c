@@ -77,8 +77,9 @@ static int authenticate(const struct arbiter_context *context,
     }
     if (exchange->pod.state != HF_POD_UNCHECKED)
         return status;
-    /* A release without a token is refused here too. It cancels a wait without
-     * any check of the session, so nothing would prove the identity. */
+    /* The pod's token is unverified, so only its session can prove its
+     * identity. A RELEASE without a fencing token is therefore refused too: it
+     * cancels a wait, and that involves no check of the session. */
     if (!identity_is_proved_by_session(request->kind) ||
         !request->session.id[0] ||
         hf_is_zero(request->secret, HF_SECRET_SIZE) ||

@@ -40,9 +40,9 @@ static struct shard *by_key(struct shard_list *shards, struct shard *from,
 
         if (is_for_all(request))
             return from;
-        /* While a move is in progress, a list must ask this shard in any case.
-         * It may still have holds on keys that our map assigns to another
-         * shard. */
+        /* While keys are being moved between clusters, a list must ask this
+         * shard in any case. It may still have holds on keys that our map
+         * assigns to another shard. */
         if (route_is_merged(request) && !probe_report(from->probe)->is_settled)
             return from;
         if (is_prefix ? hf_map_may_own(&config->map, config->name, request->key)

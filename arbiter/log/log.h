@@ -13,7 +13,8 @@
 
 /* Write one line. Control characters are replaced by '?', so that text from a
  * client cannot forge log lines. Never log the id of a session or of a grant,
- * because anyone who reads such an id could use it. */
+ * because another process with the client's identity might be able to use
+ * it. */
 void arbiter_log(enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Return how many lines have been dropped. The log never blocks: it drops a

@@ -250,8 +250,10 @@ static bool deliver_request(struct hf_conn *conn,
         }
         conn->is_known = true;
     }
-    /* Or a stolen certificate would count for as long as its connection is
-     * kept. This request is served, since a proxy could not repeat it. */
+    /* If the client's certificate has expired, close the connection after this
+     * answer. Otherwise a stolen certificate would work for as long as its
+     * connection stays open. This request is still served, because a proxy that
+     * forwarded it could not send it again. */
     if (conn->peer.expires && conn->peer.expires <= time(NULL))
         conn->is_last = true;
     conn->server->count.requests++;

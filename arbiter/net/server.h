@@ -32,11 +32,10 @@ struct hf_tls;
 struct hf_server_options {
     struct hf_http_limits limits;
     /*
-     * The limit of open connections. At this limit a new client replaces
-     * another connection: the one that has been idle for longest, or else one
-     * that has spent more than a second on sending its request, or else the
-     * oldest long poll (hf_exchange_mark_long_poll). If there is no such
-     * connection, the new client waits in the kernel's backlog.
+     * The limit of open connections. At this limit the server closes another
+     * connection to make room for a new client, such as an idle one or the
+     * oldest long poll; docs/internals/net.md gives the order. If no connection
+     * may be closed, the new client waits in the kernel's backlog.
      */
     unsigned int connections_max;
     /* How many of the connections_max connections are never given to long

@@ -25,7 +25,8 @@ struct arbiter_context {
 };
 
 /* Write one line to the log. Never log the id of a session or of a grant,
- * because anyone who reads such an id could use it. */
+ * because another process with the client's identity might be able to use
+ * it. */
 void context_log(const struct arbiter_context *context,
                  enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -13,9 +13,10 @@
 
 #define EPOCH_PATH HF_PATH_ROOT "epoch"
 
-/* The phases of an announcement, in order. Only the check after the stamp is
- * decisive. The check before it avoids pausing grants for an apply that would
- * be refused anyway. */
+/* The phases of an announcement, in order. The CHECK phases look for locks in
+ * classes whose keys would change. Only the check after the stamp is reliable,
+ * because the stamp stops new grants in those classes. The check before it
+ * avoids stopping them for an apply that would be refused anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
 /* The kinds of records that are scanned, in order. A waiter becomes a holder,
  * and a holder leaves a minimum hold behind, so in this order the scan cannot

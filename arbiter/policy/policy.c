@@ -89,9 +89,9 @@ struct policy {
     bool is_saving;
 };
 
-/* The policy is kept in the first cluster of the "coord" tier. Both the shards
- * and the tier's list are sorted by name, so all arbiters choose the same
- * cluster. */
+/* The policy is kept in the first cluster of the "coord" tier, the default
+ * group of clusters in the shard map. Both the shards and the tier's list are
+ * sorted by name, so all arbiters choose the same cluster. */
 const struct shard *policy_home(const struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
@@ -464,9 +464,10 @@ static void finish_round(struct policy *policy, const struct hf_error *error)
         (void)hf_error_wrap(&request->error,
                             "it is revoked only at this arbiter so far, which "
                             "goes on trying to store that");
-    /* An advance of the epoch goes on to its shard even if the round has
-     * failed, because it may be needed to unseal the store. The exception is
-     * the first advance, which names the cluster and needs a stored policy. */
+    /* Pass an advance of the epoch on to its shard even if reading or writing
+     * the policy has failed, because the advance may be needed to make the
+     * store usable again. The exception is the advance that initializes a new
+     * cluster (it has a `name`), which needs a stored policy. */
     if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
         (!error || !request->in.advance.name[0]))
         hf_request_push(&policy->to_submit, request);
@@ -551,10 +552,11 @@ static bool is_store_behind(const struct policy *policy)
 }
 
 /*
- * Write the current rules again, with a time later than that of a stale stamp.
- * This lets the stamped classes be granted again. If the apply that wrote the
- * stamp is still running, the compare-and-swap lets only one of the two writes
- * succeed.
+ * An apply has announced its change with a stamp (announce.h), which blocks
+ * grants in the changed classes, but has not written its policy. Write the
+ * current rules again, with a later time than the stamp's, so that these
+ * classes can be granted again. If the apply that wrote the stamp is still
+ * running, the compare-and-swap lets only one of the two writes succeed.
  */
 static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
 {
@@ -642,9 +644,10 @@ static enum hf_err decide_after_read(struct policy *policy,
     }
     if (!request && has_stale_stamp(policy))
         return overtake_stamp(policy, error);
-    /* A background round does not write while a request is queued. That request
-     * may be a revocation, and its own round records the sender as the author
-     * of the change. */
+    /* A periodic round, which serves no request, does not write while a request
+     * is queued. That request may be a revocation, which is already in force in
+     * memory. Writing it now would record the arbiter as its author, instead of
+     * the request's sender. */
     if (document == &policy->next ||
         (is_store_behind(policy) && (request || !policy->waiting.first))) {
         err = encode_document(policy, document, error);
@@ -810,8 +813,9 @@ void policy_close(struct policy *policy)
 {
     if (!policy)
         return;
-    /* Save only if a round has begun. An arbiter that failed to start may share
-     * the state file with another arbiter that is running. */
+    /* Save only if this arbiter got as far as reading the policy from the
+     * store. An arbiter that failed to start must not overwrite the state file,
+     * which another, running arbiter may be using. */
     if (policy->began_at.ns)
         save_state_file(policy, true);
     announcement_free(policy->announcement);
@@ -894,9 +898,9 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
                              : policy->checked_at.ns >= asked_at.ns;
     enum hf_request_kind kind;
 
-    /* An arbiter that has a copy of the policy makes requests wait only for its
-     * first round. Without a copy, a request waits for a round that began after
-     * the request arrived. */
+    /* If the arbiter has a copy of the policy, requests wait only until it has
+     * read the store's policy once. Without a copy, each request waits for a
+     * read that began after the request arrived. */
     if (has_read ||
         hf_time_reached(hf_time_add(since, AWAIT_LIMIT),
                         policy->context->now) ||

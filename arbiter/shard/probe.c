@@ -170,8 +170,9 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         request->answer == HF_ANSWER_DONE) {
         probe->report.freezes = request->out.freezes.count;
         hf_request_clear(&probe->request);
-        /* Counting takes the store 1 ms for every 10,000 keys, so the more keys
-         * there are, the more rounds skip the count. */
+        /* Counting takes the store 1 ms for every 10,000 keys, so between two
+         * counts, skip one of the probe's two-second rounds for every 10,000
+         * holds and waiters. */
         probe->is_submitted = false;
         if (probe->uncounted++ >=
             (probe->report.held + probe->report.waiting) / 10000) {

@@ -86,8 +86,9 @@ struct hf_request_row {
          * checks the seal, the shard map, freezes and quotas itself, at each
          * transaction. */
         HF_RULES_LOCK,
-        /* Like LOCK, but check seal, map, freezes and rate limit too, once,
-         * before the request starts. */
+        /* Check all rules of the class and the key. Also check, once before the
+         * request starts, that the store is not sealed, and that the shard map,
+         * the freezes and the rate limit allow it. */
         HF_RULES_RECORD,
         /* The request only ends or describes something that its sender owns. */
         HF_RULES_OWN,
@@ -130,7 +131,8 @@ enum {
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex digits and a NUL */
     HF_FORCE_DIGITS_SIZE = 7,
-    /* How long a withdrawal lasts: longer than TCP retransmits a packet. */
+    /* How long a WITHDRAW blocks delayed copies of its ACQUIRE. This is longer
+     * than TCP retransmits a packet. */
     HF_WITHDRAWN_MS = 1200000,
     HF_FORCE_OPEN_MS = 600000, /* How long a force request can be approved. */
     /* For the cursor of a page; see api/page.h. */
@@ -166,9 +168,9 @@ struct hf_min_hold {
     uint64_t owner;
     /* It is a duplicate window, which blocks only other owners. */
     bool is_window;
-    /* It has replaced the window of an earlier run of the same owner. That run
-     * still relies on the window, so the record stays even if the new job does
-     * not start. */
+    /* It has overwritten the duplicate window of an earlier run by the same
+     * owner. Other hosts must still be kept from repeating that run, so the
+     * record stays even if the new job does not start. */
     bool replaces_window;
 };
 
@@ -274,9 +276,10 @@ struct hf_hold_info {
     /* At an arbiter: the record belongs to another identity than the client
      * that asks. */
     bool is_of_other;
-    /* In addition, at least one of the two identities is not on the arbiter's
-     * Unix socket. So the record's pid means nothing to the asking client,
-     * whatever host name it claims. */
+    /* `is_of_other` is set, and the record's client or the asking client is not
+     * on the arbiter's Unix socket. They may then be on different machines,
+     * whatever host name the record claims, so its pid is of no use to the
+     * asking client. */
     bool is_foreign;
     /* LIST, SHOW: operators have revoked the session, so it is not renewed any
      * more. */
@@ -284,8 +287,8 @@ struct hf_hold_info {
     bool lease_known; /* The six members below are valid. */
     int64_t lease_ttl_ms;
     int64_t lease_remaining_ms;
-    /* lease_remaining_ms is only an upper bound, because another arbiter times
-     * this lease. */
+    /* lease_remaining_ms is only an upper bound, because another arbiter tracks
+     * the expiry of this lease. */
     bool is_upper_bound;
     enum hf_lease_proof proof;
     enum hf_lease_phase phase;
@@ -397,8 +400,9 @@ enum hf_event_kind {
     /* The policy was changed, or a host was enrolled or revoked. The event has
      * no key. */
     HF_EVENT_POLICY,
-    /* The last two kinds can end the alarm about an overdue job. The key is
-     * that of the job. */
+    /* The last two kinds are changes that can end the alarm about an overdue
+     * job without a run, such as retiring the job. The key is that of the
+     * job. */
     HF_EVENT_FORGOTTEN,
     /* The job's period was changed, or a success was reported that no recorded
      * run confirms. */
@@ -736,9 +740,10 @@ struct hf_trail_out {
      * token. */
     uint64_t gap_token;
     int64_t began_ms; /* the time of the trail's first row */
-    /* `clock_steps` is how often the wall clock has jumped since the requested
-     * `from_ms`. `from_ms` here is that time, moved back by as much as the
-     * clock may have been behind. */
+    /* `clock_steps` is how often the wall clock has jumped since the `from_ms`
+     * of the input. `from_ms` here is that requested time, made earlier by as
+     * much as the clock may have been behind, so that rows with too early a
+     * timestamp are not missed. */
     uint32_t clock_steps;
     int64_t from_ms;
     /* The names of all clusters of the arbiter. Each cluster has its own
@@ -771,7 +776,8 @@ struct hf_due {
 };
 struct hf_expectation {
     char key[HF_KEY_SIZE];
-    /* A hash of the identity against whose limit of jobs this one counts. */
+    /* A hash of the identity that added the job. Each identity may add only a
+     * limited number of jobs. */
     char by[HF_KEY_HASH_SIZE];
     /* A keyed hash that stands for the key without revealing it. */
     uint64_t alias;

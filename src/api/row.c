@@ -126,8 +126,8 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
 
     *row = (struct hf_audit_row){.at.revision = event->revision,
                                  .time_ms = time_ms ? time_ms : seen_ms,
-                                 /* Keep the two times apart if they happen to
-                                  * be equal, because equal times mean that the
+                                 /* Add 1 ms if a known time happens to equal
+                                  * seen_ms, because equal times mean that the
                                   * real time is unknown. */
                                  .seen_ms = seen_ms + (time_ms == seen_ms),
                                  .token = event->info.token,

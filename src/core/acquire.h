@@ -22,8 +22,9 @@ enum hf_acquire_state {
     /* No store request is in progress. The operation may be waiting for the
      * epoch to be read, or for a timer. */
     HF_ACQUIRE_START,
-    /* Read the key's records before trying, because on this store a failed try
-     * costs a commit, or a quota or freeze applies. */
+    /* Read the key's records before trying to put the hold. This is done if a
+     * failed try would cost a commit (on etcd), or if a quota or freeze
+     * applies. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
@@ -52,8 +53,8 @@ struct hf_acquire_seen {
     const struct hf_record *epoch;
     const struct hf_record *session;
     const struct hf_record *hold;
-    /* The key's minimum hold, unless it is a duplicate window that we may
-     * pass. */
+    /* The key's minimum hold, unless it is a duplicate window (core/min_hold.h)
+     * that does not block us. */
     const struct hf_record *min_hold;
     const struct hf_record *share; /* our own shared hold */
     const struct hf_record *wait;  /* our own row in the queue */
@@ -178,9 +179,10 @@ void hf_acquire_lost(struct hf_op *op);
 void hf_acquire_settle(struct hf_op *op);
 
 /*
- * Handle the store's outcome FAILED while we have no row in the queue. During a
- * grace period a client that may wait tries again later; otherwise the
- * operation fails.
+ * Handle the store's outcome FAILED while we have no row in the queue. While
+ * the store refuses new records for a time after a loss of data (its grace
+ * period), a client that may wait tries again later; otherwise the operation
+ * fails.
  */
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
 
@@ -195,8 +197,8 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
 
 /*
  * Part of hf_acquire_get_reads: set seen->is_duplicate. If the minimum hold
- * that was read is a duplicate window that we may pass, remove it from `seen`
- * and remember its revision.
+ * that was read is a duplicate window (core/min_hold.h) that does not block us,
+ * remove it from `seen` and remember its revision.
  */
 void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen);
 

@@ -2,8 +2,8 @@
 /*
  * How an ACQUIRE deals with minimum holds: the one that an earlier job has
  * left, and its own. Each transaction that may grant the key gets a new lease
- * for the minimum hold just before it is sent, because a lease may count its
- * time from its creation.
+ * for the minimum hold just before it is sent, because the store may count the
+ * TTL from the lease's creation, and an older lease would end too early.
  */
 #include "core/acquire.h"
 #include "core/min_hold.h"

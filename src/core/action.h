@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The record "action" describes the last change by an operator that no hold
- * shows, such as a freeze. It is put in the same transaction as the change, and
- * the next action overwrites it. No decision depends on it. It exists so that
- * WATCH reports the change, which thus reaches the audit trail. Private to the
- * core.
+ * The record "action" describes an operator's most recent change to something
+ * other than a hold, such as a freeze. It is put in the same transaction as the
+ * change, and the next action overwrites it. No decision depends on it. It
+ * exists so that WATCH reports the change, which thus reaches the audit trail.
+ * Private to the core.
  */
 #ifndef HF_CORE_ACTION_H
 #define HF_CORE_ACTION_H

@@ -491,8 +491,9 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
 
 /*
  * The store has not answered in time: cancel the request. The operation gets
- * the outcome UNKNOWN only in the next step, because the store owns a part of
- * the request until it has seen the cancellation.
+ * the outcome UNKNOWN only in the next step, because its handler may reuse the
+ * request's memory, which the store still uses until it has seen the
+ * cancellation.
  */
 static void cancel_late_request(struct hf_op *op)
 {

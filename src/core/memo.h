@@ -74,8 +74,8 @@ bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest);
 
 /*
  * Remember, or look up, that the job of this grant has reported its result. Any
- * further ACQUIRE with the grant id is then a delayed copy. Only an arbiter
- * remembers this.
+ * further ACQUIRE with that grant id is then a copy that was delayed on its
+ * way, and must not get the key. Only an arbiter remembers this.
  */
 void hf_memo_put_finished(struct hf_core *core, const char *key,
                           const uint8_t grant[HF_GRANT_ID_SIZE]);

@@ -2,8 +2,8 @@
 /*
  * A minimum hold keeps a key taken for some time after its grant, even if the
  * holder releases the key or dies. The transaction that grants the key also
- * puts a copy of the hold's record at floor/KEY, on a fixed lease: one that is
- * never renewed.
+ * puts a copy of the hold's record at floor/KEY, on a fixed-term lease, which
+ * is never renewed.
  *
  * An ordinary minimum hold blocks everybody. A *duplicate window* is a weaker
  * kind, which makes a cron line on many hosts run only once. It does not block

@@ -110,9 +110,9 @@ struct hf_acquire {
     uint64_t wait_created; /* the revision that created our row */
     /* The store's revision at our last read. A watch starts there. */
     uint64_t read_revision;
-    /* The revision of the passable duplicate window that the last read found,
-     * and of the window that the last try expected. Each is 0 if there was
-     * none. */
+    /* The revision of a duplicate window (core/min_hold.h) that does not block
+     * us: as the last read found it, and as the last try required it to be.
+     * Each is 0 if there was none. */
     uint64_t window_revision;
     uint64_t tried_window_revision;
     /* The lease of our minimum hold moves through these three members. */
@@ -334,7 +334,8 @@ struct hf_op {
             uint64_t digest;
             /* The index of the first hold in the current read. */
             size_t first;
-            /* The further branches of a read, allocated; NULL for few holds. */
+            /* Allocated room for reading more than HF_RENEW_PAGE holds in one
+             * transaction; NULL if the renewal has no more than that. */
             struct hf_renew_branches *more;
             char revoked[HF_PATH_SIZE];
             char forced[HF_PATH_SIZE];
@@ -425,10 +426,10 @@ struct hf_store_request *hf_op_lease_request(struct hf_op *op,
                                              hf_lease_id lease);
 
 /*
- * Get a fixed lease, which is never renewed and outlives its client, in two
- * steps. The first grants the lease. The second marks it as started; without
- * that, the SQLite store would end the lease as soon as this process exits.
- * Each answer goes to kind->answer.
+ * Get a fixed-term lease, which is never renewed and outlives its client, in
+ * two steps. The first grants the lease. The second marks it as started;
+ * without that, the SQLite store would end the lease as soon as this process
+ * exits. Each answer goes to kind->answer.
  */
 void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms);
 void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);

@@ -264,8 +264,8 @@ static bool looks_free(const struct hf_op *op)
 /*
  * Return whether a grant must also put the session record. An advance of the
  * epoch needs these records to find all leases, unless the store can report its
- * leases itself. In that case a session gets a record only when it waits or
- * settles an unknown outcome.
+ * leases itself. In that case a session gets a record only when it waits, or
+ * must find out whether a write was committed.
  */
 static bool grant_puts_session(const struct hf_op *op)
 {
@@ -436,8 +436,8 @@ static const char *why_granted(const struct hf_op *op)
 /*
  * A release passes the key on without checking whether the waiter is still
  * allowed to have it. So check the current policy before the waiter is told. If
- * the check fails, the request fails as unsettled, which makes the arbiter
- * release the key.
+ * the check fails, the request fails with `unsettled` set (it may have taken
+ * effect), which makes the arbiter release the key.
  */
 static bool is_still_allowed(struct hf_op *op)
 {
@@ -509,8 +509,9 @@ bool hf_acquire_handle_stale(struct hf_op *op,
 
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
-        /* A freeze rewrites the epoch record too. A newer record is no failure
-         * of the store, so it does not use up our retries. */
+        /* Each freeze rewrites the epoch record, so the record may change many
+         * times in a row. That is no failure of the store, so a retry because
+         * of a newer record does not count towards the limit of retries. */
         if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
             op->u.acquire.epoch_seen = seen->epoch->changed;
             op->u.acquire.retries = 0;
@@ -566,8 +567,9 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
 }
 
 /*
- * During a grace period the store takes no new records, so we cannot even join
- * the queue. The period may end early, so ask again about once a second.
+ * For a time after a loss of data (its grace period) the store takes no new
+ * records, so we cannot even join the queue. The period may end early, so ask
+ * again about once a second.
  */
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
 {
@@ -889,9 +891,10 @@ static void handle_settlement(struct hf_op *op)
         return;
     }
     if (!is_same_epoch_as_sent(op, &seen)) {
-        /* The epoch has changed meanwhile. Put nothing more in this session, so
-         * that no grant id can appear twice. The end of the session releases
-         * whatever it may have got. */
+        /* The epoch has changed meanwhile. Do not try again in this session:
+         * the first try may have been committed, and our grant id could then
+         * appear in two epochs. Answer LOST instead. Any hold that we may have
+         * got ends with the session. */
         hf_seal_forget(op->core);
         hf_acquire_lost(op);
         return;

@@ -100,8 +100,9 @@ static bool describe_epoch(struct hf_op *op)
 
 /*
  * Return the epoch that an advance would choose: above the current epoch and
- * the operator's `above`, and at least the store's epoch_min. The store keeps
- * epoch_min above every epoch that its arbiters remember.
+ * the operator's `above`, and at least the store's epoch_min. epoch_min is the
+ * lowest epoch that is safe to use: the store keeps it above every epoch that
+ * its arbiters remember.
  */
 static uint32_t next_epoch(const struct hf_op *op)
 {

@@ -55,8 +55,9 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    /* The secret can be reused for this hash, because no session id or grant id
-     * is made from a text that looks like a path. */
+    /* The same secret also keys the hashes in session ids and grant ids. Their
+     * input never looks like a path, so an alias cannot reveal one of those
+     * hashes. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -158,9 +159,10 @@ static bool runs_job(const struct hf_op *op)
 }
 
 /*
- * Return whether the sender may retire the job. The last test is true for any
- * key below local/IDENTITY/. For such a key, hf_policy_allows_forget has
- * already refused every other identity.
+ * Return whether the sender may retire the job. The last test lets an identity
+ * retire the jobs below its own local/IDENTITY/. The test is true for such a
+ * key of any identity, but hf_policy_allows_forget has already refused a sender
+ * that does not own the key.
  */
 static bool may_forget(const struct hf_op *op)
 {
@@ -322,7 +324,9 @@ static bool apply_request(struct hf_op *op)
     } else if (job.due.every_ms == in->every_ms && !in->has_succeeded &&
                (!in->was_refused || MAX(job.due.ok_ms, job.due.tried_ms) >
                                         now_ms - in->every_ms / 2)) {
-        /* Nothing is new. A refusal is recorded at most twice in a period. */
+        /* There is nothing to write. To save writes, a run that did not get its
+         * key is recorded only if half a period has passed since the last
+         * recorded success or refusal. */
         return true;
     } else {
         job.due =

@@ -287,10 +287,10 @@ static void ask(struct hf_op *op)
 /* ---- APPROVE ------------------------------------------------------------ */
 
 /*
- * Return how much longer the request can be approved. Its lease alone is not
- * enough, because a lease starts its TTL again when an arbiter restarts, so the
- * wall clock counts too. Even with a wrong clock, the request ends with its
- * lease.
+ * Return how much longer the request can be approved. The request's lease
+ * starts its TTL again when an arbiter restarts, so it could last too long. The
+ * request's age by the wall clock is therefore checked too. Even with a wrong
+ * clock, the request ends with its lease.
  */
 static int64_t remaining_ms(const struct hf_op *op,
                             const struct hf_force *force)
@@ -371,8 +371,9 @@ static void approve(struct hf_op *op)
         !find_hold(op, force->hold.token, force->hold.who.session, &hold))
         return;
     force->hold = hold;
-    /* Delete the hold at once only if the class was fenced at the request and
-     * still is. Revoking the session is the safer way. */
+    /* Delete the hold at once only if its class had a fence when the
+     * force-release was requested, and still has. Otherwise only revoke the
+     * session, which keeps the key taken until the job has stopped. */
     force->fenced =
         force->fenced && hf_policy_is_fenced(op, hold.who.class_name);
     snprintf(digits, sizeof(digits), "%06" PRIu64, hold.token % 1000000);

@@ -110,8 +110,10 @@ static void list_refused(struct hf_op *op)
     for (size_t i = 0; i < out->info_count; i++) {
         char cursor[HF_CURSOR_SIZE];
 
-        /* These entries are listed as waiters, so their cursor has "//" after
-         * the key. As a result "a-b" sorts before "a". */
+        /* These counts of refusals are returned as records of the kind
+         * "waiter". So compare them by a waiter's page cursor (api/page.h),
+         * which has "//" after the key. In that order "a-b" comes before
+         * "a". */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
         if (hf_policy_shows(op, out->infos[i].key) &&
             strcmp(cursor, request->in.list.after) > 0)

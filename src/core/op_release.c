@@ -34,8 +34,8 @@ enum { RETRIES_MAX = 6 };
  */
 enum { SHARES_MAX = 1000 };
 /*
- * One release in eight deletes up to 16 old last-run records. That is more than
- * eight releases add, so the records do not pile up.
+ * One release in eight deletes up to 16 old last-run records. Eight releases
+ * add at most eight records, so the records do not pile up.
  */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
@@ -159,11 +159,15 @@ static bool sweep(struct hf_op *op)
 }
 
 /*
- * Read the hold before releasing it. That is needed in two cases. A revision
- * identifies a grant only within one epoch, so the record must be checked if
- * the current epoch is unknown or is not the token's (a local store can raise
- * its epoch and keep the holds). And in an arbiter anybody can know the token,
- * so the record must show that the hold belongs to the client.
+ * Read the hold before releasing it. That is needed in two cases.
+ *
+ * First, if the current epoch is unknown or is not the token's. A revision
+ * identifies a grant only within one epoch, and a local store can raise its
+ * epoch and keep the holds. So the epoch in the hold's record must be compared
+ * with the token's.
+ *
+ * Second, in an arbiter. Anybody can know the token there, so the record must
+ * show that the hold belongs to the client.
  */
 static void read_hold(struct hf_op *op)
 {
@@ -183,9 +187,10 @@ static void read_hold(struct hf_op *op)
 
 /*
  * Tell the store that this release takes a hold from the lease, so that the
- * next renewal notices. With the session's last hold also delete the session
- * record. After an unknown outcome (was_unsure) that record must stay, and ends
- * with the lease.
+ * next renewal does not use a cached answer. If this is the session's last
+ * hold, also delete the session record. But keep the record if a write of the
+ * session once had an unknown outcome (was_unsure), because the record keeps
+ * that write from committing late. It then ends with the lease.
  */
 static void update_session(struct hf_op *op)
 {
@@ -391,7 +396,7 @@ static void handle_conflict(struct hf_op *op)
 
     if (!hold || hold->changed != my_revision(op)) {
         /* The hold is gone. If an earlier try had an unknown outcome, assume
-         * that this try deleted it. */
+         * that the earlier try deleted it. */
         if (release->unsure)
             released(op);
         else
@@ -449,8 +454,10 @@ static void handle_read(struct hf_op *op)
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
-        /* Report the hold's lease in the request, unless the request names a
-         * session whose lease the caller still needs in order to close it. */
+        /* Tell the caller which lease the hold was on, by setting
+         * session.lease. Do not overwrite that member if the request names a
+         * session that the caller may close next, since closing needs the
+         * session's own lease. */
         if (op->request && (!release->session.id[0] ||
                             (op->core->options.in_arbiter && !release->last)))
             op->request->session.lease = hold->lease;

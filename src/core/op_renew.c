@@ -28,9 +28,10 @@ enum { RETRIES_MAX = 2 };
 enum { READ_EPOCH, READ_SESSION, READ_HOLDS };
 
 /*
- * A read of many holds has several branches, with HF_RENEW_PAGE holds each. The
- * client's lease runs out while the reads follow each other, so they must be
- * few. But etcd would commit a transaction with more than 100 reads.
+ * One transaction reads many holds in several branches, with HF_RENEW_PAGE
+ * holds each. Large transactions save round trips, during which the client's
+ * lease runs down. But a transaction must stay within 100 reads, because a
+ * larger one would cost a commit on etcd.
  */
 enum {
     READ_BRANCHES_MAX = 7,
@@ -280,8 +281,9 @@ static void handle_read(struct hf_op *op)
     }
     hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
     /* The epoch record was rewritten with the same epoch. Drop the cached
-     * revision, or the guard of every later keepalive would fail, and each
-     * renewal would need a read. */
+     * revision. Each keepalive checks the epoch record against that revision,
+     * so otherwise the check would keep failing, and each renewal would need a
+     * read. */
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     renewed(op);

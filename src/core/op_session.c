@@ -106,11 +106,11 @@ static void revoke_lease(struct hf_op *op)
 }
 
 /*
- * Mark the session as abandoned before closing it. An arbiter does this if it
- * has opened the session and could not deliver the grant. The client may
- * meanwhile ask another arbiter, which finds the grant and adopts the session
- * (op_acquire.c). Each arbiter puts its record only if the other's record is
- * absent, so either the job runs or the key is released, never both.
+ * Put the record abandoned/SESSION before closing the session. An arbiter does
+ * this if it has opened the session and could not deliver the grant. The client
+ * may meanwhile ask another arbiter, which finds the grant and adopts the
+ * session (op_acquire.c). Each arbiter puts its record only if the other's
+ * record is absent, so either the job runs or the key is released, never both.
  *
  * The record also tells the history that the hold did not end because a job
  * died (op_watch.c). If nobody can adopt the session, that is its only purpose.
@@ -186,9 +186,9 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
     bool is_decided = op->state == CLOSE_ABANDON &&
                       send->store.outcome == HF_OUTCOME_COMMITTED;
 
-    /* Report the session as adopted unless our record was certainly written. If
-     * the lease is gone, another arbiter may have adopted it, and the job may
-     * have run. */
+    /* Report the session as taken over by another arbiter, unless our record
+     * abandoned/SESSION was certainly written. If the lease is gone, another
+     * arbiter may have adopted it, and the job may have run. */
     if (op->request && op->state == CLOSE_ABANDON)
         op->request->out.close.was_adopted =
             !is_decided || !op->txn.branch.held;

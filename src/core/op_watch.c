@@ -148,8 +148,9 @@ static bool is_forced(const struct step *step, const struct seen *of)
 }
 
 /*
- * Return whether the record is a duplicate window. Every run of a cron line has
- * one, so windows are not reported as events.
+ * Return whether the record is a duplicate window. Such a record
+ * (core/min_hold.h) comes with every run of a cron line, so reporting it would
+ * only clutter the history.
  */
 static bool is_window(const struct seen *seen)
 {
@@ -457,9 +458,9 @@ static enum hf_err decode_change(struct hf_core *core,
         err = hf_last_run_info(hf_memo_holders(core), &change->record,
                                &seen->info);
         seen->is_result = !err;
-        /* Remember that this job has finished. An arbiter's audit trail watches
-         * all the time, so this is how it learns of jobs that have ended at
-         * other arbiters. */
+        /* Remember that this job has finished. An arbiter always has a WATCH
+         * running for its audit trail, so it also learns here of jobs that have
+         * ended at other arbiters. */
         if (seen->is_result && seen->info.token)
             hf_memo_put_finished(core, seen->info.key, seen->info.who.grant);
     }

@@ -4,7 +4,7 @@
  * answers. A copy that is still on its way to an arbiter or to the store must
  * not take the key.
  *
- * So this operation puts the record withdrawn/GRANT on a lease of fixed length.
+ * So this operation puts the record withdrawn/GRANT on a fixed-term lease.
  * Every transaction that puts the first record of an ACQUIRE requires that
  * record to be absent. The operation also removes what the copies have got so
  * far: a row in the queue and, unless the client says that it uses the grant,

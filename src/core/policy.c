@@ -539,8 +539,9 @@ static bool allows_lease(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * Check that a class of the entity tier locks only keys of that tier. This
- * keeps its load away from the clusters of the coord tier
+ * Check that a class with "tier: entity" locks only keys that the shard map
+ * assigns to the entity tier, a separate group of etcd clusters. This keeps the
+ * load of its many keys away from the other clusters
  * (docs/internals/shards.md).
  */
 static bool allows_tier(struct hf_op *op, const struct hf_class *class)

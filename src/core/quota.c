@@ -281,8 +281,9 @@ bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind)
     if (!quota->space)
         return true;
     if (op->state != HF_ACQUIRE_READ) {
-        /* Our try has lost a race, and a try brings no count. Start again with
-         * a read. */
+        /* This is the answer to an attempt to put the hold, which another
+         * client has beaten. That transaction did not count the namespace, so
+         * start again with a read that does. */
         hf_acquire_next_step(op);
         return false;
     }

@@ -25,8 +25,8 @@ struct hf_stamp hf_stamp_merge(const struct hf_stamp *stored,
 {
     if (stored->at_ms <= wanted->before_ms)
         return *wanted;
-    /* Another policy change is in progress, and either of the two may win. So
-     * the stamp must cover both. */
+    /* Another policy change is in progress, and we cannot know which of the two
+     * will be stored. So the stamp must list the changed classes of both. */
     return (struct hf_stamp){.at_ms = MAX(stored->at_ms, wanted->at_ms),
                              .before_ms =
                                  MAX(stored->before_ms, wanted->before_ms),

@@ -14,7 +14,7 @@
 
 /*
  * A policy is identified by its timestamp `at_ms`, which rises with each
- * `lockctl policy apply`. A stamp of zeros outdates nothing.
+ * `lockctl policy apply`. A stamp of zeros declares no class to be outdated.
  */
 struct hf_stamp {
     /* The newest policy, which may not have been stored yet. */
