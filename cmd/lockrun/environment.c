@@ -9,11 +9,9 @@
 
 #include "api/token.h"
 
-/*
- * The variables that lockrun controls. The first JOB_NAME_COUNT apply to jobs,
- * and all of them apply to hooks. A job inherits any of the remaining variables
- * from lockrun's caller unchanged.
- */
+/* The variables that lockrun sets or removes. For a job it controls only the
+ * first JOB_NAME_COUNT; the others pass unchanged from lockrun's caller to the
+ * job. For a hook it controls all of them. */
 static const char *const names[] = {
     "LOCK_TOKEN",       "LOCK_KEY",          "LOCK_CLASS",
     "LOCK_SESSION",     "LOCK_EPOCH",        "LOCK_REVISION",

@@ -39,8 +39,8 @@ static int64_t requested_wait_ms(const struct run *run)
     const struct lockrun_options *options = run->options;
     int64_t longest = run->rules.wait_max_ms;
 
-    /* A retry after wait_for_dying_holder does not wait, because the time to
-     * wait was already over before it. */
+    /* When we ask again after wait_for_dying_holder, do not wait: the first
+     * request has already used up the time to wait. */
     if (options->is_try || run->has_seen_dying)
         return 0;
     if (options->wait.is_given && options->wait.span.ns != INT64_MAX)
@@ -111,8 +111,9 @@ static int fail_or_run_unlocked(struct run *run, bool *may_run)
     struct hf_hold_info outer;
     int status;
 
-    /* A freeze or a quota refuses new holds only. If we run inside the job that
-     * already holds the key, --nested decides instead. */
+    /* An operator's freeze or a quota refuses only new holds. If we run inside
+     * the job that already holds the key, we need no new hold, so --nested
+     * decides what happens. */
     if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
         nested_look_up(run, &outer))
         return nested_end(run, &outer);
@@ -205,11 +206,10 @@ static int report_busy(struct run *run)
     struct hf_hold_info outer;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     bool is_duplicate = busy->out.acquire.is_duplicate;
-    /*
-     * A duplicate means that another host or user is running this job or has
-     * just run it. Report that only on a terminal: under cron, every host but
-     * one would send a mail.
-     */
+    /* A duplicate means that another host or user is running this job or has
+     * just run it. Report that only on a terminal. If many hosts have the same
+     * cron line, all but one of them get this answer, and each would send a
+     * mail. */
     bool is_silent = options->skips || (is_duplicate && !isatty(STDERR_FILENO));
     const char *what;
 

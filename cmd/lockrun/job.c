@@ -29,11 +29,10 @@
  * RETRY_STUCK_AFTER once the surviving processes have been reported. */
 #define RETRY_AFTER hf_span_ms(20)
 #define RETRY_STUCK_AFTER hf_span_ms(1000)
-/*
- * A signal that may have been sent to the job as well is held back for
- * HELD_FOR. It is then forwarded, unless the guardian or the sentinel received
- * the same signal within the last SAME_SIGNAL_WITHIN.
- */
+/* A signal that may have been sent to the job as well is held back for
+ * HELD_FOR. It is then forwarded, unless the guardian or the sentinel
+ * (job/signal_sentinel.h) received the same signal within the last
+ * SAME_SIGNAL_WITHIN, which shows that the job got it too. */
 #define HELD_FOR hf_span_ms(50)
 #define SAME_SIGNAL_WITHIN hf_span_ms(1000)
 /* After lockrun was resumed, it waits this long for the guardian to report that
@@ -283,13 +282,11 @@ void job_signal(struct job *job, const struct arrived *arrived,
     if (held && held->at.ns != INT64_MAX && !arrived->reached_group &&
         held->arrived.sender == arrived->sender)
         return;
-    /*
-     * Forward the held signals first, to preserve the order. There are two
-     * exceptions, in which they stay held. One is SIGCONT, which a service
-     * manager sends right after its SIGTERM. The other is a signal that is
-     * about to be held in a free entry, because each held signal needs its full
-     * delay.
-     */
+    /* Before handling this signal, forward the signals that we are holding
+     * back, to preserve the order. They stay held back in two cases, so that
+     * they get their full delay: if this signal is SIGCONT, which a service
+     * manager sends right after its SIGTERM; and if this is a kind of signal
+     * that we hold back too, and none of its kind is waiting yet. */
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
         release_held_until(job, HF_TIME_NEVER);
     if (held && !arrived->reached_group) {

@@ -82,8 +82,8 @@ struct job {
     struct hf_time leftovers_at;
     /* When to print the postponed message about detached leftovers. */
     struct hf_time report_at;
-    /* lockrun was told to end, and has passed that signal on to the
-     * leftovers. */
+    /* lockrun was told to end, and has passed that signal on to the processes
+     * that outlived the command. */
     bool ends_leftovers;
     struct daemons daemons;
     /* When to check again whether all leftovers are daemons. */
@@ -94,12 +94,14 @@ struct job {
     int events_fd;
     struct held held[HELD_KINDS];
     struct sentinel sentinel;
-    struct hf_time sentinel_at; /* when to start the sentinel */
-    int last_forwarded;         /* the last signal forwarded to the command */
+    /* When to start the process that detects signals to our process group. */
+    struct hf_time sentinel_at;
+    int last_forwarded; /* the last signal forwarded to the command */
     /* SIGTERM or SIGINT has reached the command, through lockrun or through the
      * process group. */
     bool was_told_to_end;
-    /* The last held signal had been sent to our whole process group. */
+    /* The last signal that we held back had been sent to our whole process
+     * group. */
     bool was_sent_to_group;
 
     bool is_stopped; /* The command was stopped by job control, as by ^Z. */
@@ -116,7 +118,9 @@ struct job {
     /* lockrun has stopped itself, and has not yet handled the SIGCONT that
      * resumes it. */
     bool has_stopped_self;
-    /* The value of guardian.seen when lockrun stopped itself. */
+    /* The guardian's last report about the command (guardian.seen) when lockrun
+     * stopped itself. A different value later means that the command's state
+     * has changed since. */
     uint64_t change_at_stop;
     /* When to resume the job, if it is still stopped after lockrun was
      * resumed. */

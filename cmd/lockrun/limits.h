@@ -24,8 +24,8 @@ enum hf_err limits_check(const struct lockrun_options *options,
  * the class; 0 if there is no minimum. */
 struct hf_span limits_hold_min(const struct lockrun_options *options,
                                const struct hf_class *rules);
-/* Returns the number of slots, from --slots or else from the class; 0 if the
- * run uses no slots. */
+/* Returns the number of slots (jobs that may run at the same time), from
+ * --slots or else from the class; 0 if the run uses no slots. */
 unsigned limits_slots(const struct lockrun_options *options,
                       const struct hf_class *rules);
 

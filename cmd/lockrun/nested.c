@@ -237,11 +237,9 @@ enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          struct hf_error *error)
 {
     bool is_enough = outer->kind == HF_HOLD || options->mode == HF_SHARED;
-    /*
-     * Two shared locks may always nest. The request would have been granted if
-     * no exclusive request were queued, and whether the command runs must not
-     * depend on who else happens to wait.
-     */
+    /* Two shared locks may always nest. Normally the inner request is simply
+     * granted. It is blocked only if an exclusive request is queued, and
+     * whether the command runs must not depend on who else happens to wait. */
     bool both_share = outer->kind == HF_SHARE && options->mode == HF_SHARED;
 
     if (!is_inside_job(outer))

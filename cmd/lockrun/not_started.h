@@ -17,11 +17,10 @@ struct run;
  * and does not change the exit status.
  */
 void run_record_not_started(struct run *run, int status);
-/*
- * Records the interval of --expect-every, together with a success or with
- * run->was_refused. Call this only while the session has no request in flight.
- * An error is printed, but has no other effect.
- */
+/* Records the interval of --expect-every in the store. The record also says
+ * whether this run has succeeded or, if not, whether it was refused the key
+ * (run->was_refused). Call this only while the session has no request in
+ * flight. An error is printed, but has no other effect. */
 void run_expect(struct run *run, bool has_succeeded);
 
 #endif

@@ -18,8 +18,8 @@ struct oom_counter {
     int64_t kills; /* the count at oom_counter_begin */
 };
 
-/* Finds the counter and notes its value. *memory must be all zero. If there is
- * no counter, oom_counter_has_risen is always false. */
+/* Finds the counter and notes its value. *oom_counter must be all zero. If
+ * there is no counter, oom_counter_has_risen is always false. */
 void oom_counter_begin(struct oom_counter *oom_counter);
 /* Frees the path. */
 void oom_counter_clear(struct oom_counter *oom_counter);

@@ -25,11 +25,9 @@ static bool is_permanent_failure(const char *cause)
                      !strcmp(cause, hf_err_name(HF_ERR_DENIED)));
 }
 
-/*
- * Whether a signal to lockrun ended the run. That is not the case if the job
- * survived the signal, as it does when SIGHUP means "reload", or if somebody
- * killed the job directly.
- */
+/* Whether a signal to lockrun ended the run. SIGTERM and SIGINT always count.
+ * Another signal does not count if the job survived it, as it does when SIGHUP
+ * means "reload". Nor does a signal that was sent only to the job. */
 static bool was_ended_by_signal(const struct run *run)
 {
     return run->was_told_to_end || run->late_signal ||

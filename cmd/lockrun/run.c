@@ -214,8 +214,8 @@ static int sleep_jitter(struct run *run)
     uint64_t random;
     int failed;
 
-    /* With --restart, sleep only before the first run. Later runs inherit the
-     * open signalfd. */
+    /* With --restart, sleep only before the first run. We recognise a later run
+     * by the signalfd, which is already open then. */
     if (most.ns <= 0 || run->signals.fd >= 0)
         return 0;
     failed = get_random(run, &random, sizeof(random));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the slot or the turn that a run requests next; see slots.h. */
+/* Chooses the key that a run with --slots requests next: a slot, or a *turn*,
+ * whose holder is first in the queue for a slot. See slots.h. */
 #include "cmd/lockrun/slots.h"
 
 #include <ctype.h>
@@ -319,8 +320,9 @@ static void choose_next_request(struct run *run, const struct hf_request *list)
     const struct hf_hold_info *own = find_slot_of_this_host(slots, list);
     unsigned slot = find_free_slot(slots, list, own);
 
-    /* If we cannot take a slot because of our own host, release the common turn
-     * so that other hosts can proceed. */
+    /* With --one-per-host, another job of this host may keep us from taking a
+     * slot. Then give up our first place in the queue of all hosts, so that
+     * other hosts can proceed. */
     if (needs_turn_of_host(slots) || (own && !slot))
         end_turn(run, &slots->turns[TURN_OF_ALL]);
     if (needs_turn_of_host(slots))
@@ -374,8 +376,9 @@ int slots_tick(struct run *run)
         return 0;
     err = slots_list(&run->slots, run->sys, run->transport, &list, &error);
     run_read_clocks(run);
-    /* Check whether an outer lockrun already holds a slot. If the job in each
-     * slot waited for a second slot, none of them would ever end. */
+    /* Check whether we run inside a job that already holds one of these slots.
+     * We must not wait then: if the jobs in all slots did that, none of them
+     * would ever end. */
     outer = run->has_begun_waiting ? NULL : nested_among(&list);
     if (err) {
         status = waits_after_error(run, &error) ? 0 : run_fail(run, &error);
@@ -405,12 +408,14 @@ int slots_granted(struct run *run, bool *is_held)
             return run_fail(run, &error);
         return run_open_session(run);
     }
-    /*
-     * We got a slot, but must release it again in two cases. If we have lost
-     * the turn of this host since we listed the slots, another job of this host
-     * may have taken a slot too. And if we requested the slot that blocked this
-     * host, its number may exceed our own --slots.
-     */
+    /* We got a slot, but must release it again in two cases, both with
+     * --one-per-host.
+     *
+     * First, we are no longer first among the jobs of this host (we have lost
+     * its turn). Another job of this host may then have taken a slot too.
+     *
+     * Second, the slot's number exceeds our own --slots. That can happen if we
+     * requested the slot that an earlier job of this host had. */
     renew_turns(run);
     *is_held =
         !needs_turn_of_host(slots) && hf_key_slot(run->key) <= slots->count;

@@ -24,7 +24,9 @@ struct run;
 /* The size of the base key with its NUL. It leaves room in a full key for the
  * segment that names a slot or a turn. */
 enum { SLOTS_KEY_SIZE = 401 };
-/* The two kinds of turn, in the order in which a job acquires them. */
+/* The two kinds of turn (the right to be next to take a slot), in the order in
+ * which a job acquires them: first among the jobs of this host, then among all
+ * jobs. */
 enum turn_kind { TURN_OF_HOST, TURN_OF_ALL, TURN_COUNT };
 
 /* The connection and the session that hold a turn. Both are NULL while we do
@@ -46,13 +48,15 @@ struct slots {
     bool is_choosing;
     struct hf_time poll_at; /* when to list the slots again */
     struct turn turns[TURN_COUNT];
-    /* The turn that we have requested, or NULL if we have requested a slot. */
+    /* The turn (see the top of this file) whose key we have requested, or NULL
+     * if we have requested a slot. */
     struct turn *asked_turn;
     /* If the requested key is busy, the run gives up with this reason. If this
      * is NULL, the run requests another key instead. */
     const char *why_busy;
-    /* A request of ours has failed. From then on we queue for the turn even if
-     * a slot is free, so that only the first job in line keeps retrying. */
+    /* A request of ours has failed. From then on we join the queue (by
+     * requesting the turn) even if a slot is free. Then only the first job in
+     * the queue keeps retrying, instead of all waiting jobs. */
     bool was_refused;
     /* The slots that we have requested since the last pause, indexed by
      * number. */

@@ -137,7 +137,8 @@ static int start_in_cgroup(struct run *run, struct spawn *spawn,
         return status;
     }
     /* Without a cgroup, the guardian has recorded the start in the session
-     * file. Bring our session up to date too. */
+     * file. Record it through our own session too, so that this process does
+     * not keep an outdated phase. */
     if (!cgroup && !guardian_saw_all_gone(&run->job.guardian))
         (void)!record_phase(run, HF_PHASE_STARTED, NULL);
     return 0;
@@ -520,8 +521,9 @@ static void set_result(struct run *run, struct hf_time granted_at,
     hf_session_set_result(run->session, &result);
 }
 
-/* Is the job the keeper of lockctl acquire? That exits with 0 however the
- * script has ended for which it holds the key. */
+/* Is the job `lockctl keeper`, the background process that holds a key for a
+ * script after `lockctl acquire`? It exits with 0 even if the script has
+ * failed, so its status must not be recorded as a success. */
 static bool runs_keeper(const struct run *run)
 {
     const char *name = strrchr(run->options->command[0], '/');

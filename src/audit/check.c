@@ -25,17 +25,18 @@ struct key {
     uint64_t revision;
     struct hold exclusive; /* its token is 0 if there is none */
     void *shares;          /* a tree of struct hold */
-    /*
-     * An exclusive (or shared) hold with a token below this value must have
-     * ended, because a conflicting hold was granted with this token.
-     */
+    /* An exclusive (or shared) hold with a token below this value must already
+     * have ended, because a hold that conflicts with it was granted with this
+     * value as its token. */
     uint64_t bars_exclusive;
     uint64_t bars_shared;
     /* The remaining members stay valid across a gap. */
     uint64_t token; /* the highest token that was granted */
     bool was_shared;
     uint64_t written;
-    /* The hold on which its holder relied until the latest time. */
+    /* Of all holds so far, the one with the latest `trusted_until_us`, and the
+     * same among the exclusive holds. No conflicting hold may be granted before
+     * that time. */
     struct hold trusted;
     struct hold trusted_exclusive;
 };

@@ -74,10 +74,9 @@ static struct hf_covered_store *store_of(struct hf_coverage *coverage,
         return NULL;
     }
     store = &coverage->stores[coverage->store_count++];
-    /*
-     * Coverage begins at the first row of any kind. That need not be a
-     * "watching" row, because somebody may have deleted old rows.
-     */
+    /* Coverage begins at the first row of any kind. That is normally the
+     * "watching" row with which a history starts, but somebody may have deleted
+     * old rows. */
     *store = (struct hf_covered_store){.began_ms = row->time_ms,
                                        .resumed_ms = row->time_ms};
     memcpy(store->lineage, row->at.lineage, sizeof(store->lineage));
@@ -224,10 +223,10 @@ static bool is_relevant(const struct hf_coverage *coverage,
     return true;
 }
 
-/*
- * Return when the keys were last seen in another store before this store began
- * (first_ms), and first seen in another store after this one (last_ms).
- */
+/* Find when the queried keys were in other stores. `first_ms` of the result is
+ * the last time at which they were seen elsewhere before this store began, or
+ * 0. `last_ms` is the first time at which they were seen elsewhere after their
+ * last row in this store, or INT64_MAX. */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)
 {
@@ -254,11 +253,9 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
         int64_t since_ms =
             item->since_ms <= item->until_ms ? item->since_ms : 0;
 
-        /*
-         * A hold that lasts from one gap into the next leaves no row. So the
-         * time between two gaps is not covered unless an exclusive hold was
-         * seen in it.
-         */
+        /* A hold that begins in one gap and ends in the next leaves no row.
+         * Only an exclusive hold between the two gaps rules out such a hold.
+         * Without one, report the time between the gaps as not covered too. */
         if (!item->is_clock && !item->has_hold &&
             item->resumed_ms < item->since_ms &&
             is_relevant(coverage, &coverage->stores[item->store]))

@@ -35,7 +35,8 @@ struct hf_coverage {
  */
 int64_t hf_coverage_add(struct hf_coverage *coverage,
                         const struct hf_audit_row *row);
-/* Add a run instead of its changes. All gaps must have been added before. */
+/* Add a run (one wait or hold, api/run.h) instead of the separate changes that
+ * it consists of. All gaps must have been added before. */
 void hf_coverage_add_run(struct hf_coverage *coverage,
                          const struct hf_run *run);
 
@@ -49,12 +50,11 @@ typedef void hf_coverage_gap_fn(void *context, const char *why,
 /* Call `take` for each stretch of time that is not covered. */
 void hf_coverage_each_gap(const struct hf_coverage *coverage,
                           hf_coverage_gap_fn *take, void *context);
-/*
- * Bound a run of this store that has no recorded end. Sets *sure_ms to the time
- * until which it certainly went on, or to INT64_MAX for the present. Returns
- * the time at which the keys first appear in a later store, by when the run
- * must have ended, or INT64_MAX if they never do.
- */
+/* Find the limits for the end of a hold or wait that has no recorded end, in
+ * the store `lineage`. Sets *sure_ms to the time until which it certainly went
+ * on, or to INT64_MAX if that is the present. Returns the time at which the
+ * queried keys first appear in a later store, by when it must have ended, or
+ * INT64_MAX if they never do. */
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);
 /*

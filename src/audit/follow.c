@@ -47,11 +47,10 @@ static int64_t wall_ms_of(const struct hf_follow *follow)
     return ms;
 }
 
-/*
- * Return the revision after which to watch, in order to continue after this
- * row. If the row is a change, its revision may have further changes, and must
- * be read again.
- */
+/* Return the revision after which to watch, in order to continue after this
+ * row. If the row is a change (rather than a row about the trail itself), its
+ * revision may have further changes. The result is then one lower, so that this
+ * revision is read again. */
 static uint64_t resume_after(const struct hf_audit_position *row)
 {
     return row->revision - (row->epoch && row->index < HF_AUDIT_INDEX_BEHIND);
@@ -259,10 +258,9 @@ static void add_change(struct hf_follow *follow,
         cursor->skip = 0;
     cursor->after = event->revision - 1;
     add_epoch(follow, store);
-    /*
-     * The epoch record shows only the current epoch. The start of an earlier
-     * epoch can be seen only from the epoch in the records of its changes.
-     */
+    /* The store tells us only where its current epoch began. We notice the
+     * start of an earlier epoch only when a change carries a higher epoch than
+     * the changes before it. */
     if (epoch > cursor->epoch && epoch <= store->epoch && !cursor->skip) {
         cursor->epoch = epoch;
         add_fact(follow, "epoch", "", cursor->after, row.time_ms);

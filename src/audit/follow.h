@@ -24,7 +24,8 @@ struct hf_follow_cursor {
     const char *gap;
     /* A lower bound for the time of the next change, or 0. */
     int64_t earliest_ms;
-    /* The earliest time for the next "checkpoint" row. */
+    /* The earliest time for the next "checkpoint" row, which records that
+     * nothing has happened. */
     struct hf_time checkpoint_at;
 };
 

@@ -29,11 +29,10 @@
  */
 #define POSITION(step) step "_epoch, lineage, " step "_revision, " step "_index"
 
-/*
- * The fixed row ids of the two events that stand for deleted rows: the start of
- * the trail, and the gap for the deleted rows of the busiest identity. Trimming
- * updates them in place.
- */
+/* The fixed row ids of the two events that stand for deleted rows. One marks
+ * the new start of the trail. The other is the gap that is left when the rows
+ * of a single client identity are deleted, because it wrote most of the trail.
+ * Trimming updates them in place. */
 enum { HF_HISTORY_START_ID = -1, HF_HISTORY_CROWDED_ID = -2 };
 enum { HF_HISTORY_STATEMENTS_MAX = 48 };
 

@@ -184,11 +184,10 @@ enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
     return hf_history_finish(history, error);
 }
 
-/*
- * Select the changes that match the query. A long run may have begun in the
- * part of the trail that was trimmed away. Its start is left out, because a
- * reader would conclude from it that the trail is complete from that time on.
- */
+/* Select the changes that match the query. A long run may have begun in the
+ * part of the trail that was trimmed away. Its changes from that part are left
+ * out, because a reader takes the first row that it gets as the time from which
+ * the trail is complete. */
 static sqlite3_stmt *select_changes(struct hf_history *history,
                                     const struct hf_sink_query *query)
 {
@@ -420,11 +419,10 @@ static const char later_page_of_runs[] =
     "rowid > ?5 ORDER BY rowid";
 /* clang-format on */
 
-/*
- * Widen the time range to include the nearest hold before it and the nearest
- * hold after it. Those two let the client rule out that a hold older than the
- * trail lasted through the range.
- */
+/* Widen the time range to include the nearest hold before it and the nearest
+ * hold after it. A hold that began before the trail has no row yet, so the
+ * range may look free although it was not. A neighbouring exclusive hold proves
+ * to the client that no such hold existed. */
 static void widen_to_neighbours(struct page *page, int64_t *from_ms,
                                 int64_t *until_ms)
 {
@@ -502,10 +500,9 @@ static void add_last_runs(struct page *page, sqlite3_stmt *select)
     "BY by_order WHERE key = ? AND " where " ORDER BY ended_epoch DESC, "      \
     "ended_revision DESC, ended_index DESC LIMIT ?"
 
-/*
- * Count the runs of a job. Only the few unusual runs are examined by state. The
- * others are merely counted in an index, without reading their rows.
- */
+/* Count the runs of a job. Only the few runs that match IS_UNUSUAL (failed,
+ * gave up, and so on) are counted by state. The number of other runs comes from
+ * the total in an index, without reading their rows. */
 static void count_runs(struct page *page, struct hf_job_sum *job)
 {
     sqlite3_stmt *unusual = hf_history_query(
@@ -527,8 +524,9 @@ static void count_runs(struct page *page, struct hf_job_sum *job)
                            sqlite3_column_int64(unusual, 0));
 }
 
-/* Runs without an outcome do not make up for a failure before them. If the runs
- * from `first` on are all of that kind, add the last failure of the job. */
+/* A later run whose outcome is unknown must not hide a failure. So if all runs
+ * that were added to the page from index `first` on have an unknown outcome,
+ * add the job's last failed run too. */
 static void add_last_failure(struct page *page, const struct hf_job_sum *job,
                              size_t first)
 {
@@ -606,11 +604,10 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
 }
 
 #define FACTS "FROM events INDEXED BY facts WHERE " IS_ABOUT_TRAIL
-/*
- * Selects the events that are gaps. A "watching" event at revision 0 is the
- * creation of a store, and so no gap, unless that store replaces an earlier one
- * (then it has `earliest_ms`).
- */
+/* Selects the events that are gaps. A "watching" event marks where the
+ * recording of a store begins, and normally ends a gap. At revision 0 the store
+ * is new and nothing was missed, unless the store replaces an earlier one; in
+ * that case the event has `earliest_ms`. */
 #define IS_GAP                                                                 \
     "(change = 'missed' OR change = 'watching' AND (at_revision OR "           \
     "earliest_ms))"

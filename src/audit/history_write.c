@@ -32,12 +32,10 @@ static void save_run(struct hf_history *history, struct stored_run *stored)
     hf_history_store(history, &history->runs, stored->id, &stored->run);
 }
 
-/*
- * Load a run that the change `row` is about to end or continue. Returns false
+/* Load a run that the change `row` is about to end or continue. Returns false
  * if the run's row is corrupt. Such a row stays corrupt, but is given an end
- * time here. Without an end it would make all later times unknown, and could
- * never be trimmed.
- */
+ * time here. Without an end it would make the key's state unknown for all later
+ * times, and could never be trimmed. */
 static bool load_run(struct hf_history *history, int64_t id,
                      const struct hf_audit_row *row, struct stored_run *stored)
 {
@@ -376,11 +374,10 @@ static void confirm_hold(struct hf_history *history,
 
 /* ---- events -------------------------------------------------------------- */
 
-/*
- * End all open runs of the store at a gap or a new epoch. A later change may
- * still show that a run has lasted. An arbiter's trail follows only one store,
- * so there the open runs of earlier stores are ended too.
- */
+/* End all open runs of the store at a gap or a new epoch. A later change may
+ * still show that a run went on, and then corrects its end. An arbiter's trail
+ * follows only one store, so there the open runs of earlier stores are ended
+ * too. */
 static void interrupt_runs(struct hf_history *history,
                            const struct hf_audit_row *row)
 {
@@ -476,13 +473,15 @@ static void select_lineage(struct hf_history *history, const char *lineage)
         "t", lineage);
 }
 
-/*
- * Fill in `earliest_ms`, the lower bound for the time of a row, where the
- * reader of the store could not. A gap, and a change that was read only after a
- * restart, cannot be earlier than the previous change. And if a new store
- * replaces the old one, the old store's last changes may be lost, so the
- * unknown time begins at its last known change.
- */
+/* Fill in `earliest_ms`, the lower bound for the time of a row, where the
+ * reader of the store could not.
+ *
+ * For a gap, and for a change that was read only after a restart, the bound is
+ * the time of the previous change.
+ *
+ * For the first row of a new store that replaces an old one, the bound is the
+ * old store's last known change, because later changes of the old store may be
+ * lost. */
 static void set_earliest(struct hf_history *history, struct hf_audit_row *row)
 {
     const struct hf_audit_row *before = &history->last;

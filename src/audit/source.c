@@ -31,10 +31,8 @@ struct reading {
      * store. Its epoch is 0 if the store does not continue the sink.
      */
     struct hf_audit_position seam;
-    /*
-     * How many changes of the seam's revision we have seen. The sink may have
-     * only some of that revision's changes.
-     */
+    /* How many changes of the revision in `seam` we have read from the store.
+     * The sink may have only some of that revision's changes. */
     uint32_t skipped;
     /* The kind of gap row to emit before the store's next change, or NULL. */
     const char *gap;
@@ -298,10 +296,10 @@ static void fill_trail_request(const struct reading *reading,
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
     page->in.trail.from_ms = source->from_ms;
-    /*
-     * After a sink, ask for changes instead of runs: a run that is still open
-     * at the end of the sink needs all changes that follow, however late.
-     */
+    /* If a sink has supplied the older rows, ask the trail for all later
+     * changes, instead of for the runs in the window. A run that is still open
+     * in the sink's last row needs the change that ends it, even if that comes
+     * after the window. */
     page->in.trail.wants_runs = source->spans && !reading->sink;
     if (source->window && !reading->sink) {
         page->in.trail.from_ms = source->window->first_ms - HF_AUDIT_SKEW_MS;
@@ -489,10 +487,9 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     source->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
     from_ms = out->from_ms;
-    /*
-     * Skip the other trails if this trail is empty. It then has no row to mark
-     * its gap, and the other trails would seem to cover all of the time.
-     */
+    /* Read the trails of the other clusters only if this cluster's trail has
+     * rows. An empty trail has no row that says what is missing from it, so
+     * with the rows of the other trails the history would look complete. */
     if (!err && !reading->sink && !source->cluster &&
         !source->skips_former_clusters && !source->away.code && out->began_ms)
         err = read_other_trails(reading, asked, out->clusters, error);
@@ -611,12 +608,10 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
 
 /* ---- combining the sources ----------------------------------------------- */
 
-/*
- * Emit a row for a hold in the current listing. The row is "held", which
- * matters if the hold is older than all changes that we have. Or it is "dead",
- * because the embedded store keeps the record of a dead holder until somebody
- * else wants the key.
- */
+/* Emit a row for a hold that the store lists at present. Normally this is a
+ * "held" row, which reveals a hold that is older than all changes that we have.
+ * If the holder has died or its lease has expired, it is a "dead" row; the
+ * embedded store keeps such a record until somebody else wants the key. */
 static enum hf_err emit_current_hold(struct reading *reading,
                                      const struct hf_hold_info *info,
                                      struct hf_error *error)
@@ -629,12 +624,11 @@ static enum hf_err emit_current_hold(struct reading *reading,
     if (!info->token)
         return HF_ERR_OK;
     snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
-    /*
-     * This grant came after the trail's last gap, so the trail has its run. If
-     * the trail did not send that run, the hold began after the window. Ignore
-     * the start time in the record, which may be from another arbiter's wrong
-     * clock.
-     */
+    /* A token above `gap_token` was granted after the trail's last gap, so the
+     * trail knows when this hold began. Either it has sent us that run, or the
+     * hold began after the window. In both cases, replace the start time in the
+     * record with the present time, because the record's time may be from
+     * another arbiter's wrong clock. */
     if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
         info->token > reading->source->gap_token)
         row.who.since_wall_ms = row.time_ms;

@@ -40,15 +40,14 @@ struct hf_source {
      */
     bool skips_former_clusters;
     int64_t now_ms;
-    /*
-     * The time of interest, or NULL. If it is set, the reader also produces the
-     * extra rows that audit/spans.h needs, and a "checkpoint" row in place of
-     * each row of another key.
+    /* The time of interest, or NULL. If it is set, the reader also produces the
+     * extra rows that audit/spans.h needs, and it replaces each row of another
+     * key with a "checkpoint" row, which only shows that the history reaches
+     * that time.
      *
      * When an arbiter's trail is read, the window is adjusted to the arbiter's
      * clock: with `is_now` it becomes the arbiter's present time, and otherwise
-     * it grows by `skew_ms` on both sides.
-     */
+     * it grows by `skew_ms` on both sides. */
     struct hf_time_range *window;
     bool is_now;
     /*
@@ -56,11 +55,9 @@ struct hf_source {
      * during the window, widen the window by `clock_error_ms` too.
      */
     bool needs_certainty;
-    /*
-     * These two are passed to an arbiter's trail, as in struct hf_trail_in, if
-     * there is no window. The reader lowers `from_ms` as far as a wrong clock
-     * may have made recent runs look old.
-     */
+    /* These two are passed to an arbiter's trail, as in struct hf_trail_in, if
+     * there is no window. A wrong clock can make recent runs look older than
+     * `from_ms`, so the reader lowers `from_ms` by the possible error. */
     int64_t from_ms;
     uint32_t last;
 

@@ -12,10 +12,8 @@
 #include "audit/coverage.h"
 #include "audit/history.h"
 
-/*
- * The limit for the number of spans. They take about 160 MB, and are twice as
- * many as the embedded store can remember.
- */
+/* The limit for the number of spans. That many take about 160 MB. The history
+ * of the embedded store has at most half as many. */
 enum { HF_SPANS_MAX = 100000 };
 
 enum hf_span_kind {

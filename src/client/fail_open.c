@@ -50,8 +50,9 @@ static enum hf_failure failure_of(const struct hf_session *session)
     return hf_failure_of(hf_session_error(session)->code);
 }
 
-/* If we have seen a holder, we must not start. Its class is open too, so its
- * job keeps running during the outage. */
+/* Do not start without the lock if we have seen another holder. That holder's
+ * job may also continue without a lock during the outage, so the two jobs would
+ * probably overlap. */
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder)
 {

@@ -17,22 +17,24 @@
 enum hf_failure {
     HF_FAILURE_OUTAGE,
     HF_FAILURE_REFUSED,
-    /* A refusal after which the host must forget that the class is open. */
+    /* A refusal after which the host must delete its cached rules of the class,
+     * so that the job does not run without a lock in a later outage. */
     HF_FAILURE_REFUSED_PERMANENTLY
 };
 /* Classify an error code. */
 enum hf_failure hf_failure_of(enum hf_err code);
 
-/* The session has failed before it got the key. May the job of an open class
- * start anyway? `has_seen_holder` says whether the session has learned of
- * another client that holds the key or waits for it. */
+/* The session has failed before it got the key. May the job of a class with
+ * `quorum_loss: open` start anyway? `has_seen_holder` says whether the session
+ * has learned of another client that holds the key or waits for it. */
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder);
-/* After the session has failed, must the host forget that the class is open
- * (see client/remote_rules.h)? */
+/* After the session has failed, must the host delete its cached rules of the
+ * class (see client/remote_rules.h)? Without them, no job of the class starts
+ * without a lock. */
 bool hf_fail_open_is_withdrawn(const struct hf_session *session);
-/* May the running job of an open class continue past the deadline of its
- * lease? */
+/* May the running job of a class with `quorum_loss: open` continue past the
+ * deadline of its lease? */
 bool hf_fail_open_may_go_on(const struct hf_session *session);
 
 #endif

@@ -8,9 +8,10 @@
  * provider. It fetches the keys at most once in 10 s. */
 #define NEW_KEY_LIMIT hf_span_ms(15000)
 
-/* A request that must not be hedged would wait for its whole timeout at a dead
- * address. So we first find a live address with this health check, which can be
- * hedged. The check is skipped if an arbiter has just answered. */
+/* Some requests must not be hedged, that is, sent to a second address while the
+ * first has not answered. Such a request would wait for its whole timeout at a
+ * dead address. So we first find a live address with this health check, which
+ * can be hedged. The check is skipped if an arbiter has just answered. */
 static const struct hf_http_request probe = {.method = "GET",
                                              .target = "/healthz"};
 
@@ -99,8 +100,8 @@ static enum outcome classify_call(const struct hf_http_client *http,
     is_unsettled = hf_wire_read_problem(call->status, call->answer.data,
                                         call->answer.size, &call->error);
     /* An arbiter has refused the request, and a retry would not help. That
-     * includes a sealed store and an internal error, both of which need an
-     * operator. */
+     * includes a sealed store (one that may have lost data) and an internal
+     * error, both of which need an operator. */
     if (call->error.code == HF_ERR_SEALED ||
         (call->status <= 500 && call->error.code != HF_ERR_UNAVAILABLE))
         return ANSWERED;

@@ -5,9 +5,10 @@
 /* If we wake up this long after a deadline, we assume that the process was
  * stalled. */
 #define LATE hf_span_ms(20)
-/* The bounds for how long a renewal may block. The minimum is less than the
- * delay that the guardian (the process that kills the job at its deadline)
- * tolerates. The maximum is short because signals are not handled meanwhile. */
+/* The bounds for how long a renewal may block. The minimum applies even when
+ * SIGTERM is due sooner. It is less than the 100 ms after which the guardian
+ * (the process that ends the job if lockrun does not) would send SIGTERM
+ * itself. The maximum is short because signals are not handled meanwhile. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
 /* After this many slow renewals we conclude that the TTL is too short for this

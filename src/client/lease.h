@@ -39,12 +39,11 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
 /* Is a renewal already due? The lease must then be renewed before a job is
  * started. */
 bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now);
-/*
- * Call this for each answer to such a renewal before the job. Returns true if,
- * for the fifth time, the next renewal was already due when the answer arrived.
- * The caller must then give up; otherwise it would keep the key forever without
- * starting the job.
- */
+/* Call this for each answer to a renewal that is sent before the job starts.
+ * The renewal counts as slow if the next renewal is already due when the answer
+ * arrives. Returns true at the fifth slow renewal. The caller must then give
+ * up; otherwise it would keep renewing, and holding the key, without ever
+ * starting the job. */
 bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
                            struct hf_time now);
 /* Report that the renewal in flight is taking too long. Returns true if the

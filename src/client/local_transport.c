@@ -12,7 +12,8 @@
  * database in time. So this limit is not normally reached. */
 #define ANSWER_LIMIT hf_span_ms(60000)
 /* A tool sends one request at a time, but cancelled requests may still be
- * cleaning up, so we allow more operations. */
+ * cleaning up, so OPS_MAX lets the service have several operations in
+ * progress. */
 enum { OPS_MAX = 64, GROUPS_MAX = 256 };
 
 static struct hf_local *local_of(struct hf_transport *transport)

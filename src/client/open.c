@@ -81,9 +81,11 @@ static enum hf_err open_named(struct hf_sys *sys,
     bool is_local =
         !store || !has_scheme(store) || hf_begins_with(store, "sqlite:");
 
-    /* A process must not switch between a local store and an arbiter. They use
-     * different clocks (only an arbiter's counts the time of a suspend), and a
-     * lease that is timed with the wrong clock would end too early. */
+    /* A process must not switch between a local store and an arbiter. Leases
+     * from an arbiter are timed with a clock that keeps running while the
+     * machine is suspended, and local leases with one that stops. The process
+     * has only one such clock, so after a switch it would time leases
+     * wrongly. */
     if (sys->has_store && sys->counts_suspension == is_local)
         return hf_error_set(
             error, HF_ERR_CONFIG,

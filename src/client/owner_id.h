@@ -15,7 +15,8 @@
 
 /* Read the owner id of the effective user, creating it if necessary. If there
  * is no safe place for its file, `id` is set to zeros, and the client is then
- * not recognized as the owner of any minimum hold. */
+ * not recognized as the owner of any minimum hold (the time for which a key
+ * stays taken after its job has ended). */
 void hf_owner_id_read(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE]);
 
 #endif

@@ -23,8 +23,9 @@ static enum hf_err open_file(struct hf_transport *transport, int *fd,
                                  fd, error);
 }
 
-/* Read the set with this number. The file is sparse, and what lies beyond its
- * end reads as zeros. Returns 0 or -errno. */
+/* Read the set of counters with this number; the file is an array of such sets.
+ * The file is sparse, and what lies beyond its end reads as zeros. Returns 0 or
+ * -errno. */
 static int read_set(struct hf_sys *sys, int fd, size_t number,
                     struct hf_refusals_set *set)
 {

@@ -18,8 +18,9 @@ enum { TARGET_MAX = 8192 };
  * arbiter to restart. */
 #define RETRY_BRIEF hf_span_ms(2000)
 #define RETRY_PATIENT hf_span_ms(10000)
-/* A write is hedged later than a read, because it normally takes longer, and
- * because a duplicate write costs the store more. */
+/* How long a write may be unanswered before a copy is sent to the next address
+ * (hedging). This is longer than for a read, because a write normally takes
+ * longer, and because a duplicate write costs the store more. */
 #define HEDGE_WRITE hf_span_ms(4000)
 /* The minimum timeout of a renewal, however little is left of the lease. */
 #define RENEW_TIMEOUT_MIN hf_span_ms(1000)
@@ -49,10 +50,12 @@ struct remote {
     /* These two come from the answer to the most recent DESCRIBE. */
     int64_t ttl_default_ms;
     bool class_has_min_hold;
-    /* The TTL for the session that the arbiter opens together with the hold. */
+    /* The TTL to send with an ACQUIRE, for the session that the arbiter opens
+     * when it handles that request. */
     int64_t ttl_ms;
-    /* The id of the session that the arbiter has closed together with its last
-     * release. */
+    /* The id of the last session that the arbiter has closed on its own,
+     * because we released the session's last hold. It needs no
+     * SESSION_CLOSE. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request_queue answered;
 };
@@ -179,12 +182,13 @@ static void advance_flight(struct remote *remote, struct flight *flight,
 
 /* ---- requests ------------------------------------------------------------ */
 
-/*
- * Answer a SESSION_OPEN locally. The arbiter will open the session together
+/* Answer a SESSION_OPEN locally. The arbiter will open the session together
  * with the ACQUIRE, which saves a round trip. Until then the session has no id,
- * and its lease is counted from now. A session for many holds needs its id at
- * once, so its SESSION_OPEN names a key and is really sent.
- */
+ * and its lease is counted from now.
+ *
+ * A SESSION_OPEN that names a key does not come here, but is really sent. The
+ * library uses that form, because its sessions have many holds and need their
+ * id at once. */
 static void defer_session_open(struct remote *remote,
                                struct hf_request *request, struct hf_time now)
 {
@@ -204,10 +208,10 @@ static void defer_session_open(struct remote *remote,
     hf_request_push(&remote->answered, request);
 }
 
-/*
- * Can the request be completed without the arbiter? That is so for a JOB, which
- * only a local store records, and for closing a session that is not open there.
- */
+/* Can the request be completed without the arbiter? That is so in two cases: a
+ * JOB, which reports the phase of the job and matters only to a local store;
+ * and a SESSION_CLOSE for a session that the arbiter has never opened or has
+ * already closed. */
 static bool is_done_locally(const struct remote *remote,
                             const struct hf_request *request)
 {
@@ -218,8 +222,9 @@ static bool is_done_locally(const struct remote *remote,
             strcmp(request->session.id, remote->ended) == 0);
 }
 
-/* Add the owner id to the few requests that need it. Other requests avoid the
- * cost of reading its file. */
+/* Add the owner id (client/owner_id.h) to the requests that need it: those that
+ * may begin or end a minimum hold. Other requests avoid the cost of reading the
+ * id's file. */
 static void add_owner_id(struct remote *remote, struct hf_request *request)
 {
     struct hf_acquire_in *acquire = &request->in.acquire;

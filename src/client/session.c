@@ -17,7 +17,8 @@ enum state {
     CHOOSING,   /* waiting for the owner to choose a key */
     OPENING,    /* opening the session, which gets a lease */
     ACQUIRING,  /* asking or waiting for the key, while renewing the lease */
-    /* The key is granted, but the job must wait for a renewal. */
+    /* The key is granted, but the lease may have expired meanwhile. The job
+     * starts only after a renewal has confirmed it. */
     VERIFYING,
     HELD,
     RELEASING,
@@ -217,9 +218,9 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
     submit(session, &session->renew, &session->renew_in_flight, now, wall);
 }
 
-/* If the job was never started, end the minimum hold that came with the grant,
- * so that it does not keep other jobs from running. Call this before closing
- * the session. */
+/* If the job was never started, end the minimum hold that came with the grant.
+ * It would keep the key taken after the release, and so block other jobs for
+ * nothing. Call this before closing the session. */
 static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
                                 struct hf_wall wall)
 {
@@ -560,9 +561,11 @@ static bool check_overdue_renewal(struct hf_session *session)
     return true;
 }
 
-/* Check the deadline, and return true if TERM or KILL was queued. With a local
- * store the caller first tries a renewal that is due, unless the last renewal
- * has failed, because the hold may still exist after the deadline. */
+/* Check the deadline, and return true if TERM or KILL was queued.
+ *
+ * With a local store, a hold survives its deadline as long as nobody else asks
+ * for the key. So there the caller tries a renewal that is due before it calls
+ * this, unless the lease is already in doubt. */
 static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
     if (session->state != HELD ||

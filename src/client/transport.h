@@ -56,8 +56,9 @@ enum hf_feature {
     /* It keeps a history of locks, which the request TRAIL reads. */
     HF_FEATURE_TRAIL = 1 << 5,
     /* A WATCH is answered in pages. A page may take a while to arrive, and its
-     * events may lack their times. Without this feature, a WATCH that is not
-     * answered at once means that there are no more changes. */
+     * events may lack their times. A service without this feature answers a
+     * WATCH at once if it has changes to report, so a delay means that it has
+     * none. */
     HF_FEATURE_PAGED_WATCH = 1 << 6
 };
 

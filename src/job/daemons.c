@@ -44,8 +44,8 @@ static bool is_output_of_job(const struct daemons *daemons,
 {
     struct stat other;
 
-    /* Daemons open /dev/null themselves. So a process that writes to /dev/null
-     * need not have inherited it, even if the job's output goes there too. */
+    /* Daemons open /dev/null themselves. So writing to /dev/null does not count
+     * as using the job's output, even if that output goes to /dev/null too. */
     if (S_ISCHR(file->st_mode) && !stat("/dev/null", &other) &&
         file->st_rdev == other.st_rdev)
         return false;
@@ -59,12 +59,10 @@ static bool is_output_of_job(const struct daemons *daemons,
     return false;
 }
 
-/*
- * Whether the process still writes to the job's standard output or standard
+/* Whether the process still writes to the job's standard output or standard
  * error. Returns false if /proc does not reveal that, as for a process of
- * another user; the marker and the session alone then decide whether the
- * process is a daemon.
- */
+ * another user; the process then counts as a daemon if it has left the job's
+ * session and closed the marker pipe (see daemons.h). */
 static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {

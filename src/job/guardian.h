@@ -70,12 +70,10 @@ int guardian_start(struct guardian *guardian,
                    const struct guardian_options *options,
                    const struct spawn *spawn, struct tree *tree, pid_t *job,
                    int *exec_errnum);
-/*
- * Frees lockrun's side of the guardian. If the guardian has seen the last
- * process of the job exit, this waits for the guardian to exit too. Otherwise
- * the guardian keeps running, and ends the rest of the job when lockrun has
- * exited.
- */
+/* Frees the shared page and whatever else lockrun keeps about the guardian. If
+ * the guardian has seen the last process of the job exit, this waits for the
+ * guardian to exit too. Otherwise the guardian keeps running, and ends the rest
+ * of the job when lockrun has exited. */
 void guardian_clear(struct guardian *guardian);
 
 /* Puts the command's latest state change into *change. Returns false if there
@@ -100,11 +98,9 @@ bool guardian_has_intervened(const struct guardian *guardian);
 /* Whether the guardian has sent SIGKILL to the job for that reason. */
 bool guardian_has_killed(const struct guardian *guardian);
 
-/*
- * Whether `sender` has also sent signal `number` to the guardian since `since`.
- * The guardian is outside of the job's process group and session, so this means
- * that the sender signalled every process.
- */
+/* Whether `sender` has also sent signal `number` to the guardian since `since`.
+ * The guardian is outside of the job's process group and session, so the sender
+ * has probably signalled each process separately, as a service manager does. */
 bool guardian_received_signal(const struct guardian *guardian, int number,
                               pid_t sender, struct hf_time since);
 

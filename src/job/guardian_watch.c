@@ -154,15 +154,18 @@ static void detach_from_caller(const struct guard *guard)
     }
 }
 
-/*
- * Records in the session file that no process of the job is left. With a cgroup
- * this is usually unnecessary, because the empty cgroup proves it. We record it
- * nevertheless in three cases. If lockrun is dead, the cgroup may lie inside
- * that of another job and vanish with it. If the guardian has ended the job,
- * the next holder is due and may be unable to see the cgroup. If processes were
- * left running, the next holder must not mistake them for the job and kill
- * them.
- */
+/* Records in the session file that no process of the job is left. With a cgroup
+ * this is usually unnecessary, because the next holder can see that the cgroup
+ * is empty. We record it nevertheless in three cases.
+ *
+ * First, lockrun is dead. The cgroup may then vanish before the next holder
+ * checks it, because it may lie inside the cgroup of another job.
+ *
+ * Second, the guardian has ended the job. The lease is then about to expire,
+ * and the next holder may be unable to see the cgroup.
+ *
+ * Third, processes were deliberately left running in the cgroup. The next
+ * holder must not mistake them for the job and kill them. */
 static void record_job_gone(const struct guard *guard)
 {
     if (guard->options->state_fd >= 0 &&

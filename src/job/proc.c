@@ -115,15 +115,13 @@ bool proc_children(pid_t pid, struct pids *to)
     return was_read;
 }
 
-/*
- * Whether the thread is in vfork(2), waiting for a child that is stopped. Such
+/* Whether the thread is in vfork(2), waiting for a child that is stopped. Such
  * a thread sleeps in the kernel function kernel_clone, _do_fork or
  * wait_for_vfork_done, and waits for its youngest child.
  *
- * The signal masks are of no use in this case: dash and posix_spawn(3) block
- * all signals during vfork(2), and another thread may have taken the stop
- * signal.
- */
+ * Looking for a pending stop signal would not detect this case: dash and
+ * posix_spawn(3) block all signals during vfork(2), and another thread may have
+ * taken the stop signal. */
 static bool waits_for_stopped_child(pid_t pid, pid_t thread)
 {
     struct pids children = {.list = NULL};

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Starts the command. Only guardian_watch.c calls this module.
+/* Starts the command. Only guardian_watch.c calls this module.
  *
  * With a cgroup, on x86-64, the child is created in the cgroup and shares its
  * parent's memory until execve(). The parent is suspended during that time, and
- * cannot kill a child that hangs. That is safe, because whoever takes over the
- * lease kills everything in the cgroup. Without a cgroup the parent must be
- * able to kill the child, so it uses fork(2).
- */
+ * cannot kill a child that hangs. That is acceptable with a cgroup, because
+ * lockrun, or on a local store the next holder of the key, can kill everything
+ * in the cgroup instead. Without a cgroup the parent must be able to kill the
+ * child, so it uses fork(2). */
 #ifndef HF_JOB_SPAWN_H
 #define HF_JOB_SPAWN_H
 
@@ -18,8 +17,8 @@
 #include "job/signals.h"
 #include "job/socket_activation.h"
 
-/* If possible, the job inherits the session file and the marker (job/daemons.h)
- * under descriptor numbers at least this high. */
+/* If possible, the job inherits the session file and the marker pipe
+ * (job/daemons.h) under descriptor numbers at least this high. */
 enum { INHERITED_FD_LEAST = 700 };
 
 struct spawn {
@@ -35,7 +34,9 @@ struct spawn {
     /* The session file, which the command inherits under a high descriptor
      * number, or -1. */
     int session_fd;
-    /* The marker (job/daemons.h), which is inherited in the same way, or -1. */
+    /* The write end of the pipe by which lockrun recognises daemons
+     * (job/daemons.h), or -1. The command inherits it under a high number
+     * too. */
     int marker_fd;
     /* A descriptor that replaces the command's standard output and standard
      * error, or 0 to keep them. */

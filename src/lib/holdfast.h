@@ -130,11 +130,9 @@ int holdfast_fd(const struct holdfast_session *session);
 enum holdfast_status holdfast_status(struct holdfast_session *session,
                                      const char *key);
 
-/*
- * Returns nonzero while renewals of the lease fail, and after the fence
- * callback. The program should then start no new work. The callback is final,
- * but mere doubt ends if a renewal succeeds in time.
- */
+/* Returns nonzero while renewals of the lease fail, and after the fence
+ * callback. The program should then start no new work. The result returns to 0
+ * if a renewal succeeds in time, but not once the callback has been called. */
 int holdfast_in_doubt(struct holdfast_session *session, const char *key);
 /*
  * Returns the milliseconds for which the lease is certain to last, or 0 if the

@@ -16,10 +16,8 @@ enum {
     /* What one hold adds to the size of a renewal request, besides its key. */
     HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
-    /*
-     * How often a slow answer or a lost session may delay a grant before the
-     * acquisition fails.
-     */
+    /* How often a slow answer or a lost session may delay a grant; at this
+     * count the acquisition fails. */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
     RELEASES_MAX = 8
@@ -36,10 +34,8 @@ struct session {
     struct session *next;
     uint64_t number; /* sessions are numbered, and listed, by age */
     enum {
-        /*
-         * Asking for the rules of the class, from which the transport learns
-         * whether it must send an owner id.
-         */
+        /* Asking for the rules of the class, from which the transport learns
+         * whether acquisitions must carry an owner id (client/owner_id.h). */
         DESCRIBING,
         OPENING,
         OPEN,
@@ -101,8 +97,9 @@ struct hf_locks {
     uint64_t session_count; /* the number of sessions ever created */
     struct hf_lock *all;
     size_t releases; /* releases and withdrawals in flight */
-    /* The last release has failed. RELEASES_MAX does not apply then, or each
-     * group of releases would wait for its own timeout in turn. */
+    /* The last release has failed, so the arbiter may be unreachable.
+     * RELEASES_MAX does not apply then: all releases should time out together,
+     * not one group after another. */
     bool has_release_failed;
 };
 
@@ -245,7 +242,9 @@ static void acquire(struct hf_lock *lock)
     request->in.acquire.mode = lock->hold.mode;
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     request->in.acquire.holder = locks->options.holder;
-    request->sender_withdraws = true; /* blocking would delay the renewals */
+    /* We send the WITHDRAW for a cancelled ACQUIRE ourselves. The transport
+     * would block while sending it, and so delay the renewals. */
+    request->sender_withdraws = true;
     lock->stage = ACQUIRING;
     submit(locks, &lock->call);
 }
@@ -566,7 +565,8 @@ static void dispatch_answer(struct hf_locks *locks,
 
 /* ---- what is due --------------------------------------------------------- */
 
-/* L8: a renewal lists lost holds only if the session has no other holds. */
+/* Should the next renewal list the holds that are marked as lost? It does so
+ * only if the session has no other holds (rule L8). */
 static bool lists_lost_holds(const struct hf_locks *locks,
                              const struct session *session)
 {
