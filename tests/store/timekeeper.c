@@ -345,8 +345,8 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
 }
 
 /*
- * Each minimum hold has a fixed lease, and one identity may have 100,000 of
- * them. Their expiry must not delay that of a session.
+ * Each minimum hold has a fixed-term lease, and one identity may have 100,000
+ * of them. Their expiry must not delay that of a session.
  */
 static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 {

@@ -13,7 +13,7 @@
  *   attached. It only serves to delete those keys together.
  * - timekeeper: the handle that wrote a lease record last. It runs the timer of
  *   that lease.
- * - fixed lease: a lease that is never renewed.
+ * - fixed-term lease (`is_fixed`): a lease that is never renewed.
  * - round: a series of checks that the cluster has not lost data.
  * - seal: the state after a failed check. Nothing is granted or renewed until
  *   an operator starts a higher epoch.
