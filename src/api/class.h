@@ -85,8 +85,8 @@ struct hf_class {
      * everybody, and an empty `operators` only root. */
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
-    /* Patterns, in the same form, for the keys that only this class may
-     * lock. */
+    /* Patterns, in the same form, for the keys that this class reserves. An
+     * arbiter grants such a key only in a class that reserves it. */
     char reserves[HF_CLASS_WHO_SIZE];
     /* The hf_class_digest of the class. It is set only in an arbiter's answer
      * to DESCRIBE. */
@@ -108,7 +108,8 @@ const struct hf_class *hf_class_built_in(const char *name);
 
 /*
  * Return the longest minimum hold that a client may ask for: the class's
- * hold_max, but at least its hold_min and at most 24 h.
+ * hold_max, but at least its hold_min and at most 24 h. Without a hold_max it
+ * is 24 h.
  */
 int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
 
@@ -119,8 +120,9 @@ int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
 uint32_t hf_class_key_digest(const struct hf_class *class);
 
 /*
- * Return a hash of all rules that a client applies by itself: those above, and
- * quorum_loss. It is never 0.
+ * Return a hash of the rules in hf_class_key_digest and of quorum_loss. A
+ * client sends it with an ACQUIRE, so that the arbiter notices if these rules
+ * have changed since the client read them. It is never 0.
  */
 uint32_t hf_class_digest(const struct hf_class *class);
 

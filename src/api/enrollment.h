@@ -94,7 +94,7 @@ struct hf_enrollment_in {
     int64_t ttl_ms;
     /* For lists: the last host name or token id of the previous page. */
     char after[HF_HOST_NAME_SIZE];
-    /* HOST_ENROLL: the name may not be enrolled with any join token. */
+    /* HOST_ENROLL: no join token may enroll this name. */
     bool is_name_reserved;
     /* HOST_RENEW: when the host's name was revoked, or 0. */
     int64_t revoked_ms;

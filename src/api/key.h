@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A key names what is locked, as in `tenant/namespace/name...`. This is the
- * only module that checks, completes and derives keys. An invalid key is
- * refused, never repaired. The module does no I/O, and clients may use it.
+ * A key names what is locked, as in `tenant/namespace/name...`. This module
+ * checks keys, completes them, and derives them from templates. An invalid key
+ * is refused, never repaired. The module does no I/O, and clients may use it.
  *
  * A key has two or more segments, separated by '/', and at most 512 bytes. A
  * segment has 1 to 128 characters of [A-Za-z0-9._@:+=%-], and is not "." or

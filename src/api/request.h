@@ -76,15 +76,16 @@ struct hf_request_row {
         HF_PRIORITIES
     } priority;
     /* Which rules hf_policy_admits checks. A request that writes must have
-     * SESSION or a later value. Only OWN and OPERATOR let it write without the
-     * rules of a class. */
+     * SESSION or a later value. With OWN and OPERATOR the request names no
+     * class. */
     enum hf_rules {
         HF_RULES_NO_CLASS,
         HF_RULES_CLASS,   /* The request only reads, and names a class. */
         HF_RULES_SESSION, /* Check who may use the class, and the TTL. */
-        /* Check all rules of the class and the key. The request may wait, so it
-         * checks the seal, the shard map, freezes and quotas itself, at each
-         * transaction. */
+        /* Check all rules of the class and the key. The state of the store is
+         * left to the operation: ACQUIRE, which may wait, checks the seal, the
+         * shard map, freezes and quotas as it goes, and EXPECT checks only the
+         * seal. */
         HF_RULES_LOCK,
         /* Check all rules of the class and the key. Also check, once before the
          * request starts, that the store is not sealed, and that the shard map,
@@ -151,9 +152,9 @@ struct hf_session_ref {
     char id[HF_SESSION_ID_SIZE];
     hf_lease_id lease;
     uint64_t revision;
-    /* The outcome of a write in this session was once unknown. The session
-     * record must then outlive the holds, because it is what makes a late
-     * commit of that write fail. */
+    /* The outcome of a write in this session was once unknown. That write may
+     * require the session record to be absent, so the record must not be
+     * deleted with the last hold: the write could then commit late. */
     bool was_unsure;
 };
 
@@ -276,10 +277,10 @@ struct hf_hold_info {
     /* At an arbiter: the record belongs to another identity than the client
      * that asks. */
     bool is_of_other;
-    /* `is_of_other` is set, and the record's client or the asking client is not
-     * on the arbiter's Unix socket. They may then be on different machines,
-     * whatever host name the record claims, so its pid is of no use to the
-     * asking client. */
+    /* The record may come from another machine than that of the asking client,
+     * whatever host name it claims, so its pid is of no use to that client. Set
+     * if `is_of_other` is, unless both clients use the arbiter's Unix
+     * socket. */
     bool is_foreign;
     /* LIST, SHOW: operators have revoked the session, so it is not renewed any
      * more. */
@@ -378,8 +379,9 @@ enum hf_event_kind {
     HF_EVENT_WAIT_ENDED,  /* A waiter has died, or its lease expired. */
     HF_EVENT_GRANTED,     /* A free key was granted. */
     HF_EVENT_HANDED_OVER, /* A release has passed the key to a waiter. */
-    /* The holder has released the key. If an exclusive holder hands the key
-     * over, only HANDED_OVER is reported. */
+    /* The holder has released the key. If the key passes from an exclusive
+     * holder to an exclusive waiter, only HANDED_OVER is reported, unless the
+     * WATCH has `not_started` set. */
     HF_EVENT_RELEASED,
     HF_EVENT_ENDED, /* The holder has died, or its lease expired. */
     /* An advance of the epoch has ended the hold or the wait. */
@@ -512,7 +514,7 @@ struct hf_job_in {
 
 /*
  * The answer to LIST and SHOW. After a RELEASE that is NOT_HELD it has the
- * current holder, if any.
+ * key's exclusive holder, if there is one and the client may see the key.
  */
 struct hf_records {
     struct hf_hold_info *infos;
@@ -689,8 +691,8 @@ struct hf_trail_cursor {
  * (hf_key_matches).
  */
 struct hf_trail_in {
-    /* Where the previous page ended. For the first page, this and `after_run`
-     * are zero. */
+    /* Where the previous page ended. For the first page, `after` and
+     * `after_run` are zero. */
     struct hf_audit_position after;
     struct hf_trail_cursor after_run;
     /* Instead of changes, return all gaps of the trail, and then the runs that
@@ -741,9 +743,9 @@ struct hf_trail_out {
     uint64_t gap_token;
     int64_t began_ms; /* the time of the trail's first row */
     /* `clock_steps` is how often the wall clock has jumped since the `from_ms`
-     * of the input. `from_ms` here is that requested time, made earlier by as
-     * much as the clock may have been behind, so that rows with too early a
-     * timestamp are not missed. */
+     * of the input. While the clock was behind, rows got too early a timestamp.
+     * To include them, the `from_ms` of this answer is earlier than that of the
+     * input by as much as the clock may have been behind. */
     uint32_t clock_steps;
     int64_t from_ms;
     /* The names of all clusters of the arbiter. Each cluster has its own
@@ -971,8 +973,10 @@ struct hf_request {
     bool sender_withdraws;
     struct hf_request_box *box; /* the box that owns the request, or NULL */
 
-    /* The input; use only the member that belongs to `kind`. An answer never
-     * changes the input, so a request can be submitted again. */
+    /* The input; use only the member that belongs to `kind`. A request can be
+     * submitted again, because the service leaves the client's values in it
+     * alone. It only sets a renewal's `is_held` flags, and the members of
+     * `holder` that the client does not fill in. */
     union {
         /* The largest member is first, so that an initializer zeroes the whole
          * union. */
@@ -1012,8 +1016,8 @@ struct hf_request {
     /* With the error QUOTA: the enum hf_quota_kind that was reached. Not on the
      * wire. */
     uint8_t over;
-    /* A large namespace is near its quota, so this request caused an expensive
-     * count. Not on the wire. */
+    /* A large namespace is near its quota, so this request made the store count
+     * all records of the namespace, which is expensive. Not on the wire. */
     bool is_near_quota;
     /* The lease that the request has created for a minimum hold (ACQUIRE) or
      * for its withdrawal record (WITHDRAW). Not on the wire. */

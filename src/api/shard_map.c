@@ -80,8 +80,8 @@ static const char *tier_of(const struct hf_map *map, const char *key)
 
 /*
  * This is rendezvous hashing (Thaler and Ravishankar, 1998): the cluster with
- * the highest score for the key owns it. So a new cluster takes keys from the
- * existing clusters, and no key moves between those.
+ * the highest score for the key owns it. So when a cluster is added, some keys
+ * move to it, but no key moves from one existing cluster to another.
  */
 bool hf_map_owns(const struct hf_map *map, const char *cluster, const char *key)
 {

@@ -26,8 +26,8 @@ enum {
  * empty there is no map, and a single cluster has all keys.
  */
 struct hf_map {
-    char coord[HF_MAP_LIST_SIZE]; /* the clusters of the coord tier */
-    char entity[HF_MAP_LIST_SIZE];
+    char coord[HF_MAP_LIST_SIZE];  /* the clusters of the coord tier */
+    char entity[HF_MAP_LIST_SIZE]; /* the clusters of the entity tier */
     /* the key prefixes of the entity tier */
     char entity_keys[HF_MAP_LIST_SIZE];
 };

@@ -52,8 +52,8 @@ void hf_wire_read_answer(struct hf_request *request, int status,
 
 /*
  * Parse the body of an error response into `error`. Returns whether the request
- * may have been carried out all the same, which is assumed if the response is
- * not from an arbiter.
+ * may have been carried out all the same. That is assumed if the body has no
+ * known error code, as when it comes from a proxy.
  */
 bool hf_wire_read_problem(int status, const char *body, size_t size,
                           struct hf_error *error);

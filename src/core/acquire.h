@@ -23,8 +23,9 @@ enum hf_acquire_state {
      * epoch to be read, or for a timer. */
     HF_ACQUIRE_START,
     /* Read the key's records before trying to put the hold. This is done if a
-     * failed try would cost a commit (on etcd), or if a quota or freeze
-     * applies. */
+     * quota or freeze applies. On etcd, where a failed try costs a commit, it
+     * is also done unless this is the first try and the store's cache shows the
+     * key as free. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
@@ -95,7 +96,7 @@ void hf_acquire_guard(struct hf_op *op);
 /*
  * Add the condition that the client has not withdrawn this request
  * (op_withdraw.c). Every transaction that puts the first record of a request, a
- * hold or a row in the queue, needs it.
+ * hold or a row in the queue, needs it. Does nothing outside an arbiter.
  */
 void hf_acquire_unless_withdrawn(struct hf_op *op);
 
@@ -147,8 +148,9 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
 
 /*
  * The key was granted at `revision`: answer GRANTED with the token. If the
- * client has gone, release the key; an arbiter leaves it to the session
- * instead.
+ * client has gone, release the key. In an arbiter the hold then stays instead,
+ * until its session ends, because the client may have learned of it from
+ * another arbiter.
  */
 void hf_acquire_granted(struct hf_op *op, uint64_t revision);
 

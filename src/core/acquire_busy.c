@@ -13,7 +13,8 @@
 
 /*
  * Return our position in the queue, where 1 is next. If we have no row, return
- * the position that we would get.
+ * the position that we would get. If our row is behind the rows that were read,
+ * return the length of the queue.
  */
 static uint64_t position_of(const struct hf_op *op,
                             const struct hf_acquire_seen *seen)
@@ -44,8 +45,9 @@ void hf_acquire_report_blocker(struct hf_op *op,
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
         who = &seen->waits->records[0];
-    /* A waiter that leaves a long queue does not read that queue. Its answer
-     * keeps the numbers from the earlier read. */
+    /* A waiter that leaves a long queue does not read that queue. So do not
+     * overwrite the position and the number of waiters that an earlier read has
+     * put into its answer. */
     if (op->state != HF_ACQUIRE_LEAVE || seen->waits->record_count ||
         !seen->waits->count) {
         request->out.acquire.blockers.waiting = seen->waits->count;

@@ -10,7 +10,8 @@ struct hf_op;
 
 /*
  * Count an ACQUIRE that is about to be answered with BUSY (api/refusals.h).
- * Only an arbiter counts, and only requests that did not want to wait.
+ * Does nothing if the request wanted to wait. It also does nothing outside an
+ * arbiter, where the client counts its refusal in a file (client/refusals.h).
  */
 void hf_list_count_refusal(const struct hf_op *op);
 

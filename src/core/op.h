@@ -3,7 +3,7 @@
  * Operations, and the state of the core that they share. An operation is a
  * small state machine that handles one request. Each kind of operation has a
  * table of handlers in a file op_*.c. core.c implements the functions declared
- * here. Private to the core.
+ * here, except hf_trace (trace.c). Private to the core.
  *
  * To "fail the operation" is to answer FAILED with an error and to end the
  * operation, as hf_op_fail does. An operation that has ended must not send
@@ -115,7 +115,8 @@ struct hf_acquire {
      * Each is 0 if there was none. */
     uint64_t window_revision;
     uint64_t tried_window_revision;
-    /* The lease of our minimum hold moves through these three members. */
+    /* The lease for our minimum hold is in one of these three members,
+     * depending on how far it has been used. */
     hf_lease_id fixed_lease; /* ready for the next transaction */
     hf_lease_id sent_lease;  /* in a transaction that is not answered yet */
     /* In a transaction that has granted the key, or may have. */
@@ -138,7 +139,8 @@ struct hf_acquire {
     /* The grant ids of the rows that must be gone before it is our turn, oldest
      * first. */
     uint8_t ahead[HF_AHEAD_MAX][HF_GRANT_ID_SIZE];
-    /* Room for the paths of those rows while a transaction uses them. */
+    /* Room for the paths of the rows in `ahead` while a transaction uses them.
+     * The state ADOPT keeps its two paths here instead. */
     char rows[HF_AHEAD_MAX][HF_PATH_SIZE];
     /* Room for the path of our withdrawal record; see op_withdraw.c. */
     char withdrawn[HF_PATH_SIZE];

@@ -246,8 +246,9 @@ static void read_first(struct hf_op *op)
 }
 
 /*
- * Return whether the store's cache shows the key as free. On etcd a failed try
- * costs a commit, so only then do we try without reading first.
+ * Return whether this is our first try and the store's cache shows the key as
+ * free. On etcd a failed try costs a commit, so there we skip the preceding
+ * read only if this is true.
  */
 static bool looks_free(const struct hf_op *op)
 {
@@ -552,8 +553,9 @@ static const struct hf_record *find_grant(const struct hf_op *op,
 
 /*
  * The session must match as well as the grant id. A client that has lost its
- * connection repeats the request, perhaps at another arbiter. A hold from that
- * other request is not ours, and must not be released when this operation ends.
+ * connection repeats the request with the same grant id, perhaps at another
+ * arbiter and in another session. A hold that the other copy has got is not
+ * ours, and must not be released when this operation ends.
  */
 uint64_t hf_acquire_granted_at(const struct hf_op *op,
                                const struct hf_acquire_seen *seen)
@@ -612,8 +614,9 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
 /*
  * Take over the session in which an earlier copy of the request got the key.
  * The arbiter that opened that session closes it if it cannot deliver the
- * grant. It puts abandoned/SESSION and we put adopted/SESSION, each only if the
- * other record is absent, so only one of us wins; see op_session.c.
+ * grant, and puts the record abandoned/SESSION first (op_session.c). We put
+ * adopted/SESSION. Each put requires the other record to be absent, so that
+ * arbiter never closes a session that we have given to the client.
  */
 static void adopt(struct hf_op *op, const struct hf_record *hold,
                   const char *session)
@@ -679,8 +682,9 @@ static bool take_earlier_grant(struct hf_op *op,
 }
 
 /*
- * Return whether our own session holds the key. It must not wait then, because
- * it would wait for ever.
+ * Return whether our own session holds the key. We must not join the queue
+ * then, because we would wait for ourselves. Of the key's shares, only the one
+ * that was read is checked.
  */
 static bool blocks_itself(const struct hf_op *op,
                           const struct hf_acquire_seen *seen)

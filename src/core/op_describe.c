@@ -31,8 +31,8 @@ static void describe_start(struct hf_op *op)
 }
 
 /*
- * Mask the fields that name people or keys. Only clients that the class lists
- * in `allow` or `operators` may see them.
+ * Mask the fields that name people or keys. If the class has an `allow` list,
+ * only root and the clients in `allow` or `operators` may see these fields.
  */
 static void hide_names(struct hf_class *class)
 {

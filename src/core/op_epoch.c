@@ -4,8 +4,9 @@
  * all fencing tokens. It first seals the store, so that nothing is granted or
  * renewed any more. It then waits until the last lease that a holder may still
  * rely on has expired. Finally, in one transaction, it writes the new epoch
- * record and deletes all holds, shares, waiters and sessions. If it is
- * interrupted, the store stays sealed and the advance can be repeated.
+ * record and deletes all holds, shares, minimum holds, waiters, sessions and
+ * open force requests. If the advance is interrupted, the store stays sealed
+ * until it is repeated.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -30,8 +30,8 @@ enum { START, READ, WRITE };
 enum { READ_JOB, COUNT_ALL, COUNT_OWN, READ_HOLD, READ_RAN, READ_RAN_BEFORE };
 enum { JOBS_MAX = 1000, OWN_JOBS_MAX = 250, RETRIES_MAX = 6 };
 /*
- * The allowed clock skew. A success that lies further in the future counts as
- * overdue.
+ * The allowed clock skew. If a job's last success lies further in the future
+ * than this, the job is reported as overdue.
  */
 enum { SKEW_MS = 60000 };
 
@@ -55,9 +55,9 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    /* The same secret also keys the hashes in session ids and grant ids. Their
-     * input never looks like a path, so an alias cannot reveal one of those
-     * hashes. */
+    /* The alias is a hash of the record's path, keyed with the same secret as
+     * the hashes in session ids and grant ids. The input of those hashes never
+     * looks like a path, so an alias cannot reveal one of them. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -160,9 +160,9 @@ static bool runs_job(const struct hf_op *op)
 
 /*
  * Return whether the sender may retire the job. The last test lets an identity
- * retire the jobs below its own local/IDENTITY/. The test is true for such a
- * key of any identity, but hf_policy_allows_forget has already refused a sender
- * that does not own the key.
+ * retire the jobs below its own local/IDENTITY/. It only checks that the key
+ * belongs to some identity. That is enough, because hf_policy_allows_forget has
+ * already refused the key of another identity.
  */
 static bool may_forget(const struct hf_op *op)
 {

@@ -3,9 +3,11 @@
  * RELEASE: release the hold that has this token. The hold's last-change
  * revision must equal the revision in the token, so an old token releases
  * nothing. If nobody waits, one transaction deletes the hold. If somebody
- * waits, the release is a hand-off: the same transaction puts the hold of the
- * next waiter. The waiter's row is attached to its lease, so an unchanged row
- * proves that the lease still exists.
+ * waits, the release of an exclusive hold is normally a hand-off: the same
+ * transaction puts the hold of the next waiter. After the release of the last
+ * share, a second transaction does that. A hand-off requires the waiter's row
+ * to be unchanged. The row is attached to the waiter's lease, so this proves
+ * that the lease still exists.
  *
  * If the client says how its job ended, the transaction also puts that result
  * (core/last_run.h). If the store has no room for the result, the release is
@@ -176,8 +178,9 @@ static void read_hold(struct hf_op *op)
 
     hf_txn_begin(&op->txn);
     add_reads(op, HF_THEN);
-    /* Only count a long queue until we know that the client is the holder, so
-     * that strangers cannot cause an expensive read. */
+    /* Reading a long queue is expensive, and a client that is not the holder
+     * must not be able to cause that. So count the rows instead, until a read
+     * has shown that the hold belongs to the client. */
     if (!op->u.release.is_verified && hf_op_is_crowded(op, queue))
         op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
     op->u.release.skips_reads = false;
@@ -188,9 +191,10 @@ static void read_hold(struct hf_op *op)
 /*
  * Tell the store that this release takes a hold from the lease, so that the
  * next renewal does not use a cached answer. If this is the session's last
- * hold, also delete the session record. But keep the record if a write of the
- * session once had an unknown outcome (was_unsure), because the record keeps
- * that write from committing late. It then ends with the lease.
+ * hold, also delete the session record. The exception is a session in which a
+ * write had an unknown outcome (was_unsure). That write may require the session
+ * record to be absent, so deleting the record could let it commit late. The
+ * record of such a session is deleted only when its lease ends.
  */
 static void update_session(struct hf_op *op)
 {
@@ -455,9 +459,9 @@ static void handle_read(struct hf_op *op)
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
         /* Tell the caller which lease the hold was on, by setting
-         * session.lease. Do not overwrite that member if the request names a
-         * session that the caller may close next, since closing needs the
-         * session's own lease. */
+         * session.lease. But closing a session needs that session's own lease
+         * in this member. So leave it alone if the request names a session that
+         * the caller may close next. */
         if (op->request && (!release->session.id[0] ||
                             (op->core->options.in_arbiter && !release->last)))
             op->request->session.lease = hold->lease;
@@ -515,8 +519,9 @@ static bool has_no_room_for_result(const struct hf_op *op,
 
 /*
  * Release without the last-run record. If the job has failed, a plain release
- * would hide that from the history. So revoke its lease instead: the history
- * then shows a run that died, which raises the same alarm.
+ * would hide that from the history. So if this is the session's last hold,
+ * revoke the lease instead: the history then shows a run that died, which
+ * raises the same alarm.
  */
 static void release_without_result(struct hf_op *op)
 {

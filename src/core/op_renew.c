@@ -259,9 +259,9 @@ static void handle_read(struct hf_op *op)
         const struct hf_record *hold = record_of_hold(op, i);
         struct hf_error error;
 
-        /* A hold on another lease does not count. Its end would not change the
-         * version of our lease, so a cached answer about it could become
-         * wrong. */
+        /* Report a hold on another lease as not held. Its end would not change
+         * the version of our lease, so a cached answer that it is held could
+         * become wrong. */
         if (hold && op->core->options.in_arbiter &&
             hold->lease != request->session.lease)
             hold = NULL;

@@ -113,7 +113,8 @@ static void revoke_lease(struct hf_op *op)
  * record is absent, so either the job runs or the key is released, never both.
  *
  * The record also tells the history that the hold did not end because a job
- * died (op_watch.c). If nobody can adopt the session, that is its only purpose.
+ * died (op_watch.c). Without `unless_adopted`, the record is put only for that
+ * purpose.
  */
 static void abandon(struct hf_op *op)
 {
@@ -159,9 +160,10 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
 }
 
 /*
- * Return whether to keep trying to abandon the session during an outage. No
- * client will ever close this session. And a grant that is still on its way to
- * the store may commit just when the store is back.
+ * Return whether to keep trying to abandon the session during an outage. A
+ * grant that is still on its way to the store may commit when the store is
+ * back. This arbiter has not told the client of the session, so the key might
+ * otherwise stay taken until the lease expires.
  */
 static bool must_try_again(const struct hf_op *op,
                            const struct hf_store_request *store)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The waiting part of ACQUIRE. A waiter has a row in the queue of the key,
- * attached to its lease. A release passes the key to the head of the queue in
- * the same transaction. The waiter notices this through a watch on its own row.
+ * attached to its lease. A release normally passes the key to the head of the
+ * queue (op_release.c). The waiter notices this through a watch on its own row.
  *
  * If the holder dies, nobody passes the key on, and the waiter gets it by
  * polling. A poll is one transaction that takes the key if nobody holds it and

@@ -59,9 +59,10 @@ enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 struct step {
     const struct seen *seen;
     size_t count;
-    /* The step contains a result, an abandonment or a force-release. Without
-     * this flag we skip the searches for them. That matters for an advance of
-     * the epoch, which has none of them but very many changes. */
+    /* The step contains a result, an abandonment or a force-release. If it does
+     * not, the step is not searched for these records for each event. That
+     * saves much time for an advance of the epoch, which has none of them but
+     * very many changes. */
     bool has_details;
     bool advances_epoch;
 };

@@ -4,11 +4,11 @@
  * answers. A copy that is still on its way to an arbiter or to the store must
  * not take the key.
  *
- * So this operation puts the record withdrawn/GRANT on a fixed-term lease.
- * Every transaction that puts the first record of an ACQUIRE requires that
- * record to be absent. The operation also removes what the copies have got so
- * far: a row in the queue and, unless the client says that it uses the grant,
- * the hold with its minimum hold.
+ * So this operation puts the record withdrawn/GRANT on a fixed-term lease. In
+ * an arbiter, an ACQUIRE can take a free key or join the queue only while
+ * withdrawn/GRANT is absent. The operation also deletes a row that a copy has
+ * put into the queue. If a copy has got the key, the operation deletes that
+ * hold and its minimum hold, unless the client says that it uses the grant.
  */
 #include <string.h>
 
@@ -74,7 +74,9 @@ static void release_stray_hold(struct hf_op *op)
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     /* As long as the hold exists, the key's minimum hold is the one that came
-     * with this grant, so it is safe to delete. */
+     * with this grant, so it is safe to delete. Keep it if it has replaced the
+     * duplicate window of an earlier run, which other hosts could otherwise
+     * repeat. */
     if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = RELEASE;

@@ -83,13 +83,14 @@ bool hf_policy_is_any_operator(const struct hf_op *op);
 /*
  * Check that the client may retire the expected job of its key with FORGET.
  * Unless hf_policy_may_retire_any is true, the caller must also check that the
- * client has run that job.
+ * client has run that job, or that the key is below the client's own
+ * local/IDENTITY/.
  */
 bool hf_policy_allows_forget(struct hf_op *op);
 
 /*
  * Return whether the client is root, or an operator of a class that may lock
- * the key of the request.
+ * the key of the request. Always true outside an arbiter.
  */
 bool hf_policy_may_retire_any(const struct hf_op *op);
 

@@ -254,8 +254,9 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
         return true;
     if (used[kind] >= limit || quota->recounts == RECOUNTS_MAX)
         return refuse(op, kind);
-    /* Only writes in progress stand in the way. They may fail, or be included
-     * in the count already, so count again after a pause. */
+    /* The count is below the limit, and reaches it only together with the
+     * writes that are in progress. Those writes may fail, or be included in the
+     * count already, so count again after a pause. */
     hf_trace(op, "counts again: other requests may use up the quota");
     hf_acquire_set_state(op, HF_ACQUIRE_START);
     hf_op_wake_at(

@@ -16,8 +16,9 @@ struct hf_core;
 struct hf_op;
 
 /*
- * The core remembers this many namespaces. It exceeds the limit only while all
- * of them have requests in progress.
+ * The core remembers this many namespaces. At the limit, a new namespace
+ * replaces the least recently used one that has no request in progress. If
+ * there is none, the list grows beyond the limit.
  */
 enum { HF_SPACES_MAX = 512 };
 
@@ -39,8 +40,10 @@ struct hf_space {
      * store has answered. */
     uint64_t admitted[2];
     uint64_t answered[2];
-    /* The result of the last count, the value of `answered` when that count was
-     * sent, and the time of the result. */
+    /* `counted` is the result of the store's last count, and `counted_at` is
+     * when it arrived. `in_count` is the value that `answered` had when the
+     * count was sent: so many of the admitted writes are certainly reflected in
+     * it. */
     uint64_t counted[2];
     uint64_t in_count[2];
     struct hf_time counted_at;

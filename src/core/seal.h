@@ -2,8 +2,9 @@
 /*
  * The core's cached copy of the epoch record. The epoch is the upper part of
  * every fencing token, and is raised whenever the store's revisions might
- * repeat, as after a restore. Until an operator has raised it, the store is
- * *sealed*: it grants and renews nothing. Private to the core.
+ * repeat, as after a restore. On SQLite the core raises it by itself. On etcd
+ * an operator must do so, and until then the store is *sealed*: it grants and
+ * renews nothing. Private to the core.
  */
 #ifndef HF_CORE_SEAL_H
 #define HF_CORE_SEAL_H

@@ -35,8 +35,8 @@ struct hf_wait_queue {
 };
 
 /*
- * One waiting client. Members without a comment are saved copies of those in
- * struct hf_acquire.
+ * One waiting client. While the waiter sleeps, the members that have the same
+ * names as in struct hf_acquire keep the state of its ended operation.
  */
 struct hf_waiter {
     /* The first member, so that a timer that is due can be cast to its
