@@ -363,7 +363,8 @@ static bool has_stores_of(const char *other, const char *metrics)
  * Checks that all arbiters serve the same store, by comparing each with the
  * first. Arbiters that are not ready are skipped: they grant nothing, and have
  * already been reported. Around a `cluster move`, one arbiter may have more
- * clusters than another, so a subset counts as the same.
+ * clusters than another, so the check also passes if the stores of one are a
+ * subset of those of the other.
  */
 static void check_stores(struct doctor *doctor)
 {

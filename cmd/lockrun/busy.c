@@ -81,7 +81,8 @@ static bool is_on_this_host(const struct hf_hold_info *info)
 /*
  * Appends the holder's host. An enrolled host is shown with the name in its
  * certificate. A client on the arbiter's Unix socket can claim any host name,
- * so the text marks it, lest it be mistaken for an enrolled host.
+ * so on other hosts we put "the arbiter's machine" before its name. It could
+ * otherwise pose as an enrolled host.
  */
 static void add_host(const struct hf_holder *who, bool is_local,
                      struct hf_buf *to)

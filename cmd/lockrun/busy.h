@@ -48,9 +48,10 @@ bool busy_is_dying(const struct hf_hold_info *info);
 
 /*
  * Appends a description such as `is held by PROGRAM (pid N, user U) on HOST
- * since T (S ago), note "..."`. The command's arguments are private and never
- * shown. If the holder's command has exited and only its leftover processes
- * keep the key, the description says so.
+ * since T (S ago), note "..."`. PROGRAM is the text from program_describe,
+ * which has no arguments other than a script's file name. If the holder's
+ * command has exited and the key is held only because processes that it started
+ * may still be running, the description says so.
  */
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                    struct hf_buf *to);

@@ -42,8 +42,8 @@ struct environment_words {
     const char *session;
     bool is_shared;
     const char *state; /* the path of the state file, or NULL */
-    /* The store's address or absolute path, or NULL for the user's default
-     * store. */
+    /* The store's address or absolute path, or NULL unless --store or
+     * HOLDFAST_STORE named the store. */
     const char *store;
     /* The event for a hook, or NULL for the environment of the job. */
     const struct environment_event *event;

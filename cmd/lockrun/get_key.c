@@ -112,8 +112,9 @@ static int fail_or_run_unlocked(struct run *run, bool *may_run)
     int status;
 
     /* An operator's freeze or a quota refuses only new holds. If we run inside
-     * the job that already holds the key, we need no new hold, so --nested
-     * decides what happens. */
+     * the job that already holds the key, we need no new hold, so ignore the
+     * refusal: nested_end either joins that job's hold or reports the nesting
+     * as an error. */
     if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
         nested_look_up(run, &outer))
         return nested_end(run, &outer);
@@ -169,9 +170,10 @@ static bool has_waited(const struct run *run)
 }
 
 /*
- * Returns what messages call the lock, as the subject of busy_describe's text
- * about `holder`. The key is shown only if the user chose it, because a key
- * that was derived from the command line contains unreadable hashes.
+ * Returns the name of the lock for a message such as "NAME is held by ...".
+ * That is the key if the user chose it. A key that was derived from the command
+ * line contains unreadable hashes, so it is replaced by "this job's lock", or
+ * by "this job" if an earlier run keeps the key taken (HF_MIN_HOLD).
  */
 static const char *name_of_lock(const struct run *run,
                                 const struct hf_hold_info *holder)
@@ -270,9 +272,9 @@ static int end_wait_by_signal(struct run *run, int number)
 }
 
 /*
- * Runs once, as soon as we know that we have to wait: reports the wait, and
- * checks whether the holder is an outer lockrun. Returns 0, or an exit status
- * if --nested ends the run.
+ * Acts only once, as soon as we know that we have to wait. If we run inside the
+ * job that holds the key, leaves the queue and calls nested_end. Otherwise
+ * reports the wait. Returns 0, or an exit status that ends the run.
  */
 static int check_holder_once(struct run *run)
 {

@@ -282,11 +282,17 @@ void job_signal(struct job *job, const struct arrived *arrived,
     if (held && held->at.ns != INT64_MAX && !arrived->reached_group &&
         held->arrived.sender == arrived->sender)
         return;
-    /* Before handling this signal, forward the signals that we are holding
-     * back, to preserve the order. They stay held back in two cases, so that
-     * they get their full delay: if this signal is SIGCONT, which a service
-     * manager sends right after its SIGTERM; and if this is a kind of signal
-     * that we hold back too, and none of its kind is waiting yet. */
+    /*
+     * To preserve the order of signals, first forward those that we are holding
+     * back. But forwarding them early risks that the job gets them twice, so
+     * they keep waiting in two cases.
+     *
+     * First, the new signal is SIGCONT, which a service manager sends right
+     * after its SIGTERM.
+     *
+     * Second, the new signal has an entry in job->held too, and that entry is
+     * unused.
+     */
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
         release_held_until(job, HF_TIME_NEVER);
     if (held && !arrived->reached_group) {
@@ -345,8 +351,9 @@ static void command_changed(struct job *job, const struct tree_change *change,
 /*
  * Called when the command has exited but other processes of the job are
  * running. If a signal told lockrun to end, it was meant for the whole job, but
- * only the command has received it so far. So pass it on to the other processes
- * now.
+ * lockrun has forwarded it only to the command. So signal the other processes
+ * now: with the forwarded signal if the command died of it, and otherwise with
+ * SIGTERM.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
@@ -371,7 +378,8 @@ static void begin_leftovers(struct job *job, struct hf_time now)
 }
 
 /* Handles the exit of the guardian. If the guardian was killed, we end the job,
- * because nobody could do so if lockrun were killed as well. */
+ * because without a guardian nobody would be left to end it if lockrun were
+ * killed too. */
 static void guardian_ended(struct job *job, struct hf_time now)
 {
     if (guardian_saw_all_gone(&job->guardian))
@@ -529,10 +537,10 @@ int job_hangup_fd(const struct job *job)
 }
 
 /*
- * Stops waiting for the leftovers if all of them are daemons, because daemons
- * do not keep the key. This does not apply after lockrun was told to end: a
- * worker in a session of its own looks like a daemon, and must exit before the
- * key is released.
+ * Stops waiting for the leftovers if all of them are daemons, so that the key
+ * is released while the daemons run on. This does not apply after lockrun was
+ * told to end: a worker in a session of its own looks like a daemon, and must
+ * exit before the key is released.
  */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {

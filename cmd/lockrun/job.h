@@ -78,9 +78,10 @@ struct job {
     bool was_ended_by_guardian;
 
     bool has_leftovers; /* Leftovers were still running at `leftovers_at`. */
-    /* When to record the leftovers or, with --leftover=kill, to end them. */
+    /* When to report the leftovers and, with --leftover=kill, to end them. */
     struct hf_time leftovers_at;
-    /* When to print the postponed message about detached leftovers. */
+    /* When to print the message about leftovers. Under cron it is postponed to
+     * this time if all of them have left the job's session. */
     struct hf_time report_at;
     /* lockrun was told to end, and has passed that signal on to the processes
      * that outlived the command. */
@@ -97,20 +98,23 @@ struct job {
     /* When to start the process that detects signals to our process group. */
     struct hf_time sentinel_at;
     int last_forwarded; /* the last signal forwarded to the command */
-    /* SIGTERM or SIGINT has reached the command, through lockrun or through the
-     * process group. */
+    /* SIGTERM or SIGINT has reached the command, because lockrun forwarded it
+     * or a process sent it to our process group. A ^C at the terminal does not
+     * set this. */
     bool was_told_to_end;
     /* The last signal that we held back had been sent to our whole process
      * group. */
     bool was_sent_to_group;
 
     bool is_stopped; /* The command was stopped by job control, as by ^Z. */
-    /* The command was stopped by a SIGSTOP that does not count as job
-     * control. */
+    /* The command was stopped by a SIGSTOP that did not follow a ^Z or a
+     * similar signal. lockrun does not stop itself for such a stop. */
     bool has_plain_stop;
-    /* Until this time a SIGSTOP counts as the command's reaction to ^Z. */
+    /* If SIGSTOP stops the command before this time, we assume that the command
+     * has caught a ^Z and stopped itself, and so lockrun stops too. */
     struct hf_time stop_until;
-    /* When to check for a stop that the kernel does not report. */
+    /* When to check whether the command hangs in vfork(2) after a stop signal.
+     * The kernel does not report that as a stop. */
     struct hf_time stop_check_at;
     /* The command has just been stopped by job control, so lockrun must stop
      * too. */
@@ -177,8 +181,10 @@ void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);
 
 /* Returns when job_tick is due, or HF_TIME_NEVER. */
 struct hf_time job_wake_at(const struct job *job);
-/* Returns a descriptor to poll, or -1. When it reports POLLHUP, call job_tick.
- * Safe to call on an all-zero struct, for which it returns -1. */
+/* While we wait for leftovers, returns a descriptor to poll; otherwise returns
+ * -1. It reports POLLHUP when the leftovers may all have become daemons
+ * (job/daemons.h); call job_tick then. Safe to call on an all-zero struct, for
+ * which it returns -1. */
 int job_hangup_fd(const struct job *job);
 /* Does the work whose time has come, such as forwarding held signals, repeating
  * SIGKILL and reporting leftovers. */

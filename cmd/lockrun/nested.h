@@ -20,9 +20,10 @@ struct run;
  * or NULL. */
 const struct hf_hold_info *nested_among(const struct hf_request *who);
 /*
- * Checks whether the command may run under the hold `outer`, either because of
- * --nested=join or because both locks are shared. If not, returns USAGE with a
- * message.
+ * Checks whether the command may run under the hold `outer`. That requires that
+ * we are a descendant of the outer lockrun, and that either both locks are
+ * shared or --nested=join was given. An exclusive request can never join a
+ * shared hold. Errors: USAGE.
  */
 enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          const struct hf_hold_info *outer,

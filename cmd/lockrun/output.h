@@ -32,7 +32,7 @@ int output_start(struct output *output, const struct say *say);
  * the output. Does not wait. */
 void output_decide(const struct output *output, bool prints);
 /* Whether the job has printed nothing at all. Call this when output->fd is
- * readable. */
+ * readable. Also returns true if the collector was killed. */
 bool output_was_empty(const struct output *output);
 
 #endif

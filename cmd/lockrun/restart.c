@@ -25,9 +25,11 @@ static bool is_permanent_failure(const char *cause)
                      !strcmp(cause, hf_err_name(HF_ERR_DENIED)));
 }
 
-/* Whether a signal to lockrun ended the run. SIGTERM and SIGINT always count.
- * Another signal does not count if the job survived it, as it does when SIGHUP
- * means "reload". Nor does a signal that was sent only to the job. */
+/* Whether a signal to lockrun ended the run, so that the job must not be
+ * restarted. That is always so after SIGTERM or SIGINT. If lockrun got another
+ * signal while the job ran, it is so only if the command died of that signal; a
+ * service may survive SIGHUP, for example. It is not so if a signal was sent
+ * only to the job. */
 static bool was_ended_by_signal(const struct run *run)
 {
     return run->was_told_to_end || run->late_signal ||

@@ -387,8 +387,9 @@ _Noreturn void run_command(struct hf_sys *sys,
             exit_run(&run, status);
         signals = run.signals;
         program_clear(&run.program);
-        /* Reset the choice of clock, because the next run's store may use
-         * another one. */
+        /* Opening a store selects whether our steady clock counts the time in
+         * which the machine is suspended. Undo that, because the next run may
+         * open a different store. */
         hf_sys_init_real(sys);
     }
 }

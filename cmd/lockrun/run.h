@@ -76,7 +76,10 @@ struct run {
     /* The last signal that arrived while the job ran and that would end a
      * process by default, or 0. */
     int last_signal;
-    bool was_refused; /* the key was taken, frozen or over a quota */
+    /* The key was refused because it is taken, frozen or over a quota. This
+     * stays false for a duplicate, that is, if another host or user is running
+     * the same job or has just run it. */
+    bool was_refused;
     /* We have waited for a killed holder to go, and have asked for the key
      * again. */
     bool has_seen_dying;
@@ -90,8 +93,8 @@ struct run {
     bool has_reported_guardian;
     /* We have recorded in the store that the job has leftover processes. */
     bool has_recorded_leftovers;
-    /* The steady clock and the wall clock, as run_read_clocks last read them.
-     */
+    /* The steady (monotonic) clock and the wall clock, as run_read_clocks last
+     * read them. */
     struct hf_time now;
     struct hf_wall wall;
 };
@@ -106,13 +109,15 @@ _Noreturn void run_command(struct hf_sys *sys,
                            unsigned int closed);
 
 /*
- * The first phase: waits for the key. Sets *is_held if the job may start, which
- * it may also do without the key if run->is_unlocked is set. Otherwise returns
- * the exit status, after printing the reason.
+ * The first phase: waits for the key. If the job may start, sets *is_held and
+ * returns 0. That includes a job that may run without the key, for which
+ * run->is_unlocked is set too. Otherwise returns the exit status, and prints
+ * the reason unless a busy key is to be skipped silently or a signal ended the
+ * wait.
  */
 int run_get_key(struct run *run, bool *is_held);
-/* Returns the address or path of the open store, or NULL if it is the user's
- * default store. */
+/* Returns the address or path of the open store, or NULL unless --store or
+ * HOLDFAST_STORE named the store. */
 const char *run_named_store(const struct run *run);
 
 /* Opens a session on the open store, and frees any earlier session. Returns 0,

@@ -160,10 +160,10 @@ static bool may_wait(const struct run *run)
 }
 
 /*
- * Returns the TTL for the lease of a turn, or 0 to use the job's TTL. If the
- * holder of the turn dies, the whole queue waits for it, and an arbiter notices
- * the death only when the lease expires. So with an arbiter a turn gets a short
- * TTL.
+ * Returns the TTL for the lease of a turn (the key that the first job in the
+ * queue for a slot holds), or 0 to use the job's TTL. If the holder of the turn
+ * dies, the whole queue is blocked, and an arbiter notices the death only when
+ * the lease expires. So with an arbiter a turn gets a short TTL.
  */
 static int64_t ttl_of_turn(const struct run *run)
 {
@@ -245,9 +245,10 @@ static void wait_for_slot(struct run *run, const struct hf_hold_info *holder)
 }
 
 /*
- * Whether we must queue for the turn before we take a free slot. We do so if
- * another job holds the turn or waits for it, so that we do not overtake that
- * job.
+ * Whether we must join the queue for a slot, by requesting the turn, although a
+ * slot is free. We must if another job holds the turn or waits for it, so that
+ * we do not overtake that job. We also must after a request of ours has failed,
+ * or if we cannot read the queue.
  */
 static bool must_queue(struct run *run)
 {
@@ -269,8 +270,8 @@ static bool must_queue(struct run *run)
 
 /*
  * With --one-per-host, returns the record of a slot that this host holds, or
- * NULL. A record whose lease appears to have expired counts too, because its
- * holder may still renew the lease.
+ * NULL. If there is no such record with a valid lease, returns one whose lease
+ * appears to have expired, because its holder may still renew the lease.
  */
 static const struct hf_hold_info *
 find_slot_of_this_host(const struct slots *slots, const struct hf_request *list)

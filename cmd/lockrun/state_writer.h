@@ -21,7 +21,8 @@ struct state_writer {
 };
 
 /* Brings the file up to date with the session. If that fails, the job cannot
- * read its deadline but continues; the failure is reported once. */
+ * read its deadline but continues; a series of failures is reported only
+ * once. */
 void state_writer_update(struct state_writer *state_writer,
                          const struct hf_session *session, struct hf_sys *sys,
                          const struct say *say);

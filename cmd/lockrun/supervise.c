@@ -87,8 +87,9 @@ static struct guardian_limits limits_of(const struct run *run)
 
     /*
      * Give the guardian no deadline if the job runs without a lock or may
-     * continue without one. We lift the deadline in advance, so that the
-     * guardian cannot end such a job before lockrun has decided.
+     * continue without one. In the second case we do not wait until the lease
+     * is really lost, because the guardian could then end the job before
+     * lockrun had told it not to.
      */
     if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
@@ -424,8 +425,9 @@ static void supervise_job(struct run *run)
     }
     /*
      * If the job is gone and the deadline has passed, lockrun was stalled, and
-     * the next holder may have killed the job. The exit status depends on
-     * whether the key was taken, so ask the store.
+     * the next holder may have killed the job. If somebody else has taken the
+     * key, we must exit with the status for a lost lease, so let the session
+     * ask the store.
      */
     run_read_clocks(run);
     if (run->job.is_gone &&
@@ -458,8 +460,8 @@ static void release_key(struct run *run)
         say_step(&run->say, "%s", hf_session_error(run->session)->text);
     /*
      * A job without a lock skips the release in two cases: it never got the
-     * key, or the arbiter is still unreachable, so that waiting for an answer
-     * is pointless.
+     * key, or the arbiter is still unreachable and we would wait for its answer
+     * in vain.
      */
     if (run->is_unlocked && (!hf_session_is_lost(run->session) ||
                              hf_session_in_doubt(run->session)))

@@ -63,8 +63,9 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
 /*
  * Finds the options whose long name begins with `word`. Returns how many there
  * are, and puts the first two into `matches`. `is_shown` selects either the
- * documented options or the hidden and refused ones, so that the latter never
- * make an abbreviation ambiguous.
+ * documented options or the hidden and refused ones. The caller tries the
+ * documented options first, so that the others never make an abbreviation of a
+ * documented option ambiguous.
  */
 static int find_by_prefix(const struct parser *parser, struct hf_opt_name word,
                           bool is_shown, struct hf_opt_match matches[2])

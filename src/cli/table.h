@@ -25,8 +25,9 @@ struct table_column {
      */
     int drop;
     /*
-     * Only for the first column. If the table does not fit, this column shrinks
-     * to a quarter of the width, and each longer cell gets a line of its own.
+     * Only for the first column. If even the columns that are always shown do
+     * not fit, this column shrinks to a quarter of the terminal's width, and
+     * each longer cell gets a line of its own.
      */
     bool folds;
 };
@@ -83,7 +84,7 @@ size_t terminal_width(void);
 /*
  * Whether we may write escape sequences for styles. That requires standard
  * output to be a terminal, TERM to be set and not "dumb", and NO_COLOR to be
- * unset.
+ * unset or empty.
  */
 bool terminal_is_styled(void);
 

@@ -61,8 +61,8 @@ static bool is_output_of_job(const struct daemons *daemons,
 
 /* Whether the process still writes to the job's standard output or standard
  * error. Returns false if /proc does not reveal that, as for a process of
- * another user; the process then counts as a daemon if it has left the job's
- * session and closed the marker pipe (see daemons.h). */
+ * another user; the process is then treated as a daemon as soon as it has left
+ * the job's session and closed the marker pipe (see daemons.h). */
 static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
@@ -77,9 +77,10 @@ static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
 }
 
 /*
- * Whether the process has left the job's session, which is also lockrun's. A
- * process that has exited since it was listed counts as not detached, because
- * it may have left a child that is missing from the list.
+ * Whether the process has left the job's session, which is also lockrun's.
+ * Returns false for a process that has exited since it was listed, so that the
+ * caller keeps waiting: that process may have left a child that is missing from
+ * the list.
  */
 static bool is_detached(pid_t pid)
 {

@@ -99,8 +99,10 @@ bool guardian_has_intervened(const struct guardian *guardian);
 bool guardian_has_killed(const struct guardian *guardian);
 
 /* Whether `sender` has also sent signal `number` to the guardian since `since`.
- * The guardian is outside of the job's process group and session, so the sender
- * has probably signalled each process separately, as a service manager does. */
+ * Also returns true if that signal is pending for the guardian, whoever sent
+ * it. The guardian is outside of the job's process group and session, so a
+ * result of true suggests that the sender has signalled each process
+ * separately, as a service manager does. */
 bool guardian_received_signal(const struct guardian *guardian, int number,
                               pid_t sender, struct hf_time since);
 

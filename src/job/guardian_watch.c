@@ -40,9 +40,10 @@
 /*
  * If the deadline passed while the guardian was stalled, the guardian delays
  * SIGKILL by one of these times, so that lockrun can try to renew the lease
- * first. The two longer delays are for a lockrun that is stopped and one that
- * is running. They apply only while the session file says that nobody has taken
- * the lease; the file is read every LEASE_CHECK_INTERVAL.
+ * first. While the session file says that nobody has taken the lease, the delay
+ * is KILL_DELAY_STOPPED if lockrun is stopped, and KILL_DELAY_RUNNING
+ * otherwise. KILL_DELAY applies if the file gives no answer. The file is read
+ * every LEASE_CHECK_INTERVAL.
  */
 #define KILL_DELAY hf_span_ms(25)
 #define KILL_DELAY_STOPPED hf_span_ms(250)
@@ -389,8 +390,9 @@ static bool may_delay_kill(struct guard *guard)
 
 /*
  * Returns when the guardian should send SIGTERM. The result is HF_TIME_NEVER if
- * the job is already being ended, and also while the command is stopped: the
- * command would have to be resumed to handle SIGTERM, and would then run again.
+ * the job is already being ended, and also while the command is stopped: to
+ * handle SIGTERM the command would have to be resumed, and it could then
+ * continue its work although its lease is about to expire.
  */
 static struct hf_time terminate_at(const struct guard *guard)
 {
@@ -554,8 +556,9 @@ static void wait_until(struct guard *guard, struct hf_time at)
 
     hf_sys_poll(sys, ready, 3, at);
     guard->now = sys->steady(sys);
-    /* Note a stall, unless SIGKILL is already being delayed because of an
-     * earlier one. Otherwise repeated stalls could delay SIGKILL forever. */
+    /* If we woke up late, remember when, because that postpones SIGTERM and
+     * SIGKILL. Do not do so while SIGKILL is already being delayed. Repeated
+     * stalls could otherwise delay SIGKILL forever. */
     if (!guard->is_delaying_kill &&
         hf_time_reached(hf_time_add(at, LATE), guard->now))
         guard->woke_late_at = guard->now;

@@ -20,7 +20,7 @@
 enum { RECEIVED_SIGNALS = 32 };
 
 /* For each signal number: the process that sent the signal last, and when, in
- * nanoseconds of the steady clock. */
+ * nanoseconds of the steady (monotonic) clock. */
 struct received {
     _Atomic pid_t from[RECEIVED_SIGNALS];
     _Atomic int64_t at[RECEIVED_SIGNALS];
@@ -32,8 +32,8 @@ void received_note(struct received *received, int number, pid_t sender,
                    struct hf_time now);
 /*
  * Whether the helper process `pid`, which records its signals in `received`,
- * has received signal `number` from `sender` since `since`. A signal that is
- * still pending for the helper counts, whoever sent it.
+ * has received signal `number` from `sender` since `since`. Also returns true
+ * if that signal is still pending for the helper, whoever sent it.
  */
 bool received_has(const struct received *received, pid_t pid, int number,
                   pid_t sender, struct hf_time since);

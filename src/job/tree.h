@@ -94,7 +94,8 @@ bool tree_is_gone(struct tree *tree);
  * already seen its last child exit. */
 bool tree_cgroup_is_gone(struct tree *tree);
 /* Stops tracking processes that are deliberately left running. Their cgroup
- * stays, and a later run removes it when it is empty. */
+ * stays, until cgroup_sweep in a later run finds it empty and more than an hour
+ * old. */
 void tree_leave_running(struct tree *tree);
 
 /* Whether processes can be found through /proc. If /proc is missing or shows
@@ -134,8 +135,8 @@ void tree_resume(struct tree *tree);
  *
  * The first call spares the guardians of lockruns that run inside the job.
  * Those guardians then record that their own jobs are dead, which frees their
- * keys. Nobody else could record that, so the keys would otherwise stay taken
- * for a TTL.
+ * keys. If those guardians were killed together with their jobs, nobody could
+ * record that, and their keys would stay taken for a TTL.
  */
 void tree_kill(struct tree *tree, struct pids *refused);
 

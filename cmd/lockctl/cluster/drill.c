@@ -57,9 +57,9 @@ static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
 }
 
 /*
- * Checks that every witness knows the snapshot's epoch. A real restore needs
- * only a majority of them, but the purpose of a drill is to find any that are
- * broken.
+ * Checks that every witness (a record of the used epochs outside etcd) has the
+ * snapshot's epoch or a higher one. A real restore needs only a majority of
+ * them, but the purpose of a drill is to find any that are broken.
  */
 static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
 {

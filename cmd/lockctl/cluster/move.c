@@ -4,7 +4,13 @@
  * which assigns keys to clusters. The command keeps no state of its own. In
  * each round it reads all clusters and takes one step, on condition that the
  * cluster has not changed since. So it can be killed at any moment and run
- * again. docs/internals/shards.md explains the steps: begin, drain and finish.
+ * again.
+ *
+ * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
+ * records the new map, and so refuses new requests for the keys that move away.
+ * *Drain* waits until those keys are free. *Finish* makes the new map the
+ * current one. A cluster that gains keys blocks and drains all of its keys,
+ * because it must advance its epoch.
  */
 #include "cmd/lockctl/cluster/move.h"
 
@@ -256,8 +262,8 @@ static enum hf_err search_records(struct move *move, struct cluster *cluster,
  * Searches for a key that keeps the cluster from being drained, and puts it
  * into cluster->blocker. If the list for a prefix is longer than a page, the
  * search continues with each one-byte extension of that prefix. It does not
- * matter that these lists are read at different times, because a drained key
- * gets no new holders.
+ * matter that these lists are read at different times, because during a move a
+ * key that we must wait for gets no new holders once it is free.
  */
 static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
 {
@@ -376,7 +382,8 @@ static enum hf_err claim_epoch(struct move *move, const struct cluster *cluster,
 static enum hf_err finish_cluster(struct move *move,
                                   const struct cluster *cluster)
 {
-    /* The cluster is drained, so the advance need not wait for leases. */
+    /* The cluster is drained, that is, it has no holds left. So the advance
+     * need not wait for leases. */
     struct hf_request advance = {
         .kind = HF_REQUEST_EPOCH_ADVANCE,
         .in.advance = {.now = true,

@@ -18,8 +18,10 @@
 
 /*
  * The restored cluster starts at a revision of 60,000 for each second since
- * 2026. That is twice the rate at which a cluster can use revisions, so tokens
- * keep rising even if an epoch is used twice.
+ * 2026. That is twice the rate at which a cluster can use revisions, so the
+ * start is above every revision that the lost cluster reached. A token consists
+ * of the epoch and a revision, so tokens keep rising even if an epoch is used
+ * twice.
  */
 #define START_OF_2026_MS INT64_C(1767225600000)
 enum { REVISIONS_PER_MS = 60 };
@@ -290,9 +292,10 @@ static enum hf_err inspect_members(struct command *command,
         if (command->is_running[i])
             running = config->members[i].name;
         /*
-         * All members must have the same mark. The first members may lack it if
-         * they are running, because the last step of a restore removes the
-         * marks in order.
+         * All members must have the same mark file, which names the restore
+         * that produced their data. The last step of a restore removes these
+         * files member by member, and may have been interrupted. So the first
+         * members may lack the file if they are running.
          */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])

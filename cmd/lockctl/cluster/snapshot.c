@@ -146,10 +146,11 @@ static int is_snapshot_file(const struct dirent *entry)
 }
 
 /*
- * Removes all but config->keep snapshots. They are counted backward from
- * `newest`, the one just taken, so that snapshots with a wrong date in the
- * future cannot displace it. Going backward also removes each description
- * before its data.
+ * Keeps `newest`, the snapshot just taken, and the config->keep - 1 snapshots
+ * before it, and removes the older ones. Snapshots with a later date are
+ * neither counted nor removed, so that wrong dates cannot displace the new
+ * snapshot. The files are visited in descending order, so each NAME.json is
+ * removed before its NAME.db.
  */
 static enum hf_err prune(const struct cluster_config *config,
                          const char *newest, struct hf_error *error)
@@ -191,9 +192,10 @@ static enum hf_err prune(const struct cluster_config *config,
 /* ---- taking a snapshot --------------------------------------------------- */
 
 /*
- * Checks that the cluster is neither sealed nor behind its witnesses, because
- * such data must not become the newest snapshot. Then fills in the description
- * of the new snapshot.
+ * Checks that the cluster is not sealed, and that no witness knows a higher
+ * epoch than the cluster does. Either would suggest that the cluster has lost
+ * data, and such data must not become the newest snapshot. Then fills in the
+ * description of the new snapshot.
  */
 static enum hf_err check_and_describe(struct lockctl *ctl,
                                       const struct cluster_config *config,

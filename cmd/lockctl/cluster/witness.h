@@ -33,9 +33,9 @@ struct witnesses {
     /* Proceed even without a majority (--unwitnessed). */
     bool takes_minority;
     /*
-     * The caller sets this if etcd has lost data. A witness without any file
-     * then does not count toward the majority, because it may be a disk that is
-     * not mounted.
+     * The caller sets this if etcd has lost data. A witness without any file is
+     * then treated as if it had not answered, because its folder may be on a
+     * disk that is not mounted.
      */
     bool must_remember;
 };

@@ -33,7 +33,8 @@ struct lockctl;
 /*
  * Replaces the output of a failed acquire with a shell command that exits with
  * `status`. Scripts pass the output to eval, which would succeed on an empty
- * text, so that the script would continue without the key.
+ * text, so that the script would continue without the key. With --json or on a
+ * terminal, the output is only emptied.
  */
 void acquire_failed(struct lockctl *ctl, int status);
 /* Returns the pid of the keeper of this hold, or 0 if the hold has no keeper on

@@ -13,8 +13,8 @@
 
 /*
  * If `key` is frozen, appends "frozen until TIME by WHO (WHY); " and returns
- * true. The text is not escaped. If the store cannot be asked, the key counts
- * as not frozen.
+ * true. The text is not escaped. Returns false if the key is not frozen, or if
+ * the store cannot be asked.
  */
 bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to);
 /* Checks that all clusters of the arbiter have the same freezes. Errors: USAGE

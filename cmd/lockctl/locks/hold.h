@@ -49,7 +49,8 @@ struct phrase age_print(int64_t ms);
  * the user. */
 struct phrase user_print(uint32_t uid);
 
-/* Formats the time at which the minimum hold `info` ends, as in RFC 3339. */
+/* Formats the time at which the minimum hold `info` (the record that keeps a
+ * key locked after its job, as for --hold-min) ends, as in RFC 3339. */
 struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
                                    struct hf_wall now);
 

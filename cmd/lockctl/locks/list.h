@@ -11,7 +11,8 @@
 #include "cmd/lockctl/lockctl.h"
 
 /* One line of the list. It stands for a hold, or for a key that has no holder
- * but has a minimum hold or waiters. */
+ * but has waiters or a minimum hold (the record that keeps a key locked after
+ * its job has ended, as for --hold-min). */
 struct list_line {
     /* The hold, or else the minimum hold or the first waiter. */
     const struct hf_hold_info *info;

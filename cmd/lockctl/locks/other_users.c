@@ -248,9 +248,9 @@ static void read_store_of_user(struct lockctl *ctl, uid_t uid,
 }
 
 /*
- * Returns the user whose default store is in the directory `name`, or 0 if
- * there is none. Anybody can create a directory of any name there, so the
- * directory must also belong to that user.
+ * Returns the user whose default store is in the subdirectory `name` of
+ * HF_USER_STORES, or 0 if there is none. Anybody can create a subdirectory of
+ * any name there, so the directory must also belong to that user.
  */
 static uid_t owner_of(const char *name)
 {

@@ -4,7 +4,7 @@
  * refuses if the kernel reports that the job is alive, because a running job
  * must not lose its lock. The store checks the token again when it commits the
  * release. If the job has already ended, the same command ends its minimum
- * hold.
+ * hold, which keeps the key locked for the time of --hold-min.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -245,8 +245,8 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
 
 /*
  * Releases a hold that `lockctl acquire` has made. Only the lockrun behind it
- * can release the key, so we end its keeper (acquire.h), and then check that
- * the hold is gone.
+ * can release the key, so we end that lockrun's job, the keeper process
+ * (acquire.h), and then check that the hold is gone.
  */
 static int release_through_keeper(struct releasing *releasing, pid_t keeper)
 {

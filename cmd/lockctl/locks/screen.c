@@ -17,7 +17,8 @@
 static const char enter_sequence[] = "\033[?1049h\033[?25l\033[?7l\033[H\033[J";
 static const char leave_sequence[] = "\033[?7h\033[?25h\033[?1049l";
 
-/* The signals that end a process by default and that a signalfd can receive. */
+/* The usual signals that end a process by default. We read them from a
+ * signalfd, in order to restore the terminal first. */
 static const int fatal_signals[] = {
     SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGPIPE, SIGALRM,   SIGUSR1,
     SIGUSR2, SIGXCPU, SIGPROF, SIGIO,   SIGPWR,  SIGVTALRM, SIGXFSZ};

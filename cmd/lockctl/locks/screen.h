@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Full-screen output and single-key input for `lockctl ls --live`. The terminal
- * is restored on every exit, including an exit that a signal causes.
+ * is also restored if ^C, SIGTERM or a similar signal ends lockctl.
  */
 #ifndef LOCKCTL_LOCKS_SCREEN_H
 #define LOCKCTL_LOCKS_SCREEN_H

@@ -202,8 +202,9 @@ static bool runs_program(const struct hf_hold_info *info, const char *path)
             (program[size] && strcmp(program + size + 1, path) == 0));
 }
 
-/* Whether `key` ends with the same path segment as `asked`. A segment that
- * stands for a command's arguments is ignored. */
+/* Whether `key` ends with the same path segment as `asked`. If `key` ends with
+ * the hash of a command's arguments, the segment before that hash is
+ * compared. */
 static bool has_name(const char *key, const char *asked)
 {
     const char *name = strrchr(asked, '/');

@@ -14,8 +14,9 @@
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* A special value of `queued_ms`. The run is known only from its key's record
- * of the last run, because the history no longer has its changes. */
+/* A special value of `queued_ms`. It means that the history no longer has this
+ * run, which is known only because the store keeps a record of each key's last
+ * run. */
 enum { HISTORY_FORGOTTEN = -1 };
 
 struct history_run {
@@ -23,7 +24,8 @@ struct history_run {
     /* Who forced or revoked the hold, if anybody did. */
     struct hf_force_summary force;
     bool has_ended;
-    /* The run ended during a gap, so `end` is meaningless. */
+    /* The run ended during a period that the history does not cover, so `end`
+     * is meaningless. */
     bool is_end_unknown;
     enum hf_event_kind end; /* the event that ended it */
     /* When the run ended, in ms since 1970; 0 if it has not ended or the time

@@ -43,8 +43,8 @@ struct job {
     const struct history_run *running;
     struct hf_due due;       /* all zero without --expect-every */
     struct hf_due forgotten; /* all zero unless the job was forgotten */
-    /* The last known run succeeded, but a later run may be missing because of a
-     * gap in the trail. */
+    /* The last known run succeeded, but a later run may be missing because the
+     * arbiter's history (its trail) has a gap. */
     bool is_unknown;
     /* Why the job is overdue or fails --check, or "". The text is not
      * escaped. */
@@ -108,8 +108,9 @@ static bool is_outlasted(const struct history_run *run,
            run->ended_ms && run->ended_ms < by->ended_ms;
 }
 
-/* A start may fail while the key is held. If the holder fails afterwards, that
- * is the later failure, although its token is lower. */
+/* Whether `run` could not start its command while `holder` had the key, and
+ * `holder` failed afterwards. `holder` is then the job's last run, although its
+ * token is lower. */
 static bool precedes_failure(const struct history_run *run,
                              const struct history_run *holder)
 {
@@ -117,8 +118,10 @@ static bool precedes_failure(const struct history_run *run,
            (!holder->has_ended || holder->ended_at > token_of(run));
 }
 
-/* A run without an outcome is no success, so it leaves the alarm about a
- * failure since `from_ms` in place, unless that failure was forgotten. */
+/* Makes `run` the job's last run. A run without a recorded outcome must not
+ * hide a failure of the run before it. So that failed run is saved in
+ * `earlier_failure`, unless it ended before `from_ms` or `lockctl forget` has
+ * dismissed it. */
 static void set_last(struct job *job, const struct history_run *run,
                      int64_t from_ms)
 {
@@ -138,7 +141,7 @@ static void add_run(struct job *job, const struct history_run *run,
                   run->info.who.since_wall_ms >= from_ms;
 
     /* A key that has moved between clusters has an --expect-every record in
-     * each. The newer record counts. */
+     * each. Use the one with the lower age_ms, which is the newer one. */
     if (run->due.is_forgotten)
         job->forgotten = run->due;
     else if (run->is_expectation &&
@@ -183,8 +186,9 @@ static void add_sum(struct job *job, const struct history *history)
 
 /*
  * Whether `lockctl forget` has retired the job, and nothing has happened since.
- * A failed run is hidden only if it is the very run that forget saw. That is
- * decided by its token, so that a wrong clock cannot hide a new failure.
+ * If the last run failed, the job is retired only if `lockctl forget` recorded
+ * the token of that very run. We compare tokens rather than times, so that a
+ * wrong clock cannot hide a new failure.
  */
 static bool is_retired(const struct job *job)
 {
@@ -270,8 +274,9 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 
 /*
  * Sets job->why if the job is overdue, or if --check must report its failed
- * last run. Without --expect-every, only a failure since --since counts, so
- * that a job that ran once does not fail --check forever.
+ * last run. For a job without --expect-every, a failure before the time of
+ * --since is not reported, so that a job that ran once does not fail --check
+ * forever.
  */
 static void explain_job(struct lockctl *ctl, const struct history *history,
                         struct job *job)

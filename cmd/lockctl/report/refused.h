@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads the counts of requests that were refused immediately, without waiting.
- * Such a request changes nothing in the store, so it is not in the history.
- * Each arbiter only counts the requests that it has refused itself, and this
- * module adds up their counts.
+ * Such a request changes nothing in the store, so it is not in the history. A
+ * local store has the counts in a separate file. Each arbiter counts only the
+ * requests that it has refused itself, and this module adds up the counts of
+ * all arbiters.
  */
 #ifndef LOCKCTL_REFUSED_H
 #define LOCKCTL_REFUSED_H

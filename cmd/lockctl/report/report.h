@@ -58,8 +58,8 @@ struct report {
     int64_t keys_least;
     size_t rows_most;
 
-    /* The classes that have a waiver instead of a fence, sorted by the waiver's
-     * expiry. */
+    /* The classes that need a fence but have only a waiver, by which somebody
+     * accepts that risk until some date. They are sorted by that date. */
     struct hf_class *risks;
     size_t risk_count;
     size_t overdue;

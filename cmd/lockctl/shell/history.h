@@ -36,8 +36,8 @@ enum hf_err shell_history_open(struct shell_history *history,
  */
 bool shell_history_next(struct shell_history *history, char **buffer,
                         size_t *size);
-/* Appends a line, and drops the oldest lines if there are more than
- * HISTORY_LINES_MAX. */
+/* Appends a line. If the file then has more than HISTORY_LINES_MAX lines, drops
+ * the older half. */
 void shell_history_add(struct shell_history *history, const char *line);
 /* Closes the file, if it is open. */
 void shell_history_close(struct shell_history *history);
