@@ -79,8 +79,10 @@ static enum hf_err check_files(const struct arbiter_options *options,
     return HF_ERR_OK;
 }
 
-/* Carry out --check: print each problem in the settings and class files on a
- * line of its own. */
+/*
+ * Carry out --check: print the problems in the class files, and the first
+ * problem in the settings, each on a line of its own.
+ */
 static int check_settings(const struct arbiter_options *options)
 {
     struct hf_tls *tls = NULL;

@@ -27,7 +27,7 @@ static const struct {
     unsigned int identity_seats;
 } levels[HF_PRIORITIES] = {
     [HF_PRIORITY_URGENT] = {8, UINT_MAX, 512},
-    /* 256 grants fill four of the batches in which writes are sent to etcd. */
+    /* Writes are sent to etcd in batches, and 256 grants fill four batches. */
     [HF_PRIORITY_GRANT] = {3, 256, 128},
     [HF_PRIORITY_QUERY] = {1, 16, 8},
 };
@@ -40,10 +40,11 @@ enum {
     /* A request costs one more seat for this many bytes of its body, since a
      * renewal may list 500 holds. */
     BYTES_PER_SEAT = 512,
-    /* One more seat for this many rows that etcd must read; see
-     * add_key_cost. */
+    /* A release or force request costs one more seat for this many waiters and
+     * shared holds of its key, which etcd may have to read. */
     ROWS_PER_SEAT = 8,
-    /* One more seat for this many rows that etcd must only count. */
+    /* A grant costs one more seat for this many waiters and shared holds of its
+     * key, which etcd only has to count. */
     COUNTED_PER_SEAT = 256,
     /* A WATCH counts as this many requests, because it can buffer a megabyte of
      * changes. */
@@ -78,7 +79,8 @@ struct admission_ticket {
     /* The request is urgent, but may make etcd read many rows. */
     bool is_costly;
     unsigned int seats; /* its cost; 0 once it has given up its seats */
-    /* How much the request counts towards --identity-requests. */
+    /* For the limit --identity-requests, the request counts as this many
+     * requests. */
     unsigned int weight;
     /* When the request reached the front of its identity's queue. Latency is
      * measured from this time. */
@@ -94,12 +96,15 @@ TAILQ_HEAD(flows, flow);
 /* The queues and the resource usage of one identity at this arbiter. */
 struct account {
     struct usage_account usage;
-    bool is_exempt; /* root on the Unix socket has no per-identity limits */
+    /* The identity is root or the arbiter's own user on the Unix socket, and so
+     * has no per-identity limits. */
+    bool is_exempt;
     unsigned int connections;
     /* Until this time, each SHOW of the identity costs as much as a list. */
     struct hf_time scans_until;
     /* Until this time, each grant of the identity costs COUNT_SEATS, because it
-     * is near a quota and must count the keys of a namespace. */
+     * uses a namespace that is near its quota, where each grant makes etcd
+     * count all keys of the namespace. */
     struct hf_time counts_until;
     /* A flow holds the identity's requests of one priority. The extra flow at
      * the end is for costly urgent requests. */
@@ -397,8 +402,9 @@ static bool has_load(const struct admission *admission)
  * Detect overload from the latency of a renewal. As in CoDel (RFC 8289), one
  * slow moment, such as a leader election, is not an overload. The arbiter is
  * overloaded if a renewal that began after a slow one is slow too, with no fast
- * renewal in between. It must also have a load that refusals would reduce;
- * otherwise it is merely the store that is slow.
+ * renewal in between. In addition, the arbiter must be busy with requests
+ * (has_load). If it is not, only the store is slow, and refusing requests would
+ * not help.
  */
 static void measure_renewal(struct admission *admission,
                             const struct admission_ticket *ticket,
@@ -522,9 +528,9 @@ exceeded_limit(const struct admission *admission,
         (ticket->priority != HF_PRIORITY_URGENT ||
          flow_of(ticket)->requests >= admission->connections.most))
         return &admission->connections;
-    /* Grants get twice the limit. A waiting client repeats its request as a
-     * long poll, and while the repetition is queued, it is counted in addition
-     * to the original request. */
+    /* Allow twice the limit for grants here, because a waiting client counts
+     * twice whenever it polls: once for its wait, and once for the queued poll.
+     * admission_check applies the real limit to new grants. */
     if (ticket->priority == HF_PRIORITY_GRANT)
         requests_max *= 2;
     if (flow_of(ticket)->requests >= requests_max)
@@ -567,9 +573,10 @@ enum hf_err admission_enqueue(struct admission *admission,
 
 /*
  * Must this request wait for other requests of its own identity? It must if the
- * identity has used up its seats, or has urgent requests queued. So an identity
- * whose renewals fall behind gets no new locks, before other identities are
- * affected.
+ * identity has used up its seats for this priority. A request that is not
+ * urgent also waits while the identity has urgent requests queued. So an
+ * identity whose renewals fall behind stops getting new locks, while other
+ * identities still get them.
  */
 static bool is_held_back(const struct admission_ticket *ticket)
 {

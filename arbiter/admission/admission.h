@@ -31,8 +31,8 @@ struct admitted {
     struct hf_exchange *exchange;
     /* The caller must pass the ticket to admission_end. */
     struct admission_ticket *ticket;
-    /* If the code is not OK, the request has been queued for too long, and the
-     * caller must refuse it with this error. */
+    /* If refusal.code is not OK, the request has been queued for too long, and
+     * the caller must refuse it with this error. */
     struct hf_error refusal;
 };
 
@@ -71,8 +71,8 @@ bool admission_has_seats(const struct admission_ticket *ticket);
 /*
  * Check the load and the limits of the client's identity before the request
  * goes to the lock service. `operations` is the number of requests in progress.
- * A RELEASE always passes, but if its identity has too many records, the job's
- * outcome is removed from the request. Error: OVERLOADED.
+ * A RELEASE always passes, but if its identity has reached --identity-records,
+ * the job's outcome is removed from the request. Error: OVERLOADED.
  */
 enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,

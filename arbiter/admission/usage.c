@@ -205,9 +205,9 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
 
 /*
  * Charge a record that has a lease of its own, such as a minimum hold. Each
- * such record gets a new lease, even for the same key, and so a new charge. It
- * counts until the store has ended the lease, which may be later than `ms` from
- * now.
+ * such record gets a new lease, even for the same key, and so a new charge. The
+ * charge is dropped after `ms`, or later if the store still has the record
+ * then.
  */
 static void add_fixed_lease(struct usage *usage, struct usage_account *account,
                             hf_lease_id lease, int64_t ms)

@@ -39,7 +39,8 @@ bool arbiter_split_address(char *address, uint16_t *port);
 
 struct arbiter_address {
     char name[ARBITER_ADDRESS_SIZE];
-    uint16_t port; /* 0 if the arbiter does not listen on https */
+    /* 0 if there is neither --address nor an https address in --listen */
+    uint16_t port;
 };
 
 /* Find the name and port at which other hosts reach this arbiter. They come

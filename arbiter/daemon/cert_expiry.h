@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Logs a warning once a day for each certificate that expires within 30 days.
- * Short-lived certificates (hf_is_short_lived) are exempt.
+ * There is no warning for a server or client certificate whose whole lifetime
+ * is a week or less (hf_is_short_lived). That exception does not apply to the
+ * arbiter's certificate for etcd.
  */
 #ifndef ARBITER_DAEMON_CERT_EXPIRY_H
 #define ARBITER_DAEMON_CERT_EXPIRY_H

@@ -38,7 +38,8 @@ struct daemon {
     struct arbiter_expiry expiry;
     int worker_event; /* an eventfd that worker threads use to wake the loop */
     bool is_draining;
-    uint64_t reloads;         /* reloads of classes or certificates */
+    /* reloads after SIGHUP, and failed automatic reloads of certificates */
+    uint64_t reloads;
     uint64_t reload_failures; /* reloads that failed and changed nothing */
 };
 

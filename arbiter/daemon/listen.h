@@ -24,8 +24,9 @@ enum hf_err arbiter_check_listen(const struct arbiter_options *options,
                                  struct hf_error *error);
 
 /*
- * Listen on the `handed` sockets that systemd has passed, and on all addresses
- * in the options. *tls is set if any of them needs TLS. The caller frees *tls
+ * Listen on the sockets that systemd has passed, whose number is `handed`, and
+ * on all addresses in the options. If there are neither, listen on the default
+ * Unix socket. *tls is set if any of them needs TLS. The caller frees *tls
  * after closing the server, even after an error. Errors: USAGE, and those of
  * hf_server_listen_* and arbiter_tls.
  */

@@ -186,11 +186,12 @@ enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
         if (err != HF_ERR_SUSPENDED)
             return err;
         cluster->fetch_at = cluster->not_before;
-        /* The token names a signing key that we do not have. If we return the
-         * identity that it claims, the pod may go on using its session, which
-         * is meant for an outage of the issuer. But anybody can forge such a
-         * token, for example after the real one has expired. So return no
-         * identity while we can fetch the issuer's keys. */
+        /* The token names a signing key that we do not have. Returning the
+         * identity that the token claims would let the pod go on renewing its
+         * session. That is meant only for an outage of the issuer, because
+         * anybody can forge such a token, such as a pod whose real token has
+         * expired. So return no identity while we can fetch the issuer's
+         * keys. */
         if (usable_keys(cluster, sys) && !cluster->has_failed)
             identity[0] = '\0';
         return err;

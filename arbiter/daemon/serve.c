@@ -83,9 +83,11 @@ static enum hf_err add_shards(struct daemon *daemon, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Raise the limit of open files, since each connection needs a descriptor.
- * Returns how many connections are possible, which is at most `wanted` unless
- * the limit is tiny. */
+/*
+ * Raise the limit of open files, since each connection needs a descriptor.
+ * Returns `wanted` if the limit allows that many connections. Otherwise returns
+ * how many it allows, but at least FILES_RESERVE.
+ */
 static unsigned int allow_connections(int64_t wanted)
 {
     struct rlimit files;
@@ -175,9 +177,11 @@ static void report_reload(struct daemon *daemon, const char *what,
     arbiter_log(ARBITER_ERROR, "kept the old %s: %s", what, error->text);
 }
 
-/* Handle SIGHUP: read the classes and the certificates again. If a class file
- * has an error, all old classes stay in force, and likewise for the
- * certificates. */
+/*
+ * Handle SIGHUP: read the certificates again. With its own database the arbiter
+ * also reads the classes again, and with etcd its credentials for etcd. If a
+ * file has an error, the old versions of all files of that kind stay in force.
+ */
 static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
 {
     const char *changed = arbiter_config_changed(daemon->options);

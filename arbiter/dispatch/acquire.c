@@ -16,8 +16,11 @@
 /* How long a wait is kept for a client that has yet to send its next long poll,
  * or to reconnect. */
 #define RECONNECT_LIMIT hf_span_ms(2000)
-/* How long a wait is kept for the next long poll if the client's connection is
- * still open. This applies only if the TTL of its session is not known. */
+/*
+ * How long a wait is kept for the next long poll if the client's connection is
+ * still open. If the TTL of its session is known, a third of the TTL is used
+ * instead.
+ */
 #define LATE_POLL_LIMIT hf_span_ms(10000)
 /* How long a wait is kept after we have told its client to try the other
  * arbiters. */
@@ -26,10 +29,11 @@
  * If a waiter comes back after we told it to try other arbiters, we do not send
  * it away again for this long, even if our store is slow.
  *
- * This must be longer than FAILOVER_LIMIT, so that the other slow arbiters have
- * forgotten the waiter before it tries them again. An arbiter that remembered
- * it would take it for a returning client and keep it. One that has forgotten
- * it sends it on, so it comes back here and keeps its place in the queue.
+ * This must be longer than FAILOVER_LIMIT. When we next send the waiter away,
+ * the other slow arbiters have then forgotten it. They treat it as new and send
+ * it on, so it returns to this arbiter, which has its place in the key's queue.
+ * An arbiter that still remembered the waiter would treat it as returning, and
+ * keep it.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -103,8 +107,9 @@ static void take_back_own_session(struct dispatcher *dispatcher,
  * Give up the session that the arbiter has opened. The session may hold the key
  * without this arbiter having told the client. With etcd, the client may have
  * learned of that grant from another arbiter, and may be running its job. So
- * the session is closed only if the store shows that no other arbiter has
- * passed it to the client. With its own database, the arbiter always closes it.
+ * with etcd the session is closed only if the store shows that no other arbiter
+ * has given the session to the client. An arbiter with its own database always
+ * closes the session.
  */
 static void abandon_own_session(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
@@ -517,8 +522,9 @@ void acquire_answered(struct dispatcher *dispatcher,
     }
     if (reopen_session(dispatcher, pending))
         return;
-    /* The grant belongs to an earlier session of this client, whose answer was
-     * lost. The session that we have opened is then not needed. */
+    /* If this ACQUIRE repeats one whose answer was lost, the grant may belong
+     * to the session of that earlier attempt. The session that we have opened
+     * is then not needed. */
     if (is_granted && strcmp(request->session.id, pending->opened.id) != 0)
         close_own_session(dispatcher, pending);
     if (is_granted && !pending->exchange) {

@@ -34,8 +34,11 @@ void acquire_answered(struct dispatcher *dispatcher,
  * since it may reconnect. */
 void acquire_disconnected(struct dispatcher *dispatcher,
                           struct pending_request *pending);
-/* Handle the expiry of pending->timer: end the current long poll, or cancel a
- * wait whose client has not come back. */
+/*
+ * Handle the expiry of pending->timer: cancel the wait if its client has not
+ * come back. Otherwise end the current long poll with 202, or with 503 if the
+ * store is slow or unreachable.
+ */
 void acquire_timer(struct dispatcher *dispatcher,
                    struct pending_request *pending);
 /* If the client is in a long poll, answer it with 202 now, so that it polls

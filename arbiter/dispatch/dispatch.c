@@ -208,8 +208,9 @@ void dispatch_disconnect(struct dispatcher *dispatcher,
         return;
     exchange->pending = NULL;
     pending->exchange = NULL;
-    /* Only waits and watches are cancelled. Other requests continue, and
-     * admission control counts them as load while the store works on them. */
+    /* A WATCH is cancelled at once, and an ACQUIRE unless its client reconnects
+     * soon. Other requests continue, and admission control counts them as load
+     * while the store works on them. */
     if (is_acquire(pending))
         acquire_disconnected(dispatcher, pending);
     else if (is_watch(pending))

@@ -58,7 +58,8 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
                                   struct hf_error *error);
 /*
  * Is the peer on the Unix socket, and either root or the user that runs the
- * arbiter? Only these two may send requests that change the store as a whole.
+ * arbiter? Only these two may send the requests whose SENDER in api/request.def
+ * is ROOT, such as applying the policy or advancing the epoch.
  */
 bool identity_is_root(const struct arbiter_context *context,
                       const struct hf_peer *peer);

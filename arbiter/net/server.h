@@ -151,9 +151,12 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
 void hf_exchange_mark_long_poll(struct hf_exchange *exchange,
                                 struct hf_time now);
 
-/* Count the connection in *counter for as long as it is open, unless it is
- * already counted. Returns false if *counter has reached `most`; the connection
- * is then closed after this answer. */
+/*
+ * Add 1 to *counter, which the server subtracts again when the connection
+ * closes. A connection is counted only once; later calls return true and add
+ * nothing. If *counter has already reached `most`, this adds nothing and
+ * returns false, and the connection is closed after this answer.
+ */
 bool hf_exchange_count(struct hf_exchange *exchange, unsigned int *counter,
                        unsigned int most);
 

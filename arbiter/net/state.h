@@ -51,7 +51,9 @@ struct hf_conn {
     bool has_asked;  /* at least one complete request has arrived */
     bool is_with_caller; /* the caller has yet to answer the exchange */
     bool may_wait;
-    unsigned int *counter; /* where it is counted; see hf_exchange_count */
+    /* The counter from hf_exchange_count, or NULL. It is decremented when the
+     * connection closes. */
+    unsigned int *counter;
 };
 
 /*
@@ -59,8 +61,8 @@ struct hf_conn {
  * as much as a hundred requests, and happens before we know who the client is.
  * So each queue has its own budget in every turn of the event loop: KNOWN is
  * for connections that have sent a request, NEW for those that have not, and
- * CROWD for new connections from a source that has HF_CROWD or more new
- * connections.
+ * CROWD for new connections from a user or IP address that has HF_CROWD or more
+ * new connections.
  */
 enum hf_conn_rank { HF_RANK_KNOWN, HF_RANK_NEW, HF_RANK_CROWD, HF_RANKS };
 enum { HF_CROWD = 16 };
@@ -95,7 +97,8 @@ struct hf_server {
     unsigned int listener_count;
     struct hf_conn_list states[HF_CONN_STATES];
     struct hf_conn_list ready[HF_RANKS]; /* connections with work to do */
-    /* The steps that each queue has used in this turn; see next_ready. */
+    /* How much of its budget (TURN_STEPS) each `ready` queue has used in this
+     * turn of the event loop. */
     int spent[HF_RANKS];
     int polls; /* calls of epoll_wait in this turn */
     /* For each source (see struct hf_peer), the number of connections that have

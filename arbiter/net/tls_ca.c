@@ -25,10 +25,11 @@
 /*
  * OWN_DAYS, the lifetime of the arbiter's certificate, is long because rotation
  * would not help: whoever can steal its key can also steal the CA's key from
- * the same folder. HOST_DAYS is long because an expired certificate stops all
- * jobs of a host, which does more harm than a stolen certificate that can only
- * take locks. Certificates are backdated by EARLY_SECONDS for hosts whose
- * clocks are behind.
+ * the same folder. HOST_DAYS, the lifetime of a certificate from "arbiter
+ * enroll", is long because an expired certificate stops all jobs of a host,
+ * which does more harm than a stolen certificate that can only take locks. The
+ * certificates of CAs, of arbiters and for etcd are backdated by EARLY_SECONDS,
+ * so that machines whose clocks are behind accept them.
  */
 enum {
     CA_DAYS = 7300,
@@ -54,8 +55,10 @@ static void pair_clear(struct pair *pair)
     *pair = (struct pair){NULL, NULL};
 }
 
-/* Report a failure of OpenSSL as NOMEM. Our input to OpenSSL is valid, so lack
- * of memory is the only possible cause. */
+/*
+ * Report a failure of OpenSSL as NOMEM. Our input to OpenSSL is valid, so we
+ * assume that memory has run out.
+ */
 static enum hf_err openssl_error(struct hf_error *error, const char *what)
 {
     unsigned long code = ERR_get_error();

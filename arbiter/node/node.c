@@ -86,10 +86,10 @@ void arbiter_node_close(struct arbiter_node *node)
 
 /*
  * Refuse an https client that has no verified credentials, unless it is
- * enrolling or is a pod that uses an existing session. Its connection is closed
- * after the answer in any case, so that each of its requests queues behind the
- * connections of authenticated clients. Returns true if the request was
- * refused.
+ * enrolling or is a pod that uses an existing session. Even if the request is
+ * served, its connection is closed after the answer. So such a client needs a
+ * new connection for each request, and the server gives new connections only a
+ * small share of its time. Returns true if the request was refused.
  */
 static bool refuse_unenrolled(struct arbiter_node *node,
                               struct hf_exchange *exchange)

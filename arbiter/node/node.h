@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A node is the logic of one arbiter, from a parsed HTTP request to its answer.
- * This header is its only entry point. The node does no I/O itself: all I/O
- * goes through a struct arbiter_platform and through the stores. So the daemon
- * and the simulator run the same code.
+ * This header is its only entry point. The node reaches the outside world
+ * through interfaces: struct arbiter_platform, the stores, and the policy
+ * files. So the daemon and the simulator run the same code.
  *
  * A request passes through these folders of arbiter/. Each folder calls only
  * those below it:

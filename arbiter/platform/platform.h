@@ -92,9 +92,10 @@ struct arbiter_platform_ops {
      * clients. */
     void (*mark_long_poll)(struct arbiter_platform *platform,
                            struct hf_exchange *exchange, struct hf_time now);
-    /* Count the connection of the exchange in *counter for as long as the
-     * connection is open. Returns false if *counter has already reached `most`;
-     * the connection is then closed after the answer. */
+    /* Add 1 to *counter until the connection of the exchange closes. A
+     * connection is counted only once; later calls return true and add nothing.
+     * If *counter has already reached `most`, this adds nothing and returns
+     * false, and the connection is closed after the answer. */
     bool (*count_connection)(struct arbiter_platform *platform,
                              struct hf_exchange *exchange,
                              unsigned int *counter, unsigned int most);

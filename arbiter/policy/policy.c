@@ -83,7 +83,8 @@ struct policy {
     struct hf_time stamp_expires;
 
     struct hf_durable_file *file; /* the state file, or NULL */
-    int64_t ttl_max_ms;           /* see struct policy_document */
+    /* the largest ttl.max of any class since the arbiter started */
+    int64_t ttl_max_ms;
     int64_t saved_ttl_max_ms; /* ttl_max_ms from the arbiter's previous run */
     bool is_unsaved;
     bool is_saving;
@@ -228,9 +229,10 @@ static void install_policy(struct policy *policy, struct policy_document *from)
         /* No store is open yet. Save nothing, since another arbiter may turn
          * out to own the database. */
         return;
-    /* With its own database, the arbiter must have saved a longer TTL before it
-     * grants a lease with that TTL. So the save blocks, as every write to that
-     * database does. */
+    /* If the arbiter loses its own database, the saved maximum TTL tells it how
+     * long old leases may still run. So that TTL must be on disk before a lease
+     * is granted with it, and the save blocks, as every write to that database
+     * does. */
     save_state_file(policy, !policy->context->is_on_etcd);
     context_log(policy->context, ARBITER_NOTICE,
                 "policy %" PRIu64 " of %s is in force", current->version,
@@ -266,9 +268,11 @@ static enum hf_err encode_document(struct policy *policy,
     return err ? no_memory(error) : HF_ERR_OK;
 }
 
-/* Build the next version of the policy from the files in `next`, and list its
- * differences from the current policy in `out`. The caller frees out->items and
- * clears `next`. */
+/*
+ * Read the files, build the next version of the policy from them in `next`, and
+ * list its differences from the current policy in `out`. The caller frees
+ * out->items and clears `next`.
+ */
 static enum hf_err prepare_next(struct policy *policy, const char *by,
                                 struct policy_document *next,
                                 struct hf_policy_out *out,

@@ -79,9 +79,10 @@ bool policy_take_new_revocations(struct policy *policy);
 
 /*
  * Take over the request if the policy has to handle it: a POLICY_APPLY, a
- * REVOKE, or an EPOCH_ADVANCE before which the policy must be in the store.
- * policy_next_done later returns the request. `shard` is the shard that the
- * request was routed to. Returns false for all other requests.
+ * REVOKE, or, on etcd, an EPOCH_ADVANCE that has to wait until the policy has
+ * been written to the store. policy_next_done later returns the request.
+ * `shard` is the shard that the request was routed to. Returns false for all
+ * other requests.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);

@@ -31,8 +31,8 @@ struct counters {
     uint64_t waits_granted;
     uint64_t waits_given_up;
     uint64_t answers[COUNTER_KINDS][COUNTER_STATUSES];
-    /* A histogram of response times, and their sum in seconds. Requests that
-     * waited for a key are not included. */
+    /* A histogram of response times, and their sum in seconds. An ACQUIRE that
+     * was willing to wait for its key is not included. */
     uint64_t took[COUNTER_KINDS][COUNTER_BUCKETS + 1];
     double took_s[COUNTER_KINDS];
     uint64_t over_quota[HF_QUOTA_KINDS];

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The last step of every request: its answer is counted, logged and sent. The
- * exchange must not be used after a call of either function.
+ * Sends the answers to API requests, and error answers. Each answer is counted
+ * for the metrics, and is logged with --verbose. The exchange must not be used
+ * after a call of either function.
  */
 #ifndef ARBITER_REPLY_REPLY_H
 #define ARBITER_REPLY_REPLY_H

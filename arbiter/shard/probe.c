@@ -28,7 +28,8 @@ struct probe {
     bool was_slow; /* the last answer took SLOW_ANSWER or longer */
     struct hf_time next_at;
     uint64_t uncounted; /* rounds since holds and waiters were counted */
-    uint64_t unlisted;  /* rounds since the expected jobs were read */
+    /* rounds since the jobs with --expect-every were read */
+    uint64_t unlisted;
     struct probe_report report;
 };
 
@@ -154,8 +155,9 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         submit_request(probe, HF_REQUEST_EPOCH_SHOW);
         return true;
     }
-    /* If the list of expected jobs cannot be read, keep the old list. Its jobs
-     * then become overdue in the metrics, rather than disappearing. */
+    /* If the list of jobs with --expect-every cannot be read, keep the old
+     * list. Its jobs then become overdue in the metrics, rather than
+     * disappearing. */
     if (request->kind == HF_REQUEST_EXPECT_LIST) {
         if (request->answer == HF_ANSWER_DONE) {
             free(probe->report.expected.items);

@@ -71,9 +71,11 @@ void shard_list_close(struct shard_list *shards)
     shards->count = 0;
 }
 
-/* Is the store reachable? Being connected is not enough: the etcd client keeps
- * a connection that does not answer for a long time if no other member is
- * better. So the probe must be getting answers too. */
+/*
+ * Is the store reachable? Being connected is not enough: if no other etcd
+ * member is better, the etcd client can stay connected for a long time to a
+ * member that does not answer. So the health probe must be getting answers too.
+ */
 static bool has_contact(const struct shard *shard)
 {
     return shard_is_connected(shard) && (!shard_traits(shard)->is_connected ||

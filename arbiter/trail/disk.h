@@ -35,7 +35,8 @@ struct trail_writer {
     struct arbiter_worker *worker; /* set by trail_write */
     struct trail_file *file;
     struct hf_history *history; /* the open file, which is also follow.sink */
-    /* The offset of the wall clock, as it is saved in the file. */
+    /* The offset between the wall clock and the steady clock that was last
+     * saved in the file. */
     struct hf_history_clock clock;
     int64_t keep_ms;
     /* The wall clock minus the steady clock, at the time when the arbiter

@@ -2,8 +2,8 @@
 /*
  * The trail of one shard: a local SQLite file that records who held which lock
  * and when (docs/internals/trail.md). One worker thread writes the file, and
- * another answers queries from it. The event loop never waits for these
- * threads. All functions here must be called from the event loop.
+ * another answers queries from it. The event loop waits for these threads only
+ * in trail_close. All functions here must be called from the event loop.
  */
 #ifndef ARBITER_TRAIL_TRAIL_H
 #define ARBITER_TRAIL_TRAIL_H

@@ -52,8 +52,9 @@ struct hf_config {
  * that is set, and otherwise HF_CONFIG_FILE. */
 const char *hf_config_file(void);
 /*
- * Read the configuration file `path`. A missing HF_CONFIG_FILE counts as empty.
- * Any other file that is missing or unreadable is an error, because a job that
+ * Read the configuration file `path`. A missing HF_CONFIG_FILE is treated as an
+ * empty file, unless it is a dangling symbolic link or holdfast.yml exists
+ * instead. Any other missing or unreadable file is an error, because a job that
  * fell back to the locks of its own machine could run on two machines at once.
  * Errors: CONFIG (with line and column where they apply), NOMEM. After an error
  * *config is empty.

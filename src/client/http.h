@@ -76,8 +76,9 @@ struct hf_http_client {
      * credentials again and open a new connection. */
     bool reconnects[HF_ADDRESSES_MAX];
     struct hf_endpoints endpoints;
-    /* The client uses a Unix socket, where a lost connection is always
-     * reported. */
+    /* The client uses a Unix socket, where a dead arbiter always causes an
+     * error rather than silence. So a slow request is never sent a second
+     * time. */
     bool is_local;
 };
 

@@ -43,7 +43,9 @@ struct https_client {
     /* The setting arbiter_id as it was at the start. It is never reloaded,
      * because open connections point to it. */
     char *arbiter_id;
-    struct hf_error provider_trouble; /* see hf_login_token */
+    /* The error with which the login provider could not be reached, if any.
+     * Once it is set, hf_login_token does not try the provider again. */
+    struct hf_error provider_trouble;
 };
 
 /* The libcurl state of one call. */

@@ -21,10 +21,12 @@ enum hf_verdict { HF_VERDICT_RUN, HF_VERDICT_TERM, HF_VERDICT_KILL };
 struct hf_lease {
     struct hf_deadline deadline;
     /* When the next renewal is due. It is HF_TIME_NEVER while a renewal is in
-     * flight, and after the hold is lost. */
+     * flight, and after the hold is lost or revoked. */
     struct hf_time renew_at;
-    struct hf_time was_due;  /* when the most recent renewal was due */
-    struct hf_span stall;    /* see hf_session_stall */
+    struct hf_time was_due; /* when the most recent renewal was due */
+    /* How late the renewal was that last succeeded only after SIGTERM was due;
+     * hf_session_stall returns this. */
+    struct hf_span stall;
     struct hf_time kill_due; /* when to kill; set with the verdict TERM */
     enum hf_verdict verdict;
     unsigned slow_renewals; /* slow renewals before the job has started */

@@ -23,9 +23,12 @@ const char *hf_local_notice(struct hf_transport *transport);
 /* Implements hf_open_trace for a local transport. */
 const char *hf_local_trace(struct hf_transport *transport);
 
-/* The following functions are for a process, such as the guardian, that has
- * only the state file of a session (see hf_session_state_fd) and may outlive
- * the session's owner. They do not block, and do not read the database. */
+/*
+ * The following functions are for a process that has only the state file of a
+ * session (hf_session_state_fd) and may outlive the session's owner. An example
+ * is the guardian, which ends the job if lockrun dies. They do not block, and
+ * do not read the database.
+ */
 enum hf_local_lease {
     /* No other process has the key, although the lease may have expired. */
     HF_LOCAL_NOT_ENDED,

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Identifies this machine in the keys of its jobs. The value must not change
- * while a job runs, which rules out the host name, the certificate and the
- * cluster. So it is derived from /etc/machine-id or, if that is missing, from
- * the boot id.
+ * while a job runs, but the host name, the certificate and the arbiters in use
+ * all can. So the value is derived from /etc/machine-id or, if that is missing,
+ * from the boot id.
  */
 #ifndef HF_CLIENT_MACHINE_H
 #define HF_CLIENT_MACHINE_H

@@ -309,7 +309,9 @@ static bool send_for_grant(struct remote *remote, struct flight *flight,
  * Cancel an ACQUIRE: leave the queue, or release the key if it has just been
  * granted. The RELEASE asks the arbiter that has the request to do this. That
  * arbiter may have lost contact with the store without knowing it yet, so we
- * also send a WITHDRAW, preferably to another arbiter.
+ * also send a WITHDRAW, preferably to another arbiter, which makes the store
+ * refuse this grant id. The WITHDRAW is skipped if there is only one address,
+ * and at most one attempt of the ACQUIRE may still take effect.
  */
 static void cancel_acquire(struct remote *remote, struct flight *flight)
 {

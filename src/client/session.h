@@ -44,9 +44,9 @@ enum hf_session_event {
     /* A renewal has succeeded after HF_SESSION_DOUBT, or after the process woke
      * up late. */
     HF_SESSION_RENEWED,
-    /* Send SIGTERM to the job; its grace period begins. Renewals continue, so
-     * that the key stays locked until the job has exited. But the job must end
-     * even if a renewal succeeds. */
+    /* Send SIGTERM to the job; its grace period begins. Unless an operator has
+     * revoked the hold, renewals continue, so that the key stays locked until
+     * the job has exited. The job must end even if a renewal succeeds. */
     HF_SESSION_TERM,
     /* The deadline has passed or the hold is gone: kill the job now. */
     HF_SESSION_KILL,
@@ -119,9 +119,9 @@ void hf_session_acquire(struct hf_session *session,
  * After HF_SESSION_GRANTED, record the phase of the job (HF_PHASE_*) in the
  * store: STARTED before the job is spawned, and GONE when the kernel reports
  * that all its processes have exited. Start the job only if recording STARTED
- * has succeeded. Otherwise, if this process died, the store would wrongly
- * conclude that no job is running. With an arbiter this returns HF_ERR_OK
- * immediately.
+ * has succeeded. Without that record, the store would take the death of this
+ * process as proof that no job is running. With an arbiter this returns
+ * HF_ERR_OK immediately.
  */
 enum hf_err hf_session_job(struct hf_session *session,
                            enum hf_lease_phase phase, const char *cgroup,
@@ -161,8 +161,11 @@ int hf_session_state_fd(const struct hf_session *session);
 bool hf_session_is_local(const struct hf_session *session);
 /* Return the current deadline. Each successful renewal updates its sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
-/* After HF_SESSION_RENEWED: if that renewal succeeded only after SIGTERM was
- * due, return how long after its scheduled time it did. Otherwise return 0. */
+/*
+ * After HF_SESSION_RENEWED: if that renewal succeeded only after SIGTERM was
+ * due, return the time from when the renewal was due until it succeeded.
+ * Otherwise return 0.
+ */
 struct hf_span hf_session_stall(const struct hf_session *session);
 /* Has the last renewal failed, or is it overdue? */
 bool hf_session_in_doubt(const struct hf_session *session);

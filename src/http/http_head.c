@@ -11,9 +11,11 @@
  * time. A browser and proxies together send about 30 headers. */
 enum { HEADERS_MAX = 64, PARAMETERS_MAX = 16, METHOD_MAX = 16 };
 
-/* Is the character allowed in that part of a message? TOKEN is "token" in RFC
- * 9110. PATH is "pchar" in RFC 3986, plus '/' and '%'. VALUE is anything but
- * control characters, and includes tabs. */
+/*
+ * Is the character allowed in that part of a message? TOKEN is "token" in RFC
+ * 9110. PATH is "pchar" in RFC 3986, plus '/' and '%'. VALUE allows tabs, and
+ * every byte that is not a control character.
+ */
 static bool is_in(char c, enum hf_http_in where)
 {
     unsigned char byte = (unsigned char)c;
