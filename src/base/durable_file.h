@@ -5,7 +5,8 @@
  * must not delay the caller's event loop.
  *
  * The functions are in a table, so that the simulator can supply a file that
- * lives in memory. All of them are for one thread, and return 0 or an errno.
+ * lives in memory. All of them are for one thread. A result of type int is 0 or
+ * an errno.
  */
 #ifndef HF_BASE_DURABLE_FILE_H
 #define HF_BASE_DURABLE_FILE_H

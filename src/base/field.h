@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tables that describe the members of a C struct, to write it as a JSON object
- * and to read it back strictly. Holdfast reads and writes all its own JSON
- * objects in this way: store records, requests on the wire, events, `--json`.
- * This is not a general JSON library; base/json.h writes whole documents.
+ * and to read it back strictly. Holdfast uses them for objects with fixed
+ * members, such as store records, requests on the wire and events. This is not
+ * a general JSON library; base/json.h writes whole documents.
  */
 #ifndef HF_BASE_FIELD_H
 #define HF_BASE_FIELD_H
@@ -121,8 +121,8 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
  * HF_FIELD_DEPTH_MAX. Unknown members are an error on purpose: each record has
  * a version, which its reader checks. NOMEM: out of memory.
  *
- * It is in a file of its own (field_decode.c), so that programs which only
- * write do not link the parser.
+ * This function is in a file of its own (field_decode.c), so that programs
+ * which only write do not link the parser.
  */
 enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
 enum hf_err hf_field_decode(const struct hf_field *fields, const char *text,

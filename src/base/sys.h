@@ -3,8 +3,7 @@
  * The interface to the kernel: clocks, boot id, random bytes and files. main
  * passes a `struct hf_sys *` down to everything that needs it. Tests pass their
  * own (tests/lib/sys_fake.h), with clocks, boot id and failures under their
- * control. Used by stores, service/classes, the client's files and mains; never
- * by core.
+ * control. The code in src/core does no I/O, and never uses this interface.
  *
  * Functions for files return 0 or more on success and -errno on failure, so
  * that errno cannot be overwritten in between. They restart on EINTR unless

@@ -22,8 +22,8 @@ struct hf_time {
 };
 
 /*
- * A time on the wall clock, since 1970-01-01 UTC. That clock may jump, so no
- * deadline is based on it.
+ * A time on the wall clock, since 1970-01-01 UTC. That clock may jump, so do
+ * not use it for timeouts.
  */
 struct hf_wall {
     int64_t ns;

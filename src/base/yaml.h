@@ -4,11 +4,11 @@
  * column, so that error messages can say where the problem is.
  *
  * Not supported, on purpose: anchors, aliases, tags, merge keys, directives,
- * duplicate and compound keys, several documents, and characters that show a
- * reviewer something other than what the file contains. Size, depth and number
- * of nodes are limited. Scalars stay text; the caller interprets them. Only
- * programs that read class files or settings link this, because it needs
- * libyaml.
+ * duplicate and compound keys, several documents, and control characters or
+ * marks of writing direction, which could hide content from a reviewer. Size,
+ * depth and number of nodes are limited. Scalars stay text; the caller
+ * interprets them. Only programs that read class files or settings link this,
+ * because it needs libyaml.
  */
 #ifndef HF_BASE_YAML_H
 #define HF_BASE_YAML_H

@@ -19,9 +19,10 @@
  * Calls. The caller fills in a `struct hf_store_request`, passes it to `submit`
  * and gets the same request back from `next`, with the answer filled in. That
  * is so even if the store has the answer before `submit` returns. All calls on
- * a handle come from one thread, and a store never calls back. No call blocks
- * for longer than one transaction on a local disk takes, plus the wait for
- * other processes that are using the store (see `block_until`).
+ * a handle come from one thread, and a store never calls back. A store on a
+ * local disk may block: for the transaction itself, while other processes are
+ * using the store (`block_until` limits that wait), and for a few seconds while
+ * the job of a lapsed lease is being killed.
  *
  * Order. Outstanding requests of one handle may be executed and answered in any
  * order. A request that is submitted after `next` returned another one sees
@@ -45,10 +46,11 @@
 #include "base/time.h"
 
 /*
- * Limits. Every store accepts requests within them and answers FAILED to all
- * others (hf_store_request_check in store/check.h does this check). A key has 1
- * to KEY_BYTES_MAX bytes of any value; keys are ordered as unsigned bytes. A
- * prefix may be empty: it then matches every key.
+ * Limits. Every store answers FAILED to a request that exceeds them
+ * (hf_store_request_check in store/check.h does this check). The etcd store
+ * also fails a transaction of more than 1.5 MB. A key has 1 to KEY_BYTES_MAX
+ * bytes of any value; keys are ordered as unsigned bytes. A prefix may be
+ * empty: it then matches every key.
  */
 enum {
     HF_STORE_KEY_BYTES_MAX = 1024,
@@ -56,7 +58,7 @@ enum {
     HF_STORE_CONDITIONS_MAX = 16, /* in one branch */
     HF_STORE_ACTIONS_MAX = 16, /* in `then` or in `otherwise` of one branch */
     HF_STORE_BRANCHES_MAX = 64,
-    HF_STORE_LIST_MAX = 1024 /* the highest `limit` of a LIST */
+    HF_STORE_LIST_MAX = 1024 /* the highest `limit` of a LIST or RANGE */
 };
 
 /*
@@ -85,8 +87,8 @@ typedef uint64_t hf_lease_id;
 /*
  * A special lease id for LEASE_SHOW, if the store has the trait
  * `shows_all_leases`. In the answer, `remaining_ms` is then the longest time
- * that any lease may still last. Only leases that have keys and were not
- * granted with `is_fixed` count.
+ * that any lease may still last. This ignores leases without keys, and leases
+ * that were granted with `is_fixed` (never renewed).
  */
 #define HF_LEASE_ALL UINT64_MAX
 
@@ -216,7 +218,9 @@ struct hf_record {
 struct hf_action_result {
     const struct hf_record *records;
     size_t record_count;
-    uint64_t count; /* see enum hf_action_kind */
+    /* For LIST and COUNT, the number of all keys with the prefix. For RANGE,
+     * greater than `record_count` if more keys follow. */
+    uint64_t count;
 };
 
 /*
@@ -234,8 +238,8 @@ struct hf_branch {
 
     /* The lease that `then` disturbs, or 0. A branch disturbs a lease if it
      * takes a key away from the lease or puts a message on it, so that the
-     * client of the lease must learn of the change. See `lease_version` in
-     * struct hf_store_request. */
+     * client of the lease must learn of the change. The next renewal of that
+     * lease then does not return the same `lease_version` as before. */
     hf_lease_id disturbs;
     /* A hint that the lease named in `disturbs` is about to be revoked. */
     bool is_last;
@@ -281,8 +285,9 @@ struct hf_change {
  *
  * When. Not before the TTL has passed since the store received the last
  * renewal; or immediately, if the kernel proves that every process of the lease
- * is dead (see hf_lease_phase). While a job may still be running on this
- * kernel, the lease may lapse up to a second late.
+ * is dead (see hf_lease_phase). If the lease's job may still be running on this
+ * kernel, the store may wait about two seconds for the job to be killed before
+ * it removes the lease.
  *
  * Who removes a lapsed lease depends on the store:
  *   - Without a server process, the next client that wants the keys does.
@@ -340,12 +345,13 @@ struct hf_lease_left {
  *
  * `epoch_min` is the lowest epoch under which the revisions of this store are
  * known not to repeat: within one `id` and `epoch_min`, a revision names one
- * change and no other. It begins with 1; in an arbiter's own store with 100, so
- * that tokens rise when a team moves to an arbiter. A store that may have
- * forgotten revisions which it issued (for example because an older copy of it
- * was restored) must raise it, durably, before it sends the next answer.
- * Restoring a copy from before such a raise requires another raise.
- * Transactions can raise it as well, see `epoch`.
+ * change and no other. It begins with 1 in a local store, with 100 in an
+ * arbiter's SQLite store, and with 1000 on etcd, so that tokens rise when a
+ * team moves from one of these to the next. A store that may have forgotten
+ * revisions which it issued (for example because an older copy of it was
+ * restored) must raise it, durably, before it sends the next answer. Restoring
+ * a copy from before such a raise requires another raise. A transaction can
+ * raise it as well, by setting `epoch` in its request.
  */
 struct hf_store_identity {
     uint8_t id[16];
@@ -354,7 +360,7 @@ struct hf_store_identity {
 
 /*
  * The number of bytes at the start of a lease's state file that belong to the
- * client. See `state_path` in struct hf_store_request.
+ * client. LEASE_GRANT returns the path of that file in `state_path`.
  */
 enum { HF_STORE_STATE_BYTES = 512 };
 
@@ -498,11 +504,11 @@ struct hf_store_request {
     int state_fd;
 
     /*
-     * WATCH. An answer has at least one change: all those with a revision above
-     * `after` and up to `revision`, each once, in the order of their revisions
-     * (in any order within one revision). To continue, submit the request again
-     * with `after` = `revision`. A watch without anything to report stays
-     * outstanding.
+     * WATCH. An answer has at least one change, unless `until` or `wake` allows
+     * an empty one. It has all changes with a revision above `after` and up to
+     * `revision`, each once, in the order of their revisions (in any order
+     * within one revision). To continue, submit the request again with `after`
+     * = `revision`. A watch without anything to report stays outstanding.
      *
      * REFUSED (COMPACTED): the store no longer has all changes since `after`,
      * only those above `compacted`. The caller must read the keys afresh and

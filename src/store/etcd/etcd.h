@@ -102,8 +102,8 @@ const uint8_t *hf_etcd_secret(const struct hf_store *store);
 
 /*
  * Returns whether the handle has met a problem that needs an operator: a member
- * had an unsafe version or a different store, or rejected the user or the
- * password.
+ * had an unsafe version, a different store or an unreadable store record, or it
+ * rejected the user or the password.
  */
 bool hf_etcd_is_unusable(const struct hf_store *store);
 

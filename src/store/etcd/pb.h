@@ -3,10 +3,10 @@
  * Helpers for building protobuf messages for etcd and for unpacking its
  * answers. Only for src/store/etcd.
  *
- * Every key in etcd consists of the store's prefix, an area such as "kv/" or
- * "lease/", and a name. The hf_build_* functions allocate from a buffer that
- * was reserved beforehand, so they cannot fail; they assert that it is large
- * enough.
+ * Apart from the store record, every key in etcd consists of the store's
+ * prefix, an area such as "kv/" or "lease/", and a name. hf_build_begin and
+ * hf_build_guarded reserve a buffer. The other hf_build_* functions allocate
+ * from that buffer, so they cannot fail; they assert that it is large enough.
  */
 #ifndef HF_STORE_ETCD_PB_H
 #define HF_STORE_ETCD_PB_H

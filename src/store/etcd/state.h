@@ -6,7 +6,8 @@
  * Terms that all these modules use:
  * - handle: one open store. Each arbiter has one for each cluster.
  * - store record: the key PREFIX/store, which holds the identity of the store.
- *   Every write compares its revision.
+ *   A write to the user's keys or to a lease record is executed only if the
+ *   store record is unchanged.
  * - lease record: the key PREFIX/lease/ID. A lease that has keys is valid for
  *   as long as this key exists.
  * - backing lease: the etcd lease to which the keys of one of our leases are
@@ -17,7 +18,8 @@
  * - round: a series of checks that the cluster has not lost data.
  * - seal: the state after a failed check. Nothing is granted or renewed until
  *   an operator starts a higher epoch.
- * - page: one call that carries a limited part of a larger job.
+ * - page: one call to etcd that handles a batch of items, such as 100 renewals
+ *   or 500 keys.
  */
 #ifndef HF_STORE_ETCD_STATE_H
 #define HF_STORE_ETCD_STATE_H
@@ -73,8 +75,8 @@ struct hf_etcd {
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     bool is_unusable;
     uint64_t identity_revision; /* the last revision of the store record */
-    /* etcd's applied Raft index minus its revision; see struct record in
-     * seal.c. */
+    /* etcd's applied Raft index minus its revision. Only a restore makes this
+     * difference fall, so seal.c uses it to detect restores. */
     int64_t log_ahead;
     uint64_t cluster; /* etcd's cluster id */
     struct hf_etcd_member members[HF_ETCD_MEMBERS_MAX];
@@ -83,7 +85,9 @@ struct hf_etcd {
     struct hf_etcd_round round;
     struct hf_etcd_last_seen last_seen;
     struct hf_etcd_comparison *comparison;
-    struct hf_store_checks checks; /* see struct hf_store_traits */
+    struct hf_store_checks checks; /* what the checks have found */
+    /* After a seal, the time until which clients may still rely on leases that
+     * the cluster has lost. */
     struct hf_time lost_leases_end;
 
     struct hf_task_list waiting;  /* requests that cannot be started yet */
@@ -127,8 +131,8 @@ struct hf_etcd {
     bool is_turn_of_fixed; /* which of `timers` is served next */
     bool has_timers_in_flight;
     struct hf_time timers_sent_at;
-    /* The last page of expiries and adoptions has failed. That failure counts
-     * until this time. */
+    /* A call to expire or adopt leases has failed. Until this time the handle
+     * sends no heartbeat, so that other handles take over its leases. */
     struct hf_time timers_fail_until;
     /* The handle is about to close: it hands its leases over, and neither
      * expires nor adopts any. */

@@ -65,8 +65,9 @@ struct hf_task {
      * (feed.h). */
     size_t index;
     bool is_reading; /* The call changes nothing, so it is safe to repeat. */
-    bool is_flat;    /* the transaction has no nested ones; see txn.c */
-    /* The reads of all branches are sent before all writes; see txn.c. */
+    bool is_flat;    /* the transaction has no nested transactions */
+    /* The reads of all branches are sent before all writes, so that no read
+     * sees the write of another branch. */
     bool is_split;
     /* The branches are nested one level deeper, inside a common transaction. */
     bool is_wrapped;

@@ -53,7 +53,8 @@ void hf_db_finish(struct hf_db *db, struct hf_store_request *request);
  */
 void hf_db_check_watches(struct hf_db *db, uint32_t tag);
 
-/* The function `cancel` of struct hf_store_ops. */
+/* Forget a request that is answered or is a waiting watch. This is the function
+ * `cancel` of struct hf_store_ops. */
 void hf_db_cancel(struct hf_store *store, struct hf_store_request *request);
 
 /* Append a message to the notice that hf_sqlite_notice returns next. */

@@ -98,9 +98,9 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
         return false;
     }
     /* If this write fails, the next process can still see that the commit is
-     * complete. But an older copy of the database would then pass its checks
-     * too, so the session files of ended leases are not deleted in that
-     * case. */
+     * complete. But a copy of the database from before the commit would then
+     * pass its checks too. That copy still has the leases that have just ended,
+     * so their session files are kept as proof of their end. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

@@ -9,7 +9,7 @@
  * Errors are sticky, as in stdio. The first error is kept in `error`. After it,
  * queries return no rows, writes do nothing and the commit fails. So check
  * hf_db_ok before you take "not found" as a reason to act outside the database.
- * The error codes are DAMAGED, NOSPACE, NOMEM, DENIED and UNAVAILABLE.
+ * The usual error codes are DAMAGED, NOSPACE, NOMEM, DENIED and UNAVAILABLE.
  *
  * A grace period is the time after a loss of data in which no new lock is
  * granted, because jobs that the database has forgotten may still be running.

@@ -197,8 +197,9 @@ static struct hf_time embedded_wake_at(struct hf_store *store)
 }
 
 /*
- * Release what other processes can see. A child process that has inherited the
- * handle only frees memory and descriptors.
+ * Release what other processes can see: our registrations as a watcher, and the
+ * locks of our leases. A child process that has inherited the handle leaves the
+ * registrations alone, because they are its parent's.
  */
 static void embedded_end(struct hf_store *store)
 {

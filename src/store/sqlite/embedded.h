@@ -95,10 +95,11 @@ struct hf_sqlite_lease {
     ino_t ino;  /* the inode number of the session file */
     char *path; /* the path of the session file */
     bool is_fixed;
-    /* The lease had keys after our last change to them, or may have had. */
+    /* As far as this handle knows, the lease has keys. This is also set if a
+     * commit that gave it keys has an unknown outcome. */
     bool has_keys;
-    /* The lease certainly had keys then, so they may be written back after a
-     * loss of data. */
+    /* The keys in `cache` were certainly committed, so they may be written back
+     * after a loss of data. */
     bool may_claim;
     struct hf_buf cache;
     enum hf_lease_phase phase;

@@ -12,7 +12,7 @@
 /* How to open a file. */
 enum hf_sqlite_how {
     HF_SQLITE_IF_THERE,  /* a missing file is not an error */
-    HF_SQLITE_IF_USABLE, /* no failure is recorded as an error */
+    HF_SQLITE_IF_USABLE, /* on any failure, return -1 without an error */
     HF_SQLITE_OR_CREATE, /* create it if missing, unless read-only */
     HF_SQLITE_NEW        /* create it; it must not exist */
 };

@@ -15,7 +15,8 @@
 struct hf_sqlite_lease *hf_sqlite_own_lease(struct hf_sqlite *sq,
                                             hf_lease_id id);
 
-/* The function `lease_ttl_ms` of struct hf_db_mode. */
+/* Return the TTL of a lease, or 0 if the lease does not exist. This is the
+ * function `lease_ttl_ms` of struct hf_db_mode. */
 int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id);
 
 /*

@@ -23,8 +23,8 @@ void hf_sqlite_liveness_unlock(struct hf_sqlite *sq);
 
 /*
  * Return the highest revision below `end` in any liveness lock, or 0 if there
- * is none. With `above`, the locks on the parent directory count too; they
- * remain visible if the store's directory is replaced.
+ * is none. With `above`, the locks on the parent directory are searched too;
+ * those remain visible if the store's directory is replaced.
  */
 uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above,
                                  uint64_t end);

@@ -145,9 +145,9 @@ static void write_record(struct hf_owner *owner)
 /* ---- commits ---- */
 
 /*
- * This lets locks be released on a full disk. The write-ahead log keeps its
- * first megabyte, and the database file has spare pages, so the log can always
- * be checkpointed.
+ * The reserved space lets locks be released on a full disk. The write-ahead log
+ * keeps its first megabyte, and the database file has spare pages, so the log
+ * can always be checkpointed.
  */
 void hf_owner_reserve(struct hf_owner *owner, bool checkpoint)
 {

@@ -31,7 +31,8 @@ void hf_owner_reserve(struct hf_owner *owner, bool checkpoint);
 
 /*
  * Returns whether an operator has asked to end the grace period by creating
- * PATH.resume. The file is deleted, so each such request counts once.
+ * PATH.resume. The file is deleted, so that it cannot also end a later grace
+ * period.
  */
 bool hf_owner_is_resumed(struct hf_owner *owner);
 

@@ -204,7 +204,8 @@ bool hf_sqlite_check_fs(struct hf_db *db, int fd, const char *path)
 
 /*
  * Refuse a remote file system by its type in the mount table, before any file
- * on it is touched. Of two mounts at the same place, the later one counts.
+ * on it is touched. Of two mounts at the same place, the later one is checked,
+ * because it hides the earlier one.
  */
 static bool check_mounts(struct hf_db *db)
 {
@@ -298,8 +299,8 @@ bool hf_sqlite_check_path(struct hf_db *db, bool skips_owner_checks)
         got = cached_stat(path, &about);
         if (got)
             break;
-        /* Block devices and the root file system count as local. For any other
-         * file system consult the mount table, which takes longer. */
+        /* Assume that block devices and the root file system are local. For any
+         * other file system consult the mount table, which takes longer. */
         if (!is_local && !major(about.st_dev) && about.st_dev != root)
             is_local = check_mounts(db);
         if (!skips_owner_checks && db->path[size] && (above & S_IWOTH))

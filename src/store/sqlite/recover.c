@@ -22,8 +22,8 @@
 #include "store/sqlite/wake.h"
 
 enum {
-    /* The longest TTL to assume if the superblock, which records it, is lost.
-     * TTL_FIRST_MS is the value for a new store. */
+    /* Values for `ttl_max_ms` in a new superblock: TTL_UNKNOWN_MS if the
+     * previous superblock was lost, and TTL_FIRST_MS for a new store. */
     TTL_UNKNOWN_MS = 600000,
     TTL_FIRST_MS = 60000
 };

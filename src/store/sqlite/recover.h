@@ -22,8 +22,9 @@ bool hf_sqlite_is_in_order(const struct hf_sqlite *sq);
 void hf_sqlite_recover(struct hf_sqlite *sq);
 
 /*
- * The function `admits` of struct hf_db_mode. If all running holders have
- * written their keys back, it ends the grace period and returns true.
+ * Returns whether a put may grant a key during a grace period (`admits` of
+ * struct hf_db_mode). It may if the liveness locks prove that all running
+ * holders have written their keys back. The grace period then ends.
  */
 bool hf_sqlite_admits(struct hf_db *db, const struct hf_action *put);
 

@@ -2,8 +2,8 @@
 /*
  * Session files. In embedded mode each lease has one, named RUN/s-LEASE. The
  * file contains the client's bytes (LOCK_STATE), a struct hf_sqlite_session,
- * and a copy of the lease's key cache. Every process of the lease has the file
- * open, which keeps it locked, so the kernel can tell whether such a process is
+ * and a copy of the lease's key cache. The processes of the lease share a
+ * locked descriptor of the file. So while the file is locked, one of them is
  * alive. embedded.h explains the other terms, and how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_SESSION_H
@@ -61,7 +61,9 @@ struct hf_sqlite_session {
         /* The inode number of this file. It reveals a copy of the file, which
          * proves nothing about the lease. */
         uint64_t ino;
-        uint64_t is_placeholder; /* see hf_sqlite_session_create */
+        /* Another process has created this file, as a stand-in for the holder's
+         * lost file. */
+        uint64_t is_placeholder;
         uint64_t sum;
     } term;
     uint8_t unused_too[24];

@@ -179,8 +179,9 @@ static int file_truncate(sqlite3_file *base, sqlite3_int64 size)
 }
 
 /*
- * Never call fsync. A power cut may lose or tear the database, but that does no
- * harm: no lease survives a reboot, and the superblock keeps revisions rising.
+ * Never call fsync. A power cut may lose or tear the database, but the locks
+ * stay safe: no lease survives a reboot, and the superblock keeps revisions
+ * rising.
  */
 static int file_sync(sqlite3_file *base, int flags)
 {

@@ -202,7 +202,7 @@ static bool create_fifo(struct hf_sqlite *sq)
 /*
  * Delete the rows of dead processes. Such a row otherwise stays until a key
  * with its prefix changes, which may never happen. This runs whenever the
- * number of rows has doubled.
+ * number of rows has roughly doubled.
  */
 static void delete_dead_watchers(struct hf_sqlite *sq)
 {

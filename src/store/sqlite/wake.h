@@ -25,7 +25,8 @@ void hf_sqlite_unregister(struct hf_sqlite *sq);
 /* Close and delete our FIFO. Other processes delete its rows later. */
 void hf_sqlite_close_fifo(struct hf_sqlite *sq);
 
-/* The function `fd` of struct hf_store_ops. */
+/* Return a descriptor that is readable when another process has woken us, or
+ * -1. This is the function `fd` of struct hf_store_ops. */
 int hf_sqlite_wake_fd(struct hf_store *store);
 
 #endif

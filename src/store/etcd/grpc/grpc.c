@@ -202,8 +202,8 @@ static struct hf_time ping_at(const struct hf_grpc *grpc)
 }
 
 /*
- * This matters because etcd would take 7 s to answer a write that it had
- * forwarded to the old leader.
+ * limit_of gives up such a call early. etcd may have forwarded it to the old
+ * leader, and would then take 7 s to report the failure.
  */
 bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,
                             const struct hf_rpc *call)

@@ -45,9 +45,9 @@ static uint64_t term_of(const struct hf_rpc *call)
     return term;
 }
 
-/* Does this answer show that the member has a quorum? Only calls for keys
- * count, because a member that is cut off still reports its status. A member
- * that asks for a login first is assumed to have a quorum. */
+/* Does this answer show that the member has a quorum? Only reads and writes of
+ * keys can show that, because a member that is cut off still reports its
+ * status. A member that asks for a login first is assumed to have a quorum. */
 static bool shows_progress(const struct hf_rpc *call)
 {
     return call->end == HF_RPC_ANSWERED && strstr(call->path, ".KV/") &&

@@ -16,14 +16,15 @@ enum grpc_state {
     WAITING,    /* for the next attempt to connect */
     CONNECTING, /* the TCP and TLS handshakes are in progress */
     UP,
-    /* The server has sent GOAWAY, or the stream ids are used up. Open calls may
-     * finish, but no new call can start. */
+    /* The server has sent GOAWAY, the stream ids are used up, or we are
+     * switching to a faster member. Open calls may finish, but no new call can
+     * start. */
     ENDING
 };
 
 /*
- * The search for a working member. While the current member makes no progress,
- * each address is probed on a side handle (hf_grpc_beside).
+ * The search for a working member. While the current member does not answer or
+ * is very slow, each address is probed on a side handle (hf_grpc_beside).
  */
 struct search {
     struct hf_grpc *sides[HF_ENDPOINTS_MAX];

@@ -25,8 +25,8 @@ enum { HF_ETCD_KEYS_KNOWN = 2 };
  * of times that the backing lease was used before.
  */
 struct hf_etcd_lease {
-    /* Must be the first member. See handle_timer in timekeeper.c for what
-     * happens when it fires. */
+    /* Must be the first member. When it fires, handle_timer in timekeeper.c
+     * decides whether to expire, adopt or forget the lease. */
     struct hf_timer timer;
     hf_lease_id id;
     int64_t ttl_ms;
@@ -46,10 +46,12 @@ struct hf_etcd_lease {
     bool has_remainder;
     /* When the client last renewed the lease through this handle, or 0. */
     struct hf_time renewed_at;
-    /* The time of the lease has run out, and its record had the revision
-     * `changed` then. */
+    /* The timer of the lease has run out. This is cleared if a newer lease
+     * record is seen. */
     bool has_lapsed;
-    uint64_t version; /* see lease_version in store.h */
+    /* What a renewal returns as `lease_version` (store.h). A new value makes
+     * the client read its keys again. */
+    uint64_t version;
     /* The number of unanswered transactions that change this lease's keys in a
      * way that its client must learn of (`disturbs` in store.h). */
     unsigned int disturbed;
@@ -60,8 +62,8 @@ struct hf_etcd_lease {
     bool has_record;
     /* A transaction in flight creates or deletes the lease record. */
     bool is_record_changing;
-    /* Such a transaction had an unknown outcome, so the lease record may or may
-     * not exist. */
+    /* A transaction that creates or deletes the lease record had an unknown
+     * outcome, so the lease record may or may not exist. */
     bool is_record_unknown;
     /* The backing lease may have keys that this handle does not know of. */
     bool forbids_reuse;

@@ -24,7 +24,8 @@
 
 enum {
     PAGE = 500,
-    /* The pause after a page, as a multiple of the time that the page took. */
+    /* The pause after a page, as a multiple of the time that the page took. The
+     * pause is at most a second. */
     PAUSE = 9,
     /* The pause before the keys are read again, as a multiple of the time that
      * the whole sweep took. */

@@ -49,7 +49,7 @@ struct hf_etcd_sweep {
  * may be keys whose lease has no record.
  */
 void hf_etcd_sweep_soon(struct hf_etcd *etcd);
-/* Abort the running sweep, if there is one, and schedule another one soon. */
+/* If a sweep is running, abort it and schedule another one within a second. */
 void hf_etcd_sweep_abort(struct hf_etcd *etcd);
 /*
  * Begin a sweep or read its next page, if that is due. Returns when to call

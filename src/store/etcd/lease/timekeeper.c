@@ -2,9 +2,12 @@
 /*
  * Expiry, adoption and hand-over of leases. The handle that wrote the lease
  * record last is the timekeeper of the lease. It keeps the revision of that
- * write and a timer, and it alone ends the lease. The numbered rules are those
- * in docs/internals/etcd-store.md. If any of the first five is left out, two
- * clients can hold the same key.
+ * write and a timer, and it expires the lease when that timer runs out. Two
+ * kinds of lease have no timekeeper, and any handle may expire them: a lease
+ * that is never renewed, and a lease whose timekeeper has shut down and written
+ * the remaining time into the record (the hand-over). The numbered rules are
+ * those in docs/internals/etcd-store.md. If any of the first five is left out,
+ * two clients can hold the same key.
  */
 #include "store/etcd/lease/timekeeper.h"
 

@@ -14,9 +14,9 @@
 Hf__Op *hf_build_lease_put(struct hf_build *build,
                            const struct hf_etcd_lease *lease);
 /*
- * Note that etcd has committed such a put, at task->revision. This handle
- * becomes the timekeeper and restarts the timer, unless a newer revision of the
- * record is already known.
+ * Note that etcd has committed a put from hf_build_lease_put, at
+ * task->revision. This handle becomes the timekeeper and restarts the timer,
+ * unless a newer revision of the record is already known.
  */
 void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                            const struct hf_task *task);
@@ -36,9 +36,10 @@ void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
                                          const Hf__KeyValue *kv);
 /*
- * Note that the lease had no record at `revision`. The lease is forgotten,
- * unless this handle knows a newer record, is creating or deleting the record,
- * or has granted the lease and knows that it has no record.
+ * Note that the lease had no record at `revision`. This handle then forgets the
+ * lease, unless it knows a newer record, or is just creating or deleting the
+ * record. It also keeps a lease of its own that has no keys, because such a
+ * lease needs no record.
  */
 void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
                           uint64_t revision);
@@ -61,7 +62,9 @@ bool hf_etcd_timers_are_stuck(const struct hf_etcd *etcd);
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /*
- * The function `hand_over` of struct hf_store_traits. `context` is the handle.
+ * Before the handle closes, write the remaining time of its leases into their
+ * records. Returns true when no such write is in flight any more. This is the
+ * function `hand_over` of struct hf_store_traits. `context` is the handle.
  */
 bool hf_etcd_hand_over(void *context);
 /* Handle the answer to an HF_TASK_HAND_OVER, and free the task. */

@@ -40,7 +40,9 @@ struct hf_etcd_round {
      * this time the quorum is assumed to exist. */
     struct hf_time quorum_until;
     bool needs_login;
-    bool needs_barrier; /* see hf_etcd_bar_late_writes */
+    /* The next round must write the store record again, so that older
+     * transactions can no longer be executed. */
+    bool needs_barrier;
     /* The error that requests get because an alarm of etcd has stopped the last
      * round, and the time until which it applies. The code is HF_ERR_OK if
      * there is no such error. */

@@ -91,7 +91,8 @@ struct hf_time hf_etcd_last_seen_tick(struct hf_etcd *etcd);
 
 /*
  * Remember a put that etcd has acknowledged at `revision`, if it is the newest
- * one. Its key consists of `area` and `key`, and its value begins with `value`.
+ * one and its key is printable ASCII. The key consists of `area` and `key`, and
+ * its value begins with `value`.
  */
 void hf_etcd_last_seen_put(struct hf_etcd *etcd, const char *area,
                            struct hf_bytes key, struct hf_bytes value,

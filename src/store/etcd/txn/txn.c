@@ -16,18 +16,20 @@
  *     else read the store record
  *
  * Puts on a lease are nested one level deeper, under the condition that the
- * lease record exists. If it does not, that child puts a key on an etcd lease
- * that cannot exist. etcd then rejects the whole transaction, which is what
- * store.h requires for a missing lease.
+ * lease record exists, unless this transaction creates that record. If the
+ * record is missing, that child puts a key on an etcd lease that cannot exist.
+ * etcd then rejects the whole transaction, which is what store.h requires for a
+ * missing lease.
  *
  * Every grant of a lock has the condition that the epoch is unchanged. If
  * several branches begin with the same condition, it is moved to the outermost
  * transaction and checked only once. If it fails there, nothing is executed,
  * and the next try leaves the condition in the branches.
  *
- * A transaction that only reads must not have children, because etcd would then
- * commit it. Such a transaction is flat: it has the conditions, the reads, and
- * finally a read of the store record.
+ * etcd commits every transaction that has children, even if it only reads. So a
+ * transaction that only reads is sent without children if its form allows that
+ * (is_flat). It then has the conditions, the reads, and finally a read of the
+ * store record.
  */
 #include "store/etcd/txn/txn.h"
 

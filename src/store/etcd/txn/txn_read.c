@@ -356,7 +356,9 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
         handle_complete_answer(etcd, task, answer);
         return;
     }
-    /* A request that could not be packed would fail again in the same way. */
+    /* Repeat a call that was not executed, or that only reads. But do not
+     * repeat a request that could not be packed, because it would fail again in
+     * the same way. */
     if ((call->end == HF_RPC_UNSENT && !call->out.failed) ||
         (task->is_reading && call->end == HF_RPC_LOST)) {
         hf_etcd_uses_end(etcd, task, NULL, false);

@@ -20,10 +20,12 @@ struct hf_etcd_use {
     size_t branch;     /* the index of the branch, or HF_USE_BY_MANY */
     bool is_otherwise; /* the use is in `otherwise`, not in `then` */
     enum hf_etcd_use_kind {
-        HF_USE_PUT,     /* puts keys on the lease */
-        HF_USE_OPEN,    /* puts the first keys, and creates the record */
-        HF_USE_CLOSE,   /* deletes the last keys, and the record */
-        HF_USE_DISTURB, /* see `disturbs` in struct hf_branch */
+        HF_USE_PUT,   /* puts keys on the lease */
+        HF_USE_OPEN,  /* puts the first keys, and creates the record */
+        HF_USE_CLOSE, /* deletes the last keys, and the record */
+        /* Changes the keys in a way that the client of the lease must learn
+         * of. */
+        HF_USE_DISTURB,
         /* Only timekeeper.c uses the last two kinds, to expire and to adopt a
          * lease. */
         HF_USE_EXPIRE,

@@ -13,7 +13,9 @@
  * Return a hash of the key, which is never 0 and differs from handle to handle.
  */
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
-/* The functions `count_seen` and `count_keys` of struct hf_store_traits. */
+/* Estimate from the cache whether `key` exists on a lease (for a queue, how
+ * many keys it has), and how many keys are on `lease`. These are the functions
+ * `count_seen` and `count_keys` of struct hf_store_traits. */
 uint64_t hf_etcd_count_seen(const void *etcd, struct hf_bytes key);
 int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
 /*
@@ -33,8 +35,9 @@ void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
  */
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event);
 /*
- * Empty the cache, because events may have been missed. It counts as unknown
- * until a sweep has read all keys.
+ * Empty the cache, because events may have been missed. Until a sweep has read
+ * all keys again, hf_etcd_count_seen reports every key as existing, and
+ * hf_etcd_count_keys returns -1.
  */
 void hf_etcd_cache_reset(struct hf_etcd *etcd);
 
