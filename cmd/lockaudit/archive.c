@@ -67,8 +67,8 @@ static enum hf_err record_gap(struct copy *copy,
 }
 
 /*
- * Handle the leading rows of the batch that share one epoch and lineage (store
- * id): copy them, or skip them if the archive already has them.
+ * Handle the rows at the start of the batch that share one epoch and lineage
+ * (store id): copy them, or skip them if the archive already has them.
  */
 static enum hf_err copy_some(struct copy *copy, size_t count,
                              struct hf_error *error)
@@ -97,7 +97,8 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
         run_length++;
     copy->query.after = copy->rows[run_length - 1].at;
     /*
-     * Stop after a partial batch, or we would chase a growing trail for ever.
+     * A batch that is not full has reached the end of the rows. Stop after it,
+     * or we would chase a growing trail for ever.
      */
     copy->is_done = run_length == count && count < HF_SINK_APPEND_MAX;
     copy->copied += run_length;

@@ -181,7 +181,9 @@ struct phrase words_of_end(const struct hf_audit_span *span)
     return words_of("%s", end);
 }
 
-/* Describe the reason of a gap, which is one of those in audit/spans.h. */
+/*
+ * Describe the reason of a gap: "clock", "begin" or "unseen" (audit/spans.h).
+ */
 static const char *describe_reason(const char *reason)
 {
     if (strcmp(reason, "clock") == 0)

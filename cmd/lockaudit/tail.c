@@ -20,7 +20,8 @@
 #include "cmd/lockaudit/lockaudit.h"
 
 /*
- * The usual and the longest pause between two batches. ClickHouse recommends at
+ * The pause after an error or after catching up with the store, and the limit
+ * to which the pause of a failing cluster can grow. ClickHouse recommends at
  * most about one insert per second.
  */
 enum { PAUSE_MS = 1000, PAUSE_MAX_MS = 30000 };
@@ -99,8 +100,9 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
         set_clusters(tail, request.out.maps.items->config.clusters);
     hf_request_clear(&request);
     /*
-     * USAGE only means that this kind of store has no map of clusters. Other
-     * errors count only until we have had a first answer.
+     * USAGE only means that this kind of store has no map of clusters. Any
+     * other error is returned only if we have never had an answer. After that,
+     * we go on with the clusters that we know.
      */
     if (err && err != HF_ERR_USAGE && !tail->map_at.ns)
         return err;
@@ -110,7 +112,8 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
 
 /*
  * The `ask` of struct hf_follow. The embedded store answers a WATCH at once if
- * it has changes, so a WATCH that would wait is cancelled and counts as empty.
+ * it has changes, so a WATCH that would wait is cancelled. It then gets the
+ * answer that there are no changes up to the requested revision.
  */
 static enum hf_err ask_store(struct hf_follow *follow,
                              struct hf_request *request, struct hf_error *error)
@@ -147,9 +150,10 @@ static bool is_covered(const struct progress *progress,
 
 /*
  * Remember that the sink has caught up with the store. With --once, also record
- * that in the sink as a "checkpoint" row; otherwise a trail that later begins
- * at this revision would look like a gap. The row's index sorts it before any
- * row that an arbiter may still add for this revision.
+ * that in the sink as a "checkpoint" row; otherwise, if the arbiter's trail is
+ * wiped and begins anew at this revision, the next run of tail would record a
+ * gap. The row's index sorts it before any row that an arbiter may still add
+ * for this revision.
  */
 static void record_caught_up(struct tail *tail, struct progress *progress,
                              const struct hf_epoch_info *store,

@@ -137,7 +137,7 @@ static void widen(struct hf_time_range *used, int64_t first_ms, int64_t last_ms)
 
 /*
  * Choose the ends of the axis. Where the user gave no --since or --until, the
- * axis shrinks to the spans and marks.
+ * axis shrinks to the holds, the waits and the times of --mark.
  */
 static void choose_axis(const struct lockaudit *audit,
                         struct timeline *timeline)

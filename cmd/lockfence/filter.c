@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence filter: reads lines of TOKEN, a tab and data, and passes on the
- * data of lines whose token is current. */
+/*
+ * lockfence filter: reads lines of TOKEN, a tab and data, and passes on the
+ * data of lines whose token is not lower than any token accepted before.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -22,7 +24,7 @@ struct filter {
 
 /*
  * Like hf_fence_check, but with messages for the filter. Those of
- * hf_fence_check advise passing a grant id or --rekey, and the filter has
+ * hf_fence_check advise passing LOCK_SESSION or --rekey, and the filter uses
  * neither.
  */
 static enum hf_err check_token(const struct hf_fence_mark *mark,

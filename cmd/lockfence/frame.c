@@ -135,7 +135,7 @@ enum hf_err frame_reader(const struct lockfence_options *options,
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
 {
     const struct hf_fence_words words = {
-        .token = "1", /* a placeholder: only the key is used */
+        .token = "1", /* any valid token; only the key is used */
         .key = run->options->key,
         .env_key = getenv("LOCK_KEY"),
     };

@@ -12,7 +12,7 @@
 #include "cli/opts.h"
 
 struct lockfence_options {
-    /* The token, grant id and key of the writer, from claim.def. */
+    /* The token, session id and key of the writer, from claim.def. */
     const char *token;
     const char *grant;
     const char *key;

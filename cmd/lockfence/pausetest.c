@@ -38,11 +38,14 @@ enum { FENCED = 0, NOT_FENCED = 1, INCONCLUSIVE = 2 };
 enum { CONTENTS_MAX = 1 << 24, GRANT_MAX = 16384, OUTPUT_MAX = 4096 };
 
 /*
- * Writers are stopped at up to STOPS different moments of their write, in
- * rounds that take at most BUDGET_MS in all. A stopped writer may hold a lock
- * that the next holder needs, such as a row lock. So it is resumed after
- * PATIENCE_MS plus a few write times. That is no failure, because the resource
- * has then serialized the two writes.
+ * Writers are stopped at up to STOPS different moments of their write, one
+ * moment in each round. Once such a series of rounds has taken BUDGET_MS, it
+ * starts no further round.
+ *
+ * A stopped writer may hold a lock that the next holder needs, such as a row
+ * lock. So the writer is resumed after PATIENCE_MS plus four times the duration
+ * of a write. Such a wait is no failure, because the resource has then
+ * serialized the two writes.
  */
 enum { STOPS = 32, BUDGET_MS = 5000, PATIENCE_MS = 200 };
 
@@ -56,16 +59,16 @@ struct test {
     /* How often the next holder had to wait for a stopped writer. */
     unsigned int waits;
     /*
-     * How often a stopped writer got through, and the next holder was refused
-     * instead.
+     * How often the resource accepted a stopped writer's write, and then
+     * refused the next holder, so that no update was lost.
      */
     unsigned int yields;
 };
 
 /*
  * Fork, or exit if that fails. Exiting in the middle of a round leaves nothing
- * behind: the waker process resumes a stopped writer, and lockrun ends when its
- * socket closes.
+ * behind: the process from start_waker resumes a stopped writer, and lockrun
+ * ends when its socket closes.
  */
 static pid_t fork_or_exit(void)
 {
@@ -107,7 +110,10 @@ static void become_lockrun(const struct test *test, int fd)
     _exit(127);
 }
 
-/* Release the key. holder->grant is kept, so that a stale writer can use it. */
+/*
+ * Release the key. The LOCK_* variables in holder->grant are not freed, so that
+ * a stale writer can still be started with them.
+ */
 static void release_key(const struct holder *holder)
 {
     /*
@@ -149,10 +155,17 @@ static enum hf_err acquire_key(const struct test *test, struct holder *holder)
 
 /* ---- writers ------------------------------------------------------------ */
 
-/* Which token a writer presents: that of its grant, "9", or none. */
+/*
+ * Which token a writer presents: the token that lockrun gave to its holder,
+ * "9", or none. 9 is lower than every real token, but sorts after them if a
+ * resource compares tokens as text.
+ */
 enum presented_token { AS_GRANTED, TOKEN_NINE, NO_TOKEN };
 
-/* In a child process, replace all LOCK_* variables with those of a grant. */
+/*
+ * In a child process, replace all LOCK_* variables with those in `grant`, which
+ * lockrun gave to a holder's job.
+ */
 static void set_lock_variables(const struct hf_buf *grant,
                                enum presented_token presented_token)
 {
@@ -167,7 +180,7 @@ static void set_lock_variables(const struct hf_buf *grant,
     for (char *line = grant->data; *line != '\n';) {
         char *end = strchr(line, '\n');
 
-        hf_assert(end); /* a grant ends with an empty line */
+        hf_assert(end); /* the variables end with an empty line */
         *end = '\0';
         putenv(line);
         line = end + 1;
@@ -178,8 +191,9 @@ static void set_lock_variables(const struct hf_buf *grant,
 
 /*
  * Start a shell command in a process group of its own, with its output in the
- * file `output`. It gets the LOCK_* variables of `grant`, or those of this
- * process if `grant` is NULL.
+ * file `output`. It gets the LOCK_* variables of `grant`, and its standard
+ * error goes to `output` too. If `grant` is NULL, the command inherits the
+ * variables and the standard error of this process.
  */
 static pid_t start_command(struct test *test, const char *line,
                            const struct hf_buf *grant,

@@ -25,18 +25,24 @@ struct key {
     uint64_t revision;
     struct hold exclusive; /* its token is 0 if there is none */
     void *shares;          /* a tree of struct hold */
-    /* An exclusive (or shared) hold with a token below this value must already
-     * have ended, because a hold that conflicts with it was granted with this
-     * value as its token. */
+    /*
+     * The token of the latest grant that conflicts with an exclusive hold (any
+     * grant), and with a shared hold (an exclusive grant). A hold of that mode
+     * with a lower token must have ended before that grant. So if its end comes
+     * later, the two have overlapped.
+     */
     uint64_t bars_exclusive;
     uint64_t bars_shared;
     /* The remaining members stay valid across a gap. */
     uint64_t token; /* the highest token that was granted */
     bool was_shared;
     uint64_t written;
-    /* Of all holds so far, the one with the latest `trusted_until_us`, and the
-     * same among the exclusive holds. No conflicting hold may be granted before
-     * that time. */
+    /*
+     * `trusted` is the hold with the latest `trusted_until_us` so far; no
+     * exclusive hold may be granted before that time. `trusted_exclusive` is
+     * the exclusive hold with the latest such time; no shared hold may be
+     * granted before that time.
+     */
     struct hold trusted;
     struct hold trusted_exclusive;
 };
@@ -176,8 +182,9 @@ static enum hf_err begin_hold(struct key *key,
 }
 
 /*
- * Check the end of a hold. A hold that we do not know is no violation in
- * itself: it began before the history, or in a gap.
+ * Check the end of a hold. The end of a hold whose beginning we have not seen
+ * is no violation in itself: the hold may have begun before the history, or in
+ * a gap.
  */
 static void end_hold(struct key *key, const struct hf_audit_change *change,
                      struct hf_audit_finding *finding)

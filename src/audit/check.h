@@ -3,7 +3,7 @@
  * Checks a history of locks for violations of safety, in one pass, for
  * `lockaudit check`. It deliberately shares no code with src/core, whose
  * decisions it checks, and it does no I/O. It keeps one entry for each key and
- * each open hold; a change costs two lookups in balanced trees.
+ * each open hold; a change costs a few lookups in balanced trees.
  */
 #ifndef HF_AUDIT_CHECK_H
 #define HF_AUDIT_CHECK_H

@@ -9,8 +9,8 @@
 #include "base/array.h"
 
 /*
- * The time that the rows of one store (lineage) cover. They prove nothing about
- * any other store.
+ * The time that the rows of one store (lineage) cover. Those rows prove nothing
+ * about any other store.
  */
 struct hf_covered_store {
     char lineage[HF_AUDIT_LINEAGE_SIZE];
@@ -223,10 +223,12 @@ static bool is_relevant(const struct hf_coverage *coverage,
     return true;
 }
 
-/* Find when the queried keys were in other stores. `first_ms` of the result is
- * the last time at which they were seen elsewhere before this store began, or
- * 0. `last_ms` is the first time at which they were seen elsewhere after their
- * last row in this store, or INT64_MAX. */
+/*
+ * Find when the queried keys were held in other stores, before and after their
+ * time in `store`. `first_ms` of the result is their last row in a store whose
+ * holds all ended before `store` began, or 0. `last_ms` is their first row in a
+ * store whose holds all come after those of `store`, or INT64_MAX.
+ */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)
 {
@@ -300,9 +302,12 @@ static bool touches(const struct hf_time_range *window, int64_t first_ms,
 }
 
 /*
- * Return how far off the clock was before this step, compared with its last
- * setting. Returns 0 unless the window overlaps the period of that earlier
- * setting, either as the clock showed it or as it should have.
+ * Return by how many ms the clock was wrong in the period between the previous
+ * step and `step`. The clock's newest setting is taken to be right, so the
+ * error is the sum of `step` and all later steps.
+ *
+ * Returns 0 if the window overlaps that period neither in the times that the
+ * clock showed, nor in the corrected times.
  */
 static int64_t error_before(const struct hf_coverage *coverage,
                             const struct hf_coverage_break *step,

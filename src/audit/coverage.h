@@ -41,9 +41,10 @@ void hf_coverage_add_run(struct hf_coverage *coverage,
                          const struct hf_run *run);
 
 /*
- * Receives one uncovered stretch of time. `why` has the values that
- * audit/spans.h lists for `end` of a gap. since_ms may be 0, and until_ms may
- * be INT64_MAX.
+ * Receives one uncovered stretch of time. `why` is "" if rows are missing,
+ * "clock" if the clock has jumped, or "unseen" if an older hold could have
+ * lasted through this time without leaving a row. since_ms may be 0, and
+ * until_ms may be INT64_MAX.
  */
 typedef void hf_coverage_gap_fn(void *context, const char *why,
                                 int64_t since_ms, int64_t until_ms);
@@ -60,7 +61,7 @@ int64_t hf_coverage_limit(const struct hf_coverage *coverage,
 /*
  * Return by how many ms the recorded times in this window may be wrong, or 0 if
  * by no more than a second. A step of a clock does not show whether the old or
- * the new setting was right. This function assumes that the last setting is
+ * the new setting was right. This function assumes that the newest setting is
  * right, and compares the earlier settings with it.
  */
 int64_t hf_coverage_clock_error(const struct hf_coverage *coverage,

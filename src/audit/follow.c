@@ -11,8 +11,9 @@
 enum {
     BATCH = 1000, /* the most changes in one answer */
     /*
-     * Skip ahead, and leave a gap, if we are more revisions behind than this.
-     * To serve a longer backlog, etcd would stall all locks for seconds.
+     * If we are more revisions behind etcd than this, skip to its current
+     * revision and record a gap. To serve a longer backlog, etcd would stall
+     * all locks for seconds.
      */
     BACKLOG_MAX = 100000
 };
@@ -23,8 +24,10 @@ enum {
 _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
 /*
- * Write a row at least this often. etcd keeps only five minutes of history, and
- * after a restart we must still find the revision of our last row there.
+ * An arbiter writes a "checkpoint" row if it has written no row for this long.
+ * After a restart it continues at the revision of its last row, so that
+ * revision must be recent: etcd may have compacted whatever is older than five
+ * minutes.
  */
 #define CHECKPOINT_EVERY hf_span_ms(120000)
 
@@ -34,8 +37,9 @@ static struct hf_time now_of(const struct hf_follow *follow)
 }
 
 /*
- * Return the wall time for rows. After the clock has stepped, this continues
- * the old setting until add_times has recorded the step in a row.
+ * Return the wall time for rows. After the clock has stepped, this returns the
+ * time that the clock would show without the step, until add_times has recorded
+ * the step in a row.
  */
 static int64_t wall_ms_of(const struct hf_follow *follow)
 {

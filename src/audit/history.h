@@ -11,10 +11,10 @@
  * change), revision, and index within the revision. A gap is a stretch of time
  * whose changes are not known.
  *
- * All calls block. The errors are those of audit/sink.h, and `error` must not
- * be NULL. After an error the history can only be closed. DAMAGED means that
- * the structure of the file is corrupt. A single corrupt row is no error; its
- * time is reported as not known.
+ * All calls block. The errors are UNAVAILABLE, NOSPACE, DENIED, DAMAGED, USAGE
+ * and NOMEM, and `error` must not be NULL. After an error the history can only
+ * be closed. DAMAGED means that the structure of the file is corrupt. A single
+ * corrupt row is no error; its time is reported as not known.
  */
 #ifndef HF_AUDIT_HISTORY_H
 #define HF_AUDIT_HISTORY_H
@@ -66,8 +66,9 @@ enum hf_err hf_history_append(struct hf_history *history,
                               const struct hf_audit_row *rows, size_t count,
                               struct hf_error *error);
 /*
- * Copy a run from another history into a temporary history. If that already has
- * a run with the same key, token and grant id, the run is replaced.
+ * Copy a run from another history into a temporary history. If the temporary
+ * history already has a run with the same key, token and grant id, the run is
+ * replaced.
  */
 enum hf_err hf_history_copy_run(struct hf_history *history,
                                 const struct hf_run *run,

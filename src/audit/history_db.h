@@ -29,10 +29,13 @@
  */
 #define POSITION(step) step "_epoch, lineage, " step "_revision, " step "_index"
 
-/* The fixed row ids of the two events that stand for deleted rows. One marks
- * the new start of the trail. The other is the gap that is left when the rows
- * of a single client identity are deleted, because it wrote most of the trail.
- * Trimming updates them in place. */
+/*
+ * The constant row ids of the two events that stand for deleted rows. Trimming
+ * updates these events in place. START is the "watching" event at which the
+ * trimmed trail begins. CROWDED is the gap that is left when the oldest rows of
+ * one client identity are deleted, because that identity wrote more than half
+ * of the trail.
+ */
 enum { HF_HISTORY_START_ID = -1, HF_HISTORY_CROWDED_ID = -2 };
 enum { HF_HISTORY_STATEMENTS_MAX = 48 };
 

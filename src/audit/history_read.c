@@ -142,9 +142,10 @@ void hf_history_last_change(struct hf_history *history, const char *lineage,
 }
 
 /*
- * The event with the highest row id belongs to the newest store, because the
- * rows of each store begin with an event, and the events that trimming writes
- * have negative ids.
+ * The event with the highest row id belongs to the newest store. Row ids rise
+ * as events are added, and every store has an event, because its rows begin
+ * with "watching". The events that trimming writes about older stores do not
+ * interfere, because their ids are negative.
  */
 void hf_history_newest(struct hf_history *history, struct hf_audit_row *row)
 {
@@ -419,10 +420,13 @@ static const char later_page_of_runs[] =
     "rowid > ?5 ORDER BY rowid";
 /* clang-format on */
 
-/* Widen the time range to include the nearest hold before it and the nearest
- * hold after it. A hold that began before the trail has no row yet, so the
- * range may look free although it was not. A neighbouring exclusive hold proves
- * to the client that no such hold existed. */
+/*
+ * Widen the time range to include the nearest hold before it and the nearest
+ * hold after it. A hold that began before the trail has no row until it ends,
+ * so the key may look free in the range although it was held. A neighbouring
+ * exclusive hold could not have coexisted with such a hold, and so lets the
+ * client rule it out.
+ */
 static void widen_to_neighbours(struct page *page, int64_t *from_ms,
                                 int64_t *until_ms)
 {
@@ -642,8 +646,8 @@ static void describe_coverage(struct page *page)
                          "i", in->from_ms);
 
     /*
-     * After a step of the clock, recent rows may have old times, so move the
-     * start of the requested time back.
+     * If the clock has stepped, rows from the requested period may carry times
+     * before that period. So move the start of the period back.
      */
     out->from_ms = in->from_ms;
     if (hf_history_next(history, select))

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Deletes the oldest rows of an arbiter's trail, in the order of the store. A
- * run is deleted when its end is among the oldest changes. An event that marks
- * a gap takes the place of the deleted rows, so that nobody concludes that
- * nothing happened in that time.
+ * Deletes the oldest rows of an arbiter's trail. Rows are ordered by their
+ * position in the store, not by their time. A run is deleted when its end is
+ * among the oldest changes. An event that marks a gap takes the place of the
+ * deleted rows, so that nobody concludes that nothing happened in that time.
  */
 #include <string.h>
 #include <sys/param.h>
 
 #include "audit/history_db.h"
 
-/* the most that one call deletes for their age */
+/* About the most rows that one call deletes because they are too old. */
 enum { AGED_ROWS_MAX = 20000 };
 
 #define ENDED_RUNS "runs INDEXED BY by_ended WHERE ended_epoch != 0 "
@@ -99,9 +99,9 @@ static bool trim_start(struct hf_history *history, int64_t count,
 }
 
 /*
- * Find the identity that wrote more than half of all rows, by the Boyer-Moore
- * majority vote. Returns false if there is no such identity, or if it wrote all
- * rows.
+ * Find the identity that wrote more than half of the rows that name an
+ * identity, by the Boyer-Moore majority vote. Returns false if there is no such
+ * identity, or if it wrote all of those rows.
  */
 static bool find_busiest(struct hf_history *history,
                          char identity[HF_IDENTITY_SIZE])

@@ -301,8 +301,9 @@ static void set_reported_end(struct hf_run *run, const char *cause,
         run->force = row->force;
     run->is_end_reported = true;
     /*
-     * If the exact end of a hold is not known, keep the run open to correction:
-     * the next grant of the key may show that it ended earlier.
+     * If the exact end of a hold is not known, do not mark the run as final, so
+     * that its end can still be corrected: the next grant of the key may show
+     * that it ended earlier.
      */
     run->is_final = !run->token || run->sure_ms == run->until_ms;
 }

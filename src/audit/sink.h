@@ -2,11 +2,13 @@
 /*
  * A sink stores the rows of an audit trail: in SQLite, in ClickHouse or in an
  * archive. Each row has a position, which includes its lineage (the id of the
- * store that it comes from). A sink keeps no separate checkpoint; a writer
- * continues after the last row of its lineage.
+ * store that it comes from). A sink does not record separately how far it has
+ * been filled; a writer asks for the last row of its store's lineage, and
+ * continues after that row.
  *
  * All calls block. Errors of all calls: UNAVAILABLE or NOSPACE (try again
- * later), DENIED, DAMAGED, USAGE, NOMEM. `error` must not be NULL.
+ * later), DENIED, DAMAGED, USAGE, NOMEM, and from an archive in S3 also CONFIG
+ * and REJECTED. `error` must not be NULL.
  */
 #ifndef HF_AUDIT_SINK_H
 #define HF_AUDIT_SINK_H

@@ -198,7 +198,9 @@ static enum hf_err call_trail(struct hf_sys *sys,
 
 /*
  * Rate how incomplete a trail's answer is, roughly in ms of missing time; 0
- * means complete. Steps and skew of the arbiter's clock count against it too.
+ * means complete. For a query about runs or summaries, the rating also includes
+ * the number of steps of the arbiter's clock, and the ms by which that clock
+ * differs from ours.
  */
 static int64_t rate_incompleteness(const struct hf_request *page,
                                    int64_t clock_offset_ms)
@@ -468,8 +470,9 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         err = hf_call(source->sys, asked, &page, error);
     }
     /*
-     * Without the store, fail if there are several clusters: only the store can
-     * say which of them has the key.
+     * If the store is unreachable, return the store's error in two cases: the
+     * trail has failed too, or there are several clusters. Only the store can
+     * say which cluster has the key.
      */
     if (source->away.code && (err || strchr(out->clusters, ','))) {
         *error = source->away;
@@ -477,7 +480,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     }
     /*
      * A trail is not current while the store is sealed (awaiting a new epoch):
-     * it stops following, but holds still end.
+     * the trail then gets no more changes, although holds still end.
      */
     source->is_current =
         out->is_current && !source->away.code && !store->sealed;

@@ -40,14 +40,16 @@ struct hf_source {
      */
     bool skips_former_clusters;
     int64_t now_ms;
-    /* The time of interest, or NULL. If it is set, the reader also produces the
+    /*
+     * The time of interest, or NULL. If it is set, the reader also produces the
      * extra rows that audit/spans.h needs, and it replaces each row of another
      * key with a "checkpoint" row, which only shows that the history reaches
      * that time.
      *
      * When an arbiter's trail is read, the window is adjusted to the arbiter's
      * clock: with `is_now` it becomes the arbiter's present time, and otherwise
-     * it grows by `skew_ms` on both sides. */
+     * it grows on both sides by `skew_ms` plus a second, unless `skew_ms` is 0.
+     */
     struct hf_time_range *window;
     bool is_now;
     /*
@@ -55,9 +57,15 @@ struct hf_source {
      * during the window, widen the window by `clock_error_ms` too.
      */
     bool needs_certainty;
-    /* These two are passed to an arbiter's trail, as in struct hf_trail_in, if
-     * there is no window. A wrong clock can make recent runs look older than
-     * `from_ms`, so the reader lowers `from_ms` by the possible error. */
+    /*
+     * These two apply to an arbiter's trail, if there is no window. `from_ms`
+     * is the start of the period of interest, or 0. If `last` is not 0, the
+     * trail returns a summary of each key and that many of its last runs,
+     * instead of changes.
+     *
+     * A wrong clock can make recent runs look older than `from_ms`, so the
+     * reader lowers `from_ms` by the possible error.
+     */
     int64_t from_ms;
     uint32_t last;
 
@@ -66,15 +74,20 @@ struct hf_source {
     struct hf_error away;
     bool is_unused;  /* the store has no epoch yet */
     bool is_current; /* the rows reach to the present */
-    bool hides;      /* this and the next five: see struct hf_trail_out */
-    int64_t missing_ms;
-    int64_t gap_ms;
-    uint64_t gap_token;
-    int64_t began_ms;
-    int64_t whole_ms;
+    /* This member and the next five come from an arbiter's trail. */
+    bool hides;         /* some matching keys are hidden from this client */
+    int64_t missing_ms; /* how much of the requested period lies in gaps */
+    int64_t gap_ms;     /* when the last gap ended; 0 if there is none */
+    uint64_t gap_token; /* the epoch and revision of that end, as a token */
+    int64_t began_ms; /* the first row's time; also set by the embedded store */
+    int64_t whole_ms; /* the trail is complete up to this time; 0 if unknown */
     /* How far our clock and the arbiter's differ; 0 if by a second or less. */
     int64_t skew_ms;
-    int64_t clock_error_ms;  /* see `needs_certainty` */
+    /*
+     * How wrong the arbiter's clock was during the window, or 0; set only with
+     * `needs_certainty`.
+     */
+    int64_t clock_error_ms;
     struct hf_job_sum *jobs; /* if `last` is set; the caller frees them */
     size_t job_count;
     size_t job_room;
@@ -89,10 +102,11 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
 /*
  * Like hf_call, for the first page of a TRAIL request. If the answering
- * arbiter's trail has gaps, or its clock is suspect, all arbiters are asked,
- * and the most complete answer is used. If *other is not NULL afterwards, it is
- * the transport to the arbiter that gave this answer: ask it for the next
- * pages, and then close it.
+ * arbiter's trail has gaps or is behind, or (for runs and summaries) its clock
+ * has stepped or differs from ours, the arbiters are asked in turn until an
+ * answer has no such defect, and the best answer is used. If *other is not NULL
+ * afterwards, it is the transport to the arbiter that gave this answer: ask it
+ * for the next pages, and then close it.
  *
  * *clock_offset_ms is set to how far that arbiter's clock is at least ahead of
  * ours. It is negative if the arbiter's clock is behind.

@@ -31,11 +31,13 @@ struct hf_audit_span {
     bool is_bound;
     int64_t sure_ms; /* the span certainly lasted until this time */
     /*
-     * For a hold or wait, the `ended_by` of its run, or "granted" for a wait
-     * that got the key. For a gap, its reason: "" (rows are missing), "clock"
-     * (the clock has jumped), "begin" (a hold began at an unknown point in it)
-     * or "unseen" (an older hold could have lasted through it without leaving a
-     * row).
+     * For a hold or wait, why it ended: the `ended_by` of its run, "granted"
+     * for a wait that got the key, or "" if it has not ended.
+     *
+     * For a gap, its reason: "" (rows are missing), "clock" (the clock has
+     * jumped), "begin" (a hold began at an unknown time within the gap) or
+     * "unseen" (an older hold could have lasted through the gap without leaving
+     * a row).
      */
     char end[16];
     /* When the holder began to wait, or 0 if no wait is known. */

@@ -6,7 +6,7 @@
 
 /*
  * Is this an exclusive hold of the key that certainly lasted for the whole
- * window? Then gaps do not matter.
+ * window? Then the key was held, even if the history has gaps in the window.
  */
 static bool covers_window(const struct hf_source *source,
                           const struct hf_audit_span *hold)

@@ -25,7 +25,8 @@ typedef void hf_blob_visit_fn(void *context, const char *name, size_t size);
 struct hf_blob_ops {
     /*
      * Copy the first `limit` bytes of a file (SIZE_MAX for all) to the empty
-     * file `fd`. Returns NOT_HELD if there is no file of that name.
+     * file `fd`. Returns NOT_HELD if there is no file of that name. With a
+     * limit, an empty file in S3 may give DAMAGED.
      */
     enum hf_err (*get)(struct hf_blob_store *store, const char *name,
                        size_t limit, int fd, struct hf_error *error);

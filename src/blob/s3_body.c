@@ -13,8 +13,9 @@
 #include "base/hex.h"
 
 /*
- * TAIL_MAX is ample for a stamp, whose longest part is a grant id of up to 128
- * characters.
+ * TAIL_MAX limits the size of a stamp, in bytes. That is ample: apart from the
+ * prefix of --stamp-line, the longest part of a stamp is a session id of up to
+ * 128 characters.
  */
 enum { CHUNK = 1 << 16, TAIL_MAX = 4096 };
 

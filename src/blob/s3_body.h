@@ -19,9 +19,10 @@
 #define HF_S3_BODY_MAX (UINT64_C(5) << 30)
 
 /*
- * A stamp is a unique text that is appended to the data, in a form that readers
- * ignore. It gives each put a different ETag, even if the data is otherwise the
- * same, so that If-Match detects every write.
+ * A stamp is a unique text that is appended to the data, in a form that
+ * decompressors ignore or as a line of text. It gives each put a different
+ * ETag, even if the data is otherwise the same, so that If-Match detects every
+ * write.
  */
 enum hf_s3_stamp {
     HF_S3_STAMP_NONE,
@@ -53,7 +54,7 @@ enum hf_err hf_s3_bytes_open(struct hf_sys *sys, const char *path,
  * Append `text`, which must be unique to this put, as a stamp, and update the
  * hash. A line of text is preceded by a newline if the data does not end with
  * one. Errors: USAGE (the data is not in the gzip or zstd format that the stamp
- * needs), UNAVAILABLE, NOMEM.
+ * needs, or the stamp or the stamped data is too long), UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                               enum hf_s3_stamp stamp, const char *prefix,

@@ -41,8 +41,9 @@ void hf_fence_file_clear(struct hf_fence_file *file)
 }
 
 /*
- * Like hf_fence_check, except that a strict grant that has only claimed the
- * file may still make its one write.
+ * Like hf_fence_check, with one exception in strict mode, which allows one
+ * write per token. A holder that has claimed the file but not written it may
+ * still make that write, although the mark already has its token.
  */
 static enum hf_err check_token(const struct hf_fence_file_mark *mark,
                                const struct hf_fence_holder *holder,
@@ -95,9 +96,9 @@ struct writing {
 };
 
 /*
- * Lock the mark and check the token; this check is the one that counts. Then
- * check the file again, because it may have changed since it was opened. Call
- * end_writing in any case.
+ * Lock the mark and check the token. Unlike the earlier check without the lock,
+ * this check stays valid until end_writing. Then check the file again, because
+ * it may have changed since it was opened. Call end_writing in any case.
  */
 static enum hf_err begin_writing(struct writing *writing,
                                  struct hf_fence_file *file,
@@ -123,8 +124,8 @@ static enum hf_err begin_writing(struct writing *writing,
 }
 
 /*
- * Unlock the mark. If the mark file was created for this write and is still
- * empty, remove it.
+ * Unlock the mark. If no mark has ever been written to the mark file, as after
+ * a first write that failed, remove that empty file.
  */
 static void end_writing(struct writing *writing)
 {
@@ -426,8 +427,9 @@ static enum hf_err claim_file(struct hf_fence_file *file,
 }
 
 /*
- * Check the token of a reader, if it has one, and claim the file unless the
- * reader holds the lock in shared mode.
+ * Check the token of a reader, and claim the file: raise the mark to that
+ * token. Nothing is checked or claimed if the reader has no token, or a token
+ * of another key. A shared holder's token is only checked.
  */
 static enum hf_err admit_reader(struct hf_fence_file *file,
                                 const struct hf_fence_holder *holder,

@@ -5,12 +5,13 @@
  * highest token accepted so far, which is kept in the same directory. The fence
  * cannot protect files that other programs write directly.
  *
- * A write takes these steps under an exclusive flock(2) of the mark: check the
- * token, fsync the new contents, raise and fsync the mark, rename the new
- * contents over the file, and fsync the directory. So after a crash or power
- * failure the file has either its old or its new contents, and the mark is at
- * least the token that wrote them. The next writer first cleans up after an
- * interrupted writer: it undoes a partial append and removes temporary files.
+ * A write that replaces the file takes these steps under an exclusive flock(2)
+ * of the mark: check the token, fsync the new contents, raise and fsync the
+ * mark, rename the new contents over the file, and fsync the directory. So
+ * after a crash or power failure the file has either its old or its new
+ * contents, and the mark is at least the token that wrote them. The next write
+ * or claim removes the temporary files of an interrupted writer. The next
+ * append or claim also undoes a partial append.
  *
  * docs/internals/file-fence.md has the format and the reasons.
  */

@@ -13,7 +13,7 @@
 #include "base/field.h"
 
 /*
- * A slot has room for the longest key and grant id together with all other
+ * A slot has room for the longest key and session id together with all other
  * members. Its size divides the page size, so a slot never spans two pages.
  */
 enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
@@ -165,8 +165,10 @@ static enum hf_err read_slots(const struct hf_fence_path *location,
         if (is_empty(at))
             continue;
         /*
-         * A mark in the wrong slot counts as corrupt: the next write would
-         * overwrite it, and leave no intact copy.
+         * Even turns belong in the first slot, and odd turns in the second.
+         * Treat a mark in the wrong slot as corrupt: if it were the current
+         * mark, the next write would go to the same slot, and a power failure
+         * could then leave no intact copy.
          */
         if (!decode(at, &found) || found.turn % SLOTS != (uint64_t)i)
             has_corrupt_slot = true;

@@ -52,7 +52,7 @@ enum hf_err hf_fence_path_check_writable(const struct hf_fence_path *location,
 /*
  * Check that the file system is known to be local, because only there do locks
  * and renames reliably exclude other writers. Otherwise returns UNFENCED, with
- * a message that ends with `advice`.
+ * a message that ends with `advice` in parentheses.
  */
 enum hf_err hf_fence_path_check_local(const struct hf_fence_path *location,
                                       struct hf_sys *sys, const char *advice,

@@ -23,7 +23,8 @@ struct hf_pg_rows {
 /*
  * Connect within ten seconds. `dsn` is "host=... dbname=..." or a postgresql://
  * URL; if it is NULL or "", the PG* environment variables apply. Errors:
- * UNAVAILABLE, DENIED (the server refused the connection), NOMEM.
+ * UNAVAILABLE, DENIED (a wrong password, role or database, or no permission to
+ * connect), NOMEM.
  */
 enum hf_err hf_pg_open(struct hf_pg **pg, const char *dsn,
                        struct hf_error *error);
@@ -53,7 +54,9 @@ bool hf_pg_is_broken(const struct hf_pg *pg);
  *   reported by the guard (pg_guard.sql). UNFENCED also means that the guard is
  *   not installed, and DENIED that a permission is missing.
  * - BUSY: SQLSTATE 40001 or 40P01; run the transaction again.
- * - UNAVAILABLE: the connection or the server was lost.
+ * - USAGE: the guard finds the token, key or session id malformed.
+ * - UNAVAILABLE: the connection broke, the server has failed or lacks
+ *   resources, or other transactions have blocked a claim for too long.
  * - UNSETTLED: committed, but without the synchronous standbys that the server
  *   should have waited for.
  * - NOSPACE, NOMEM.

@@ -30,7 +30,8 @@ enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
     /*
      * Send all statements in one message, so that the server commits without
      * waiting for this process, which might be suspended while it holds locks.
-     * Keys and grant ids need no escaping: they contain no quote or backslash.
+     * Keys and session ids need no escaping: they contain no quote or
+     * backslash.
      */
     snprintf(sql, sizeof(sql),
              "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "

@@ -33,8 +33,11 @@ struct hf_pg_write {
     const char *copy;
     const char *copy_options;
     int input;
-    /* The maximum number of tries if the server reports 40001 or 40P01. A COPY
-     * is tried only once, because its input is consumed. */
+    /*
+     * The maximum number of tries if the server reports a serialization failure
+     * or a deadlock (SQLSTATE 40001 or 40P01). A COPY is tried only once,
+     * because its input is consumed.
+     */
     int64_t tries;
     hf_pg_notice_fn on_notice; /* gets the server's notices; may be NULL */
 };
@@ -42,10 +45,11 @@ struct hf_pg_write {
 /*
  * Raise the mark of holder->key, which must not be empty, to the holder's
  * token, in one commit. After that no write with a lower token can take effect.
- * Sessions of older holders are terminated if their transactions stay open for
- * three seconds. Does nothing if the lock is held in shared mode. Errors: those
- * of hf_pg_run; UNAVAILABLE also if other transactions still block the claim
- * after six to nine seconds.
+ * If a transaction of an older holder blocks the claim for three seconds, its
+ * database session is terminated, provided that the permissions allow that.
+ * Does nothing if the lock is held in shared mode. Errors: those of hf_pg_run;
+ * UNAVAILABLE also if other transactions still block the claim after six to
+ * nine seconds.
  */
 enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
                         struct hf_error *error);

@@ -55,7 +55,7 @@ void hf_fence_raise(struct hf_fence_mark *mark,
         memcpy(mark->key, holder->key, sizeof(mark->key));
 }
 
-/* Return a grant id as messages show it. */
+/* Return a session id as messages show it: "none" if it is empty. */
 static const char *grant_for_message(const char *grant)
 {
     return grant[0] ? grant : "none";
@@ -116,7 +116,10 @@ bool hf_fence_grant_is_valid(const char *grant)
                                  "0123456789._@:+=%-");
 }
 
-/* Return NULL for an empty environment variable, which counts as unset. */
+/*
+ * Return NULL for an empty environment variable, so that it is treated as
+ * unset.
+ */
 static const char *nonempty_or_null(const char *word)
 {
     return word && word[0] ? word : NULL;

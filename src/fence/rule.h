@@ -12,11 +12,19 @@
  * leading zero. Holdfast never issues tokens below 2^48, but they are accepted,
  * so that the fences also work with the tokens of other lock services.
  *
- * A token comes with the id of its grant (one acquisition of a lock). An equal
- * token with another id is refused, in case a store ever issues a token twice.
- * The empty id is compared like any other id. LOCK_SESSION serves as the id: a
- * session that takes a key twice gets two tokens, and a store that was
- * recreated has new sessions, so token and session together identify one grant.
+ * A token comes with a session id: the value of LOCK_SESSION, which names the
+ * session that holds the lock. A token that equals the mark is refused if it
+ * comes with another session id, in case a store ever issues a token twice. The
+ * empty id is compared like any other id.
+ *
+ * Token and session id together identify one acquisition of a lock (a grant).
+ * That is because a session that takes a key twice gets two tokens, and a store
+ * that was recreated has new sessions.
+ *
+ * In the fences, the members, options and stored fields that are called `grant`
+ * contain this session id. They do not contain the grant id of
+ * docs/protocol.md, which is a random number that a client chooses for one
+ * acquisition.
  */
 #ifndef HF_FENCE_RULE_H
 #define HF_FENCE_RULE_H
@@ -30,7 +38,7 @@
 #include "base/err.h"
 
 /*
- * A grant id has 1 to 128 characters of [A-Za-z0-9._@:+=%-].
+ * A session id has 1 to 128 characters of [A-Za-z0-9._@:+=%-].
  * HF_FENCE_GRANT_SIZE includes the terminating NUL.
  */
 enum { HF_FENCE_GRANT_MAX = 128, HF_FENCE_GRANT_SIZE = HF_FENCE_GRANT_MAX + 1 };
@@ -38,7 +46,7 @@ enum { HF_FENCE_GRANT_MAX = 128, HF_FENCE_GRANT_SIZE = HF_FENCE_GRANT_MAX + 1 };
 /* What a resource remembers: the highest token that it has accepted. */
 struct hf_fence_mark {
     uint64_t token;                  /* 0 if no token was accepted yet */
-    char grant[HF_FENCE_GRANT_SIZE]; /* the grant id of that token, or "" */
+    char grant[HF_FENCE_GRANT_SIZE]; /* the token's session id, or "" */
     char key[HF_KEY_SIZE];           /* the lock key, or "" if unknown */
 };
 
@@ -47,7 +55,7 @@ struct hf_fence_holder {
     uint64_t token;
     char grant[HF_FENCE_GRANT_SIZE];
     char key[HF_KEY_SIZE];
-    /* Allow only one write per grant, and so refuse an equal token too. */
+    /* Allow one write per acquisition: refuse a token that equals the mark. */
     bool strict;
     /* The lock is held in shared mode, so reading must not raise the mark. */
     bool shared;
@@ -76,8 +84,8 @@ enum hf_fence_verdict hf_fence_decide(const struct hf_fence_mark *mark,
                                       const struct hf_fence_holder *holder);
 
 /*
- * Set the mark to the token, grant id and key of a holder that was accepted. If
- * the holder names no key, the mark keeps its key.
+ * Set the mark to the token, session id and key of a holder that was accepted.
+ * If the holder names no key, the mark keeps its key.
  */
 void hf_fence_raise(struct hf_fence_mark *mark,
                     const struct hf_fence_holder *holder);
@@ -97,7 +105,7 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
 struct hf_fence_words {
     const char *token;       /* the value of the option `token_name` */
     const char *token_name;  /* that option, for messages; NULL means --token */
-    const char *grant;       /* --grant */
+    const char *grant;       /* --grant: the session id */
     const char *key;         /* --key: a full key, or a name without a slash */
     const char *env_token;   /* LOCK_TOKEN */
     const char *env_session; /* LOCK_SESSION */
@@ -107,16 +115,16 @@ struct hf_fence_words {
 
 /*
  * Fill in a holder from `words`. Options take precedence over the environment.
- * LOCK_SESSION and LOCK_SHARED describe the grant of LOCK_TOKEN, so they are
- * ignored if --token gives a different token. The members `strict` and `rekey`
- * are not changed. Errors: NO_TOKEN (no token was given), USAGE (a value is
- * malformed).
+ * LOCK_SESSION and LOCK_SHARED describe the acquisition that got LOCK_TOKEN, so
+ * they are ignored if --token gives a different token. The members `strict` and
+ * `rekey` are not changed. Errors: NO_TOKEN (no token was given), USAGE (a
+ * value is malformed).
  */
 enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
                                  struct hf_fence_holder *holder,
                                  struct hf_error *error);
 
-/* Is it a valid grant id? "" means no id, and is valid too. */
+/* Is it a valid session id? "" means no id, and is valid too. */
 bool hf_fence_grant_is_valid(const char *grant);
 
 #endif

@@ -51,8 +51,10 @@ for_claim_object(const struct hf_fence_holder *holder,
     struct hf_fence_holder presented = *holder;
 
     /*
-     * If the object has a mark, the key in that mark counts, and the key in the
-     * claim object is ignored: put --rekey updates only the object.
+     * If the object has a mark, the holder's lock key is compared only with the
+     * key in that mark. The key in the claim object may be outdated, because
+     * put --rekey updates only the object. Setting `rekey` turns off the
+     * comparison with it.
      */
     presented.rekey = holder->rekey || object->is_marked;
     presented.strict = false;
@@ -95,8 +97,9 @@ enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
     err = hf_s3_read_mark(s3, &claim_name, &claimed, error);
     /*
      * A writer may be allowed to access only the object, and not its claim
-     * object. Skipping the check is safe: this writer cannot have made a claim,
-     * and a holder that has made a claim will notice this write.
+     * object. Skipping the check loses no update. This writer cannot have made
+     * a claim itself. If another holder has made a claim, its next get or put
+     * finds that the object has changed, and fails.
      */
     if (err == HF_ERR_DENIED)
         return HF_ERR_OK;
@@ -104,7 +107,10 @@ enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
                : check_against_claim(name, object, &claimed, holder, error);
 }
 
-/* Write the claim object. Returns REPEATED if this grant has done so before. */
+/*
+ * Write the claim object. Returns REPEATED if it already has this token and
+ * session id.
+ */
 static enum hf_err put_claim_object(struct hf_s3 *s3,
                                     const struct hf_s3_name *claim_name,
                                     const struct hf_s3_object *object,
@@ -120,8 +126,9 @@ static enum hf_err put_claim_object(struct hf_s3 *s3,
     enum hf_err err;
 
     /*
-     * Strict mode keeps a grant from claiming twice. The job may still use what
-     * it read first, so the recorded version must not change.
+     * Strict mode refuses an equal token, so that a holder cannot claim twice.
+     * The job may still use what it read first, so the recorded version must
+     * not change.
      */
     presented.strict = true;
     format_version(object, version);

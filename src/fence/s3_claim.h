@@ -18,9 +18,10 @@
 
 /*
  * Claim the object `name` before reading it. `object` is what hf_s3_read_mark
- * has just returned for it; the object need not exist. If this grant has
- * claimed the object before, that claim is only checked. Errors: those of
- * hf_s3_claim_check, USAGE (the name is too long), DENIED, UNSETTLED.
+ * has just returned for it; the object need not exist. If the holder has
+ * already claimed the object with the same token, the claim object is not
+ * written again, and this only does what hf_s3_claim_check does. Errors: those
+ * of hf_s3_claim_check, USAGE (the name is too long), DENIED, UNSETTLED.
  */
 enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
                         const struct hf_s3_object *object,

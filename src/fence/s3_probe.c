@@ -182,7 +182,8 @@ static void wait_for_close(int fd)
 
 /*
  * Runs in a child: write on a separate connection. If `start_fd` is not -1,
- * connect first, then close `ready_fd` and wait until `start_fd` is closed.
+ * connect first, then close `ready_fd` and wait until the parent closes the
+ * other end of the pipe `start_fd`.
  */
 static int write_in_child(struct prober *prober, const struct attempt *attempt,
                           int start_fd, int ready_fd)
@@ -278,8 +279,9 @@ static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
             count++;
         }
     /*
-     * If no writer succeeded, all were refused or their answers were lost. That
-     * is not held against the store.
+     * If no writer succeeded, all were refused or their answers were lost. The
+     * round passes then, because it has not shown that two writers can both
+     * succeed.
      */
     if (!err && count == 1)
         err = has_text(prober, &prober->object, texts[winner], &has, error);

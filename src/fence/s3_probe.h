@@ -2,8 +2,8 @@
 /*
  * Tests whether an S3 store enforces conditional writes, which the fence relies
  * on. It runs the cases of s3_probe.def on temporary objects. Used by
- * `lockfence s3 probe`. It forks processes as concurrent writers, and waits for
- * them; they use only the network.
+ * `lockfence s3 probe`. It forks processes as concurrent writers, and waits
+ * until they have exited.
  */
 #ifndef HF_FENCE_S3_PROBE_H
 #define HF_FENCE_S3_PROBE_H
@@ -40,10 +40,11 @@ extern const struct hf_s3_probe_texts {
 } hf_s3_probe_texts[HF_S3_PROBE_COUNT];
 
 /*
- * Run the cases on test objects FOLDER.lockfence-probe-..., and delete those
- * again. Returns UNFENCED if a case failed; the message names it, and *probe
- * has the results of all cases that were tried. DENIED, UNAVAILABLE, CONFIG,
- * REJECTED and NOMEM mean that the probe could not be run.
+ * Run the cases on test objects, and delete those objects afterwards. Their
+ * names are folder->key followed by ".lockfence-probe-" and a random id.
+ * Returns UNFENCED if a case failed; the message names it, and *probe has the
+ * results of all cases that were tried. DENIED, UNAVAILABLE, CONFIG, REJECTED
+ * and NOMEM mean that the probe could not be run.
  */
 enum hf_err hf_s3_probe_run(struct hf_s3 *s3, const struct hf_s3_config *config,
                             const char *user_agent,

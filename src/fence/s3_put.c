@@ -10,9 +10,10 @@
 #include "fence/s3_claim.h"
 
 /*
- * Each round is one HEAD and one conditional PUT. Writers of the same grant may
- * collide several times, so a conflict is retried up to ROUNDS_MAX times.
- * GUARD_MAX is the largest size of a guard object, in bytes.
+ * Each round reads and checks the marks, and then sends one conditional PUT.
+ * Several writers with the same token may collide repeatedly, so a put makes up
+ * to ROUNDS_MAX rounds. GUARD_MAX is the largest size of a guard object, in
+ * bytes.
  */
 enum { ROUNDS_MAX = 10, GUARD_MAX = 2048 };
 

@@ -54,7 +54,7 @@ enum hf_err hf_s3_put_id(struct hf_sys *sys, char id[HF_S3_PUT_ID_SIZE],
  * Errors: those of hf_fence_check and hf_s3_claim_check. UNFENCED: the object
  * has no mark, or the store does not support conditions. UNSETTLED: it is
  * unknown whether the object was written. REJECTED, DENIED, CONFIG,
- * UNAVAILABLE, NOMEM: nothing was changed.
+ * UNAVAILABLE, NOMEM: the last attempt has written nothing.
  */
 enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
                       struct hf_s3_put_result *result, struct hf_error *error);

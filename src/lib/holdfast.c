@@ -2,9 +2,10 @@
 /*
  * The public functions of libholdfast. Each session has two threads. The worker
  * runs the locks of lib/locks.h, and is the only thread that uses the network.
- * The watchdog calls the program's fence callback. It waits for nothing but a
- * timer, so it is on time even if the worker is blocked. The program and both
- * threads share one entry for each key, under one mutex.
+ * The watchdog calls the program's fence callback. The watchdog waits only for
+ * a timer and for the mutex, which the worker does not hold while it uses the
+ * network. So the callback is on time even if the worker is blocked. The
+ * program and both threads share one entry for each key, under one mutex.
  */
 #include "lib/holdfast.h"
 
@@ -46,7 +47,10 @@ struct entry {
     struct hf_lock *lock;
     /* A copy of the lock's state, which the worker updates after each run. */
     struct hf_lock_state state;
-    /* The program reads this without the mutex, so it is written only once. */
+    /*
+     * The session id that holdfast_grant returns. The program reads it without
+     * the mutex, so it is written only once.
+     */
     char grant[HF_SESSION_ID_SIZE];
     /*
      * The `left_ms` of the last fence callback, or -1 if there has been none.

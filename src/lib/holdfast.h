@@ -50,8 +50,9 @@ enum holdfast_mode { HOLDFAST_EXCLUSIVE, HOLDFAST_SHARED };
 /*
  * The fence callback tells the program to stop using what `key` guards within
  * `left_ms` milliseconds, and then to release the key. It is called with some
- * time left when the lease could not be renewed. It is called with 0 when that
- * time is over, or when the key has been taken away. With 0, somebody else may
+ * time left when the lease could not be renewed, or when operators have revoked
+ * the lock. It is called with 0 when that time is over, or when the arbiter
+ * reports that the program no longer holds the key. With 0, somebody else may
  * already hold the key; if the program cannot be sure to stop at once, call
  * _exit(2).
  *
@@ -123,9 +124,10 @@ enum holdfast_status holdfast_begin_release(struct holdfast_session *session,
 int holdfast_fd(const struct holdfast_session *session);
 /*
  * Returns PENDING while a request is in progress, OK while the key is held, and
- * LOST from the fence callback until the key is released. The result of a
- * refused acquisition or of a release is returned only once. After that the
- * session has forgotten the key, and the status is INVALID.
+ * LOST from the time at which the fence callback is due until the key is
+ * released. The result of a refused acquisition or of a release is returned
+ * only once. After that the session has forgotten the key, and the status is
+ * INVALID.
  */
 enum holdfast_status holdfast_status(struct holdfast_session *session,
                                      const char *key);
@@ -141,10 +143,12 @@ int holdfast_in_doubt(struct holdfast_session *session, const char *key);
  */
 int64_t holdfast_left_ms(struct holdfast_session *session, const char *key);
 /*
- * Return the fencing token and the grant id, which a fenced resource checks
- * (lockrun passes them as LOCK_TOKEN and LOCK_SESSION). They are available, and
- * the string is valid, from the grant until the release. At other times the
- * results are 0 and "".
+ * holdfast_token returns the key's fencing token. holdfast_grant returns the id
+ * of the session in which the arbiter has granted the key; despite the name,
+ * this is not the grant id of the arbiter's protocol. A fenced resource checks
+ * both values (lockrun passes them as LOCK_TOKEN and LOCK_SESSION). Both are
+ * available, and the string is valid, from when the key is granted until its
+ * release begins. At other times the results are 0 and "".
  */
 int64_t holdfast_token(struct holdfast_session *session, const char *key);
 const char *holdfast_grant(struct holdfast_session *session, const char *key);

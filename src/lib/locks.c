@@ -16,8 +16,11 @@ enum {
     /* What one hold adds to the size of a renewal request, besides its key. */
     HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
-    /* How often a slow answer or a lost session may delay a grant; at this
-     * count the acquisition fails. */
+    /*
+     * An acquisition fails when it has been delayed this many times. A delay is
+     * a renewal that was answered too slowly to confirm the grant. Once the
+     * wait is over, the loss of the session or of the grant is a delay too.
+     */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
     RELEASES_MAX = 8
@@ -97,9 +100,11 @@ struct hf_locks {
     uint64_t session_count; /* the number of sessions ever created */
     struct hf_lock *all;
     size_t releases; /* releases and withdrawals in flight */
-    /* The last release has failed, so the arbiter may be unreachable.
-     * RELEASES_MAX does not apply then: all releases should time out together,
-     * not one group after another. */
+    /*
+     * The last release or withdrawal has failed, so the arbiter may be
+     * unreachable. RELEASES_MAX does not apply then, so that all releases time
+     * out together, and not one group after another.
+     */
     bool has_release_failed;
 };
 
@@ -261,8 +266,9 @@ static void begin_withdrawal(struct hf_lock *lock)
 
 /*
  * Start the acquisition over, after its session or its grant was lost (rule
- * L4). That may repeat while the wait lasts. After the wait, or without one, it
- * repeats at most DELAYS_MAX times.
+ * L4). While the lock's wait lasts, there is no limit to such restarts. When
+ * the wait is over, or if there is none, each restart is a delay, and the
+ * acquisition fails at DELAYS_MAX delays.
  */
 static void restart_acquisition(struct hf_lock *lock)
 {
@@ -418,7 +424,10 @@ static void acquire_answered(struct hf_lock *lock)
     }
 }
 
-/* Will other locks keep the session of this one alive? */
+/*
+ * Is this lock's session open, with another lock that is held or being
+ * acquired, so that the session will go on being renewed?
+ */
 static bool session_lives_on(const struct hf_lock *lock)
 {
     for (const struct hf_lock *other = lock->locks->all; other;
@@ -472,8 +481,8 @@ static void opening_answered(struct hf_locks *locks, struct session *session)
 
 /*
  * Act on what a successful renewal says about this lock. A held lock that is
- * gone is lost (rule S8). A VERIFYING lock becomes HELD if the answer was fast
- * enough (rule S5).
+ * gone is lost (rule S8). A VERIFYING lock becomes HELD if the answer came
+ * before the next renewal is due (rule S5).
  */
 static void check_hold(struct hf_lock *lock)
 {

@@ -46,10 +46,13 @@ static void fill_watched(sigset_t *watched)
 
 /*
  * Has the command received this signal directly, so that we need not forward
- * it? It has if the signal came from the terminal, or was sent to the process
- * group or to all processes of the job, as lockrun and systemd do. A command
- * that has left our process group may have missed the signal, so we forward it
- * then, at the risk of a duplicate.
+ * it? It has if the kernel generated the signal, as for the keys of a terminal.
+ * It also has if the signal was sent to the process group or to all processes
+ * of the job, as lockrun and systemd do.
+ *
+ * In the second case, a command that has left our process group may have missed
+ * the signal. So we forward the signal to such a command, at the risk of a
+ * duplicate.
  */
 static bool was_delivered(struct child *child, struct hf_sys *sys,
                           const siginfo_t *info)

@@ -23,8 +23,9 @@ struct key_status {
 
 /*
  * Open the lock store, query it about `key`, and close it again. `store` is the
- * value of --store, or NULL for HOLDFAST_STORE or the user's own store. Errors:
- * UNAVAILABLE, SEALED, DENIED and others, as reported by the store.
+ * value of --store or LOCK_STORE, or NULL for HOLDFAST_STORE or the user's own
+ * store. Errors: UNAVAILABLE, SEALED, DENIED and others, as reported by the
+ * store.
  */
 enum hf_err key_status_read(struct hf_sys *sys, const char *store,
                             const char *key, struct key_status *answer,

@@ -66,8 +66,9 @@ static void show_json(const struct hf_pg_rows *rows, const char *warning,
 }
 
 /*
- * Compare the mark with the lock store. Returns UNFENCED if the mark refuses
- * rightful holders. If there is only a reason for suspicion, returns OK and
+ * Compare the mark with the lock store. Returns UNFENCED if the mark is so high
+ * that it refuses the current holder or all new holders. If the mark is below
+ * the current holder's token, or the store has issued no token, returns OK and
  * puts a warning into `error`.
  */
 static enum hf_err compare_with_store(const struct key_status *answer,

@@ -13,7 +13,10 @@
 /* The server keeps 63 bytes of an application_name. */
 enum { SESSION_NAME_SIZE = 64 };
 
-/* What holdfast.refusal_count returned before the command started. */
+/*
+ * How many refused tokens the guard had recorded before the command started
+ * (holdfast.refusal_count), in decimal.
+ */
 struct refusal_count {
     char text[24];
 };
@@ -107,7 +110,10 @@ static enum hf_err set_session_name(const struct lockfence_run *run,
     return err;
 }
 
-/* Lists the keys that guard tables, or returns no row if $1 is among them. */
+/*
+ * Lists the keys that guard tables, in one row. Returns no row if $1 is among
+ * those keys, or if no table is guarded.
+ */
 static const char other_keys_sql[] =
     "SELECT string_agg(DISTINCT key, ', ' ORDER BY key) FROM holdfast.guarded "
     "HAVING NOT bool_or(key = $1::text)";
@@ -227,8 +233,8 @@ static enum hf_err check_token(const struct lockfence_run *run,
 
 /*
  * Print the first line of a warning from holdfast.claim. Such a warning says
- * that the claim has terminated an older holder's session, or was not allowed
- * to.
+ * that the claim has terminated the database session of an older holder, or
+ * lacked the permission to terminate it.
  */
 static void show_warning(const char *text)
 {
@@ -280,8 +286,11 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
  * Find out whether the guard has refused one of the command's transactions, and
  * return STALE if so. That there is a newer holder is no failure in itself,
  * because the command may have committed all of its work before that holder's
- * claim. Returns UNSETTLED if there is a newer holder, and the guard's short
- * list of refused tokens has been overwritten since the command started.
+ * claim.
+ *
+ * The guard remembers only the last eight tokens that it has refused. If it has
+ * refused more since the command started, our token may have dropped out of
+ * that list. Then, if there is a newer holder, this function returns UNSETTLED.
  */
 static enum hf_err check_refusals(const struct lockfence_run *run,
                                   struct hf_pg *pg,
@@ -365,8 +374,9 @@ enum hf_err command_pg_run(const struct lockfence_run *run)
         return err;
     *run->answer = child_run(run, &was_interrupted);
     /*
-     * After a signal, exit without waiting for the server, because the sender
-     * of the signal may be about to kill us.
+     * Skip the check if the command never ran, was killed by a signal, or was
+     * asked to end with SIGTERM or SIGHUP. The sender of a signal may be about
+     * to kill us, so we must not wait for the server.
      */
     if (!run->options->pg.no_check && !was_interrupted)
         err = check_after_command(run, &holder, &refusals, *run->answer);

@@ -221,8 +221,10 @@ enum hf_err command_s3_put(const struct lockfence_run *run)
     struct hf_s3_bytes bytes;
     enum hf_err err = frame_writer(run->options, &holder, run->error);
 
-    /* Check the file first: do not wait for the store if there is nothing to
-     * send. */
+    /*
+     * Check first that the file is readable, so that a wrong path fails without
+     * waiting for the store.
+     */
     if (!err && strcmp(path, "-") != 0 && access(path, R_OK))
         err = hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errno,
                                  "%.300s", path);
