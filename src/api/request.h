@@ -687,8 +687,8 @@ struct hf_trail_cursor {
 
 /*
  * The input of TRAIL, whose `key` is a prefix; see docs/internals/trail.md.
- * With `whole`, the key also matches its slots and its "line-HASH" keys
- * (hf_key_matches).
+ * If the request's `whole` is set, only that key matches, with its slots and
+ * its "line-HASH" keys (hf_key_matches).
  */
 struct hf_trail_in {
     /* Where the previous page ended. For the first page, `after` and

@@ -389,7 +389,7 @@ static bool is_outage(const struct hf_error *error)
 
 /*
  * Should the lock try again after this error? It keeps trying through an outage
- * for as long as its wait lasts (rule L1).
+ * for as long as its wait lasts (rule L1), except if the store is sealed.
  */
 static bool should_retry(const struct hf_lock *lock,
                          const struct hf_error *error)
