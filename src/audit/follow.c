@@ -117,7 +117,6 @@ static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
     cursor->epoch = epoch;
     cursor->after = after;
     cursor->skip = 0;
-    cursor->earliest_ms = 0;
     if (!cursor->gap)
         cursor->gap = cause;
 }
@@ -237,12 +236,31 @@ static uint32_t first_epoch(const struct hf_follow *follow,
                                                          : lowest;
 }
 
+/*
+ * Set the time of a change in an arbiter's trail. The time in its record comes
+ * from whichever arbiter wrote it, so it is used only if nothing contradicts
+ * it: neither our own bounds, nor the record of an earlier change.
+ */
+static void correct_time(struct hf_follow_cursor *cursor,
+                         struct hf_audit_row *row)
+{
+    if (row->time_ms < cursor->recorded_ms - HF_AUDIT_SKEW_MS)
+        row->time_ms = row->seen_ms;
+    else if (row->time_ms != row->seen_ms)
+        cursor->recorded_ms = MAX(cursor->recorded_ms, row->time_ms);
+    hf_audit_row_narrow(&cursor->earliest_ms, row);
+}
+
 static void add_change(struct hf_follow *follow,
                        const struct hf_epoch_info *store,
                        const struct hf_event *event)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
     uint32_t epoch = event->info.who.epoch;
+    /* A new trail that cannot read the store's first changes has no bound for
+     * the time of the oldest change that is left. So that time cannot show from
+     * when on the trail is complete. */
+    bool lacks_start = follow->is_live && !cursor->last.epoch && cursor->after;
     struct hf_audit_row row;
 
     hf_audit_row_of(event, wall_ms_of(follow), &row);
@@ -250,14 +268,16 @@ static void add_change(struct hf_follow *follow,
      * A change that is newer than our last read of the store's revision
      * happened after that read.
      */
-    if (event->revision > store->store_revision &&
-        cursor->earliest_ms < follow->latest.ms)
-        cursor->earliest_ms = follow->latest.ms;
+    if (event->revision > store->store_revision) {
+        cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
+        cursor->recorded_ms = 0;
+    }
     if (follow->is_live)
-        hf_audit_row_narrow(&cursor->earliest_ms, &row);
+        correct_time(cursor, &row);
     if (event->revision == store->revision && event->kind == HF_EVENT_OUTDATED)
         row.time_ms = store->at_wall_ms;
-    add_start(follow, epoch ? epoch : first_epoch(follow, store), row.time_ms);
+    add_start(follow, epoch ? epoch : first_epoch(follow, store),
+              lacks_start ? row.seen_ms : row.time_ms);
     if (event->revision != cursor->after + 1)
         cursor->skip = 0;
     cursor->after = event->revision - 1;
@@ -288,6 +308,8 @@ static void add_answer(struct hf_follow *follow,
               wall_ms_of(follow));
     cursor->after = answer->out.watch.revision;
     cursor->skip = 0;
+    if (cursor->after >= store->store_revision)
+        cursor->recorded_ms = 0;
     add_epoch(follow, store);
 }
 

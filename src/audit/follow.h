@@ -24,6 +24,9 @@ struct hf_follow_cursor {
     const char *gap;
     /* A lower bound for the time of the next change, or 0. */
     int64_t earliest_ms;
+    /* The latest time that a record has given since we last caught up with the
+     * store, or 0. Unlike earliest_ms, it may lie in our future. */
+    int64_t recorded_ms;
     /* The earliest time for the next "checkpoint" row, which records that
      * nothing has happened. */
     struct hf_time checkpoint_at;
