@@ -287,6 +287,7 @@ static struct hf_grpc *new_handle(struct hf_dialer *dialer)
     grpc->calls_end = &grpc->calls;
     grpc->ready.end = &grpc->ready.first;
     grpc->probe_key = "/";
+    grpc->probe_delay.ns = INT64_MAX;
     hf_rpc_init(&grpc->probe, "", false);
     return grpc;
 }

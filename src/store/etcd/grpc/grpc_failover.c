@@ -19,11 +19,14 @@
  * PATIENCE, but no more than SLOWEST_MAX is added. */
 #define SLOWEST_FOR hf_span_ms(10000)
 #define SLOWEST_MAX hf_span_ms(6000)
-/* A member lags while its probes take at least LAGGING_PROBE. After it has
- * lagged for LAGGING_LIMIT, we switch to a member whose probe takes less than
- * QUICK_PROBE. The gap between the two keeps us from switching to and fro. */
+/*
+ * A member lags while its probes take at least LAGGING_PROBE. After it has
+ * lagged for LAGGING_LIMIT, we switch to a member whose probe takes at most
+ * QUICKER_PERCENT of that time. If the leader is far from its followers, the
+ * leader qualifies: it needs one round trip for an answer, and they need two.
+ */
+enum { QUICKER_PERCENT = 60 };
 #define LAGGING_PROBE hf_span_ms(1000)
-#define QUICK_PROBE hf_span_ms(500)
 #define LAGGING_LIMIT hf_span_ms(1000)
 
 /* Returns the Raft term in the answer to `call`, or 0 if the answer has none.
@@ -71,9 +74,10 @@ static void note_delay(struct hf_grpc *grpc, struct hf_time since,
 /* Notes whether the member lags, when its probe has been answered. */
 static void note_lag(struct hf_grpc *grpc, struct hf_time now)
 {
-    bool is_lagging =
-        hf_time_reached(hf_time_add(grpc->probe.started, LAGGING_PROBE), now);
+    struct hf_span delay = hf_time_since(now, grpc->probe.started);
+    bool is_lagging = delay.ns >= LAGGING_PROBE.ns;
 
+    grpc->probe_delay = delay;
     if (is_lagging && !grpc->is_lagging)
         grpc->lagging_since = now;
     grpc->is_lagging = is_lagging;
@@ -144,10 +148,9 @@ static void run_search(struct hf_grpc *grpc, struct hf_time now)
         if (hf_grpc_take_ready(side)) {
             bool has_progress = shows_progress(&side->probe);
 
-            side->has_quick_probe =
-                has_progress &&
-                !hf_time_reached(hf_time_add(side->probe.started, QUICK_PROBE),
-                                 now);
+            side->probe_delay = has_progress
+                                    ? hf_time_since(now, side->probe.started)
+                                    : (struct hf_span){INT64_MAX};
             if (has_progress && !search->winner) {
                 search->winner = side;
                 search->won_at = now;
@@ -184,7 +187,7 @@ static const struct hf_grpc *find_quicker_member(const struct hf_grpc *grpc)
     for (size_t i = 0; i < grpc->search.count; i++) {
         const struct hf_grpc *side = grpc->search.sides[i];
 
-        if (!side->has_quick_probe)
+        if (side->probe_delay.ns > grpc->probe_delay.ns / 100 * QUICKER_PERCENT)
             continue;
         if (i == in_use)
             return NULL;

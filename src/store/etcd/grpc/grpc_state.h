@@ -62,8 +62,9 @@ struct hf_grpc {
     struct hf_time slowest_until;
     struct hf_rpc probe; /* the linearizable read that tests the member */
     struct hf_time probe_at;
-    /* Only for a side handle: its last probe was answered quickly. */
-    bool has_quick_probe;
+    /* How long the last probe took; INT64_MAX ns if it has shown no progress,
+     * or if there was none. */
+    struct hf_span probe_delay;
     /* The member has answered every probe since lagging_since very slowly. */
     bool is_lagging;
     struct hf_time lagging_since;
