@@ -436,6 +436,13 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
         follow->latest.store.exists = false;
         return error->code;
     }
+    /*
+     * If we have all changes that the last read has shown, the next change is
+     * later than that read. Note this now, so that the bound survives if the
+     * batch is discarded.
+     */
+    if (cursor->after >= store->store_revision)
+        cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
     start = *cursor;
     before = follow->latest;
     /*
