@@ -48,6 +48,7 @@ struct fleet {
     struct hf_map map;
 
     int replays; /* The number of REPLAY faults that are active; see proxy.h. */
+    int floods;  /* The number of FLOOD faults that are active. */
 };
 
 extern struct fleet fleet;

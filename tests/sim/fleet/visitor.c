@@ -207,8 +207,14 @@ static void send_flood(void *argument)
  */
 void visitor_flood(struct fault *fault)
 {
-    struct flood *flood = world_alloc(sizeof(*flood));
+    /* A dozen floods at once would use up the processor time of a run. */
+    enum { FLOODS_MAX = 4 };
+    struct flood *flood;
 
+    if (fleet.floods == FLOODS_MAX)
+        return;
+    fleet.floods++;
+    flood = world_alloc(sizeof(*flood));
     *flood =
         (struct flood){.random = fault->random, .running = FLOOD_CONNECTIONS};
     flood->address = (size_t)between(&flood->random, 0,
@@ -221,5 +227,6 @@ void visitor_flood(struct fault *fault)
     for (int i = 0; i < FLOOD_CONNECTIONS; i++)
         (void)task_start(fleet.stranger.machine, send_flood, flood);
     task_sleep(FLOOD_REQUESTS_EACH * ANSWER_LIMIT);
+    fleet.floods--;
     paths_end_allowance(MAY_REFUSE);
 }
