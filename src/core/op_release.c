@@ -412,8 +412,9 @@ static void handle_conflict(struct hf_op *op)
     hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
     /* A duplicate window does not prevent a hand-off. Any other minimum hold
      * does, and the waiters then poll until it ends. */
-    release->window_revision =
-        hf_min_hold_is_window(min_hold, &window) ? min_hold->changed : 0;
+    release->window_revision = 0;
+    if (min_hold && hf_min_hold_is_window(min_hold, &window))
+        release->window_revision = min_hold->changed;
     if (release->next_count == 0 || ++release->retries > RETRIES_MAX ||
         release->hold.mode == HF_SHARED ||
         (min_hold && !release->window_revision)) {

@@ -26,7 +26,8 @@ static void *allocate(struct generator *generator, size_t size)
     if (!block || !HF_ARRAY_RESERVE(generator->blocks, generator->block_count,
                                     generator->block_room))
         abort();
-    return generator->blocks[generator->block_count++] = block;
+    generator->blocks[generator->block_count++] = block;
+    return block;
 }
 
 static void *new_message(struct generator *generator,
