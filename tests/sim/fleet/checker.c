@@ -316,17 +316,35 @@ static void check_overlap(const struct run *run)
     }
 }
 
-void checker_advanced(const struct cluster *cluster, uint32_t epoch)
+/* Record that a user has seen `epoch` in the cluster that has the line's key.
+ */
+static void note_epoch(struct line *line, uint32_t epoch)
+{
+    if (epoch > line->epoch) {
+        line->epoch = epoch;
+        line->epoch_since = world.now;
+    }
+}
+
+static bool is_in_cluster(const struct run *run, const struct cluster *cluster)
+{
+    return fleet.plan.cluster_count == 1 ||
+           hf_map_owns(&fleet.map, cluster->name, run->key);
+}
+
+void checker_advanced(const struct cluster *cluster, uint32_t epoch,
+                      bool has_waited)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         const struct run *run;
 
         TAILQ_FOREACH(run, &lines[i].runs, entry)
         {
-            if (is_job_running(run) && !may_overlap(run) &&
-                hf_token_epoch(run->token) < epoch &&
-                (fleet.plan.cluster_count == 1 ||
-                 hf_map_owns(&fleet.map, cluster->name, run->key)))
+            if (!is_in_cluster(run, cluster))
+                continue;
+            note_epoch(&lines[i], epoch);
+            if (has_waited && is_job_running(run) && !may_overlap(run) &&
+                hf_token_epoch(run->token) < epoch)
                 verdict_fail("advanced",
                              "cluster %s is in epoch %" PRIu32
                              ", but %s is still at work",
@@ -401,10 +419,7 @@ void checker_job_starts(struct run *run)
     verdict->jobs++;
     auditor_job_starts(run);
     check_overlap(run);
-    if (hf_token_epoch(run->token) > run->line->epoch) {
-        run->line->epoch = hf_token_epoch(run->token);
-        run->line->epoch_since = world.now;
-    }
+    note_epoch(run->line, hf_token_epoch(run->token));
     if (class == CLASS_MIN_HOLD || uses_window(run))
         check_min_hold(run);
     if (class == CLASS_FENCED)
@@ -444,7 +459,7 @@ void checker_renewed(const struct run *run, int64_t sent_at)
     if (hf_token_epoch(run->token) < line->epoch && sent_at > line->epoch_since)
         verdict_fail("renewed",
                      "%s renews a session of epoch %" PRIu32
-                     ", although a job has started in epoch %" PRIu32,
+                     ", although its cluster is in epoch %" PRIu32,
                      run->name, hf_token_epoch(run->token), line->epoch);
 }
 

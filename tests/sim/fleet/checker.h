@@ -14,7 +14,7 @@
  *   overlap: two jobs of one line run at the same time.
  *   unlocked: a job runs without a lock, although its host has a healthy path.
  *   stopped: a job loses its lock, although its host has a healthy path.
- *   renewed: a renewal succeeds after a job of a later epoch has started.
+ *   renewed: a renewal succeeds after a later epoch has begun.
  *   advanced: an epoch advance without --now finishes while a job of an earlier
  *     epoch is running.
  *   min-hold: a job starts before the previous job's minimum hold has ended.
@@ -103,7 +103,8 @@ struct line {
     int64_t min_hold_since;
     /* The host that owns the duplicate window. */
     const struct host *window_owner;
-    uint32_t epoch; /* The latest epoch in which a job has started. */
+    /* The latest epoch that an advance or the token of a job has shown. */
+    uint32_t epoch;
     int64_t epoch_since;
     uint64_t mark; /* The highest token that the simulated fence has seen. */
     /* The resource that the fence protects. Each job increments it. */
@@ -137,10 +138,12 @@ void checker_stray_request(struct line *line, bool may_take_key);
 /* Report that an arbiter answers a request for the URL `path` with a grant. */
 void checker_grant_sent(const char *path);
 /*
- * Report that an advance without --now has begun `epoch` in `cluster`. Such an
- * advance must have waited for all holders of earlier epochs.
+ * Report that an advance has begun `epoch` in `cluster`. `has_waited` is true
+ * for an advance without --now, which must outlast all holders of earlier
+ * epochs.
  */
-void checker_advanced(const struct cluster *cluster, uint32_t epoch);
+void checker_advanced(const struct cluster *cluster, uint32_t epoch,
+                      bool has_waited);
 /* Report that the client of `run` is about to be killed. */
 void checker_killed(struct run *run);
 

@@ -36,16 +36,16 @@ static const struct hf_error *error_of(const struct process *process)
  * Wait for the next event of the session. Returns "no event" at the time
  * `until`, or if the process gets a signal.
  */
-static enum hf_session_event next_news(struct process *process, int64_t until)
+static enum hf_session_event next_event(struct process *process, int64_t until)
 {
     while (!task_is_killed()) {
-        enum hf_session_event news =
+        enum hf_session_event event =
             hf_session_next(process->session, NOW(process));
         const struct hf_records *blockers =
             &hf_session_busy(process->session)->out.acquire.blockers;
 
-        if (news || world.now >= until)
-            return news;
+        if (event || world.now >= until)
+            return event;
         if (process->run->stage == RUN_ASKING) {
             process->has_seen_holder |=
                 blockers->info_count || blockers->waiting;
@@ -123,17 +123,17 @@ static void open_session(struct process *process)
 static enum hf_session_event get_key(struct process *process)
 {
     for (;;) {
-        enum hf_session_event news = next_news(process, NEVER);
+        enum hf_session_event event = next_event(process, NEVER);
 
-        if (news == HF_SESSION_READY)
+        if (event == HF_SESSION_READY)
             request_key(process);
-        else if (news == HF_SESSION_FAILED &&
+        else if (event == HF_SESSION_FAILED &&
                  error_of(process)->code == HF_ERR_OUTDATED)
             open_session(process);
-        else if (news == HF_SESSION_PLACE_LOST)
+        else if (event == HF_SESSION_PLACE_LOST)
             SAY(process, "has lost its place in the queue");
         else
-            return news;
+            return event;
     }
 }
 
@@ -162,16 +162,16 @@ static struct hf_result supervise(struct process *process)
                                .status = one_in(&run->random, 8)};
     int64_t started_at = world.now;
     int64_t ends_at = draw_job_end(run);
-    enum hf_session_event news;
+    enum hf_session_event event;
 
     do {
         if (!run->is_unlocked)
             run->deadline = machine_when(
                 process->machine,
                 hf_deadline_kill_at(hf_session_deadline(process->session)));
-        news = next_news(process, MIN(ends_at, world.now + SECOND));
+        event = next_event(process, MIN(ends_at, world.now + SECOND));
         if (run->is_unlocked ||
-            (news != HF_SESSION_TERM && news != HF_SESSION_KILL))
+            (event != HF_SESSION_TERM && event != HF_SESSION_KILL))
             continue;
         if (process->rules.fails_open && result.ending != HF_ENDING_LOST &&
             hf_fail_open_may_go_on(process->session)) {
@@ -179,12 +179,12 @@ static struct hf_result supervise(struct process *process)
             continue;
         }
         SAY(process, "gets %s: %s",
-            news == HF_SESSION_TERM ? "SIGTERM" : "SIGKILL",
+            event == HF_SESSION_TERM ? "SIGTERM" : "SIGKILL",
             error_of(process)->text);
         if (result.ending != HF_ENDING_LOST)
             checker_job_stopped(run, error_of(process));
         result = (struct hf_result){.ending = HF_ENDING_LOST};
-        if (news == HF_SESSION_KILL)
+        if (event == HF_SESSION_KILL)
             ends_at = world.now;
     } while (world.now < ends_at && !task_is_killed());
     result.ran_ms = (world.now - started_at) / MS;
@@ -197,12 +197,13 @@ static struct hf_result supervise(struct process *process)
  */
 static bool await_session_end(struct process *process)
 {
-    enum hf_session_event news;
+    enum hf_session_event event;
 
     do {
-        news = next_news(process, NEVER);
-    } while (news && news != HF_SESSION_RELEASED && news != HF_SESSION_ENDED);
-    return news == HF_SESSION_RELEASED && !error_of(process)->code;
+        event = next_event(process, NEVER);
+    } while (event && event != HF_SESSION_RELEASED &&
+             event != HF_SESSION_ENDED);
+    return event == HF_SESSION_RELEASED && !error_of(process)->code;
 }
 
 /* Behave as if the job's command were not installed on this host. */
@@ -251,19 +252,19 @@ static bool run_locked(struct process *process)
 static bool run_line(struct process *process)
 {
     struct run *run = process->run;
-    enum hf_session_event news = get_key(process);
+    enum hf_session_event event = get_key(process);
 
     if (task_is_killed())
         return true;
-    if (news == HF_SESSION_GRANTED)
+    if (event == HF_SESSION_GRANTED)
         return one_in(&run->random, 16) ? fail_to_start(process)
                                         : run_locked(process);
-    if (news == HF_SESSION_BUSY) {
+    if (event == HF_SESSION_BUSY) {
         SAY(process, "finds its key taken");
         checker_key_busy(run);
         return true;
     }
-    if (news == HF_SESSION_NO_EVENT) {
+    if (event == HF_SESSION_NO_EVENT) {
         checker_job_ends(run);
         hf_session_abandon(process->session, NOW(process));
         (void)await_session_end(process);

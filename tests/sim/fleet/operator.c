@@ -114,8 +114,7 @@ static bool advance_epoch(const struct server *server,
         highest_epoch = MAX(highest_epoch, request.out.epoch.epoch);
         SAY("cluster %s is in epoch %" PRIu32, cluster->name,
             request.out.epoch.epoch);
-        if (!in.now)
-            checker_advanced(cluster, request.out.epoch.epoch);
+        checker_advanced(cluster, request.out.epoch.epoch, !in.now);
     }
     hf_request_clear(&request);
     return is_done;

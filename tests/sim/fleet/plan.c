@@ -36,6 +36,19 @@ static void draw_fleet(struct plan *plan)
         plan->moments[i] = between(&random, 0, plan->duration);
 }
 
+/*
+ * Turn a line into a service: one host leads for as long as it can, and the
+ * others stand by. So every fault meets a holder, and most meet a waiter.
+ */
+static void make_service(struct line_plan *line, bool has_curl)
+{
+    line->class = has_curl ? CLASS_DEFAULT : CLASS_FENCED;
+    line->has_curl = has_curl;
+    line->has_readers = false;
+    line->wait = has_curl ? 0 : 600 * SECOND;
+    line->job_max = 3600 * SECOND;
+}
+
 static struct line_plan draw_line(const struct plan *plan, size_t part)
 {
     static const int64_t ttls_s[] = {10, 10, 15, 15, 20, 30, 60};
@@ -58,6 +71,8 @@ static struct line_plan draw_line(const struct plan *plan, size_t part)
     line.has_curl = line.class == CLASS_DEFAULT && one_in(&random, 2);
     if (one_in(&random, 3))
         line.begins_at = between(&random, 0, plan->duration);
+    if (one_in(&random, 6))
+        make_service(&line, one_in(&random, 2));
     return line;
 }
 
