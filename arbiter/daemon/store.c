@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -91,6 +92,50 @@ static enum hf_err check_state_files(const struct arbiter_options *options,
         former);
 }
 
+/* Write the path of the symbolic link by which the state directory remembers
+ * the arbiter's own database. Returns false if there is no state directory. */
+static bool database_link(const struct arbiter_options *options,
+                          char to[PATH_MAX])
+{
+    const char *folder = options->etcd_state;
+
+    return folder && *folder &&
+           snprintf(to, PATH_MAX, "%s/database", folder) < PATH_MAX;
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat of_a, of_b;
+
+    return stat(a, &of_a) == 0 && stat(b, &of_b) == 0 &&
+           of_a.st_dev == of_b.st_dev && of_a.st_ino == of_b.st_ino;
+}
+
+/* Fail if the state directory remembers another database than `database`. */
+static enum hf_err check_database_link(const struct arbiter_options *options,
+                                       const char *database,
+                                       struct hf_error *error)
+{
+    char link[PATH_MAX];
+    char former[PATH_MAX];
+    ssize_t size;
+
+    if (!database_link(options, link))
+        return HF_ERR_OK;
+    size = readlink(link, former, sizeof(former) - 1);
+    if (size < 0)
+        return HF_ERR_OK;
+    former[size] = '\0';
+    if (strcmp(former, database) == 0 || is_same_file(former, database))
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_CONFIG,
+        "store: this arbiter has served the database %s, but its settings now "
+        "name another, so two jobs could hold one key. Correct the settings; "
+        "or, if the change is intended, remove %s",
+        former, link);
+}
+
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error)
 {
@@ -101,11 +146,12 @@ enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
         return error->code;
     if (arbiter_cluster(options))
         return HF_ERR_OK;
+    if (arbiter_database(options, database, error) ||
+        check_database_link(options, database, error))
+        return error->code;
     /* The settings name a SQLite database. Also search its folder for state
      * files of etcd clusters: if the etcd settings were removed by mistake, the
      * setting etcd.state, which names their folder, is probably gone too. */
-    if (arbiter_database(options, database, error))
-        return error->code;
     return check_state_files(options, dirname(database), error);
 }
 
@@ -236,6 +282,12 @@ void arbiter_store_mark_used(const struct arbiter_options *options)
 
     if (arbiter_database(options, database, &error))
         return;
+    if (database_link(options, path) && symlink(database, path) != 0 &&
+        errno != EEXIST)
+        arbiter_log(ARBITER_WARNING,
+                    "cannot create %s: %s; a change of the setting \"store\" "
+                    "may go unnoticed",
+                    path, strerror(errno));
     for (size_t i = 0; marker_folders[i]; i++) {
         int fd;
 

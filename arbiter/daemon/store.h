@@ -16,8 +16,9 @@
  * Check that the settings have not switched the arbiter to another store by
  * accident. This fails if the arbiter has state files of etcd clusters, and
  * none of them belongs to a cluster in `options`. (The etcd store itself checks
- * that a cluster matches its state file.) Nothing is modified. Errors: CONFIG,
- * whose message names the file to remove; USAGE.
+ * that a cluster matches its state file.) It also fails if `options` name
+ * another SQLite database than the state directory remembers. Nothing is
+ * modified. Errors: CONFIG, whose message names the file to remove; USAGE.
  */
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error);
@@ -29,8 +30,8 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
                                int64_t ttl_max_ms, struct hf_store **store,
                                struct hf_error *error);
 /* Create marker files which show that the arbiter's database has existed, so
- * that a later start notices if the database is lost. Call this once the
- * database and the CA exist. A failure is only logged. */
+ * that a later start notices if the database is lost or exchanged. Call this
+ * once the database and the CA exist. A failure is only logged. */
 void arbiter_store_mark_used(const struct arbiter_options *options);
 /* Log the store's next warning, if it has one, with the prefix `label`.
  * `is_cluster` says whether the store is on etcd. */

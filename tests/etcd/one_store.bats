@@ -39,6 +39,20 @@ refuses() {
     lockrun --key=t/n/k -- true
 }
 
+@test "an arbiter changes the path of its own database only when it is told to" {
+    export STATE_DIRECTORY=$D/state
+    arbiter_start --store="sqlite:$D/state/lock.db"
+    arbiter_stop
+    refuses "remove $D/state/database" --store="sqlite:$D/other.db"
+    [ ! -e other.db ]
+    arbiter_start --store=sqlite:./state/lock.db
+    arbiter_stop
+    rm state/database
+    arbiter_start --store="sqlite:$D/other.db"
+    arbiter_stop
+    refuses "has served the database $D/other.db" --store="sqlite:$D/state/lock.db"
+}
+
 @test "an arbiter does not start with clusters of which it remembers none" {
     etcd_serve --etcd-state=state
     arbiter_stop
