@@ -6,6 +6,7 @@
 #include "arbiter/daemon/daemon.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -17,8 +18,6 @@
 #include "arbiter/net/tls_name.h"
 #include "arbiter/node/metrics.h"
 #include "service/names.h"
-
-enum { GROUPS_MAX = 256 };
 
 static struct daemon *daemon_of(struct arbiter_platform *platform)
 {
@@ -63,13 +62,17 @@ static bool is_connection_open(struct arbiter_platform *platform,
 static char *unix_names(struct arbiter_platform *platform,
                         const struct hf_exchange *exchange)
 {
-    gid_t groups[GROUPS_MAX] = {exchange->peer->gid};
-    size_t count = 1 + hf_exchange_groups(exchange, groups + 1, GROUPS_MAX - 1);
-    char *names = malloc(HF_NAMES_SIZE);
+    gid_t *groups = malloc((1 + NGROUPS_MAX) * sizeof(*groups));
+    size_t count;
+    char *names;
 
     (void)platform;
-    if (names)
-        hf_names_of(exchange->peer->uid, groups, count, names);
+    if (!groups)
+        return NULL;
+    groups[0] = exchange->peer->gid;
+    count = 1 + hf_exchange_groups(exchange, groups + 1, NGROUPS_MAX);
+    names = hf_names_of(exchange->peer->uid, groups, count);
+    free(groups);
     return names;
 }
 

@@ -167,8 +167,8 @@ void hf_config_credentials_path(const char *path, const char *credentials,
 static enum hf_err explain_unreadable_credentials(const char *file,
                                                   struct hf_error *error)
 {
-    char names[HF_NAMES_SIZE];
     struct stat about;
+    char *names;
 
     if (stat(file, &about) != 0 || !(about.st_mode & S_IRGRP) || !about.st_gid)
         return hf_error_set(
@@ -179,11 +179,13 @@ static enum hf_err explain_unreadable_credentials(const char *file,
             file);
     /* The last entry of `names` is then the name of the file's group, or its
      * number if it has no name. */
-    hf_names_of(geteuid(), &about.st_gid, 1, names);
-    return hf_error_set(error, HF_ERR_CONFIG,
-                        "you may not read %s, which lets this host take locks: "
-                        "ask root to run usermod -aG %s USER, and log in again",
-                        file, strrchr(names, ':') + 1);
+    names = hf_names_of(geteuid(), &about.st_gid, 1);
+    (void)hf_error_set(error, HF_ERR_CONFIG,
+                       "you may not read %s, which lets this host take locks: "
+                       "ask root to run usermod -aG %s USER, and log in again",
+                       file, names ? strrchr(names, ':') + 1 : "GROUP");
+    free(names);
+    return HF_ERR_CONFIG;
 }
 
 enum hf_err hf_config_read_credentials(const char *path,

@@ -2,6 +2,7 @@
 /* Passes requests to a lock service in this process; see local_transport.h. */
 #include "client/local_transport.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,7 +15,7 @@
 /* A tool sends one request at a time, but cancelled requests may still be
  * cleaning up, so OPS_MAX lets the service have several operations in
  * progress. */
-enum { OPS_MAX = 64, GROUPS_MAX = 256 };
+enum { OPS_MAX = 64 };
 
 static struct hf_local *local_of(struct hf_transport *transport)
 {
@@ -26,17 +27,19 @@ static struct hf_local *local_of(struct hf_transport *transport)
  * rule matches. */
 static const char *own_names(struct hf_local *local)
 {
-    gid_t groups[GROUPS_MAX];
+    gid_t *groups;
     int count;
 
     if (local->names || !hf_classes_have_rules(&local->classes))
         return local->names;
-    local->names = malloc(HF_NAMES_SIZE);
+    groups = malloc((1 + NGROUPS_MAX) * sizeof(*groups));
+    if (!groups)
+        return NULL;
     groups[0] = getegid();
-    count = getgroups(GROUPS_MAX - 1, groups + 1);
-    if (local->names)
-        hf_names_of(geteuid(), groups, count > 0 ? (size_t)count + 1 : 1,
-                    local->names);
+    count = getgroups(NGROUPS_MAX, groups + 1);
+    local->names =
+        hf_names_of(geteuid(), groups, count > 0 ? (size_t)count + 1 : 1);
+    free(groups);
     return local->names;
 }
 

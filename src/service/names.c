@@ -5,19 +5,18 @@
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <string.h>
 
-static void add(char to[HF_NAMES_SIZE], const char *kind, const char *name)
+#include "base/buf.h"
+
+/* Enough for the 65,536 groups that Linux allows a process to have. */
+enum { NAMES_BYTES_MAX = 8 * 1024 * 1024 };
+
+static void add(struct hf_buf *to, const char *kind, const char *name)
 {
-    size_t size = strlen(to);
-
-    if (size + strlen(kind) + strlen(name) + 2 <= HF_NAMES_SIZE)
-        snprintf(to + size, HF_NAMES_SIZE - size, "%s%s%s", size ? " " : "",
-                 kind, name);
+    (void)hf_buf_printf(to, "%s%s%s", to->size ? " " : "", kind, name);
 }
 
-static void add_number(char to[HF_NAMES_SIZE], const char *kind,
-                       unsigned int number)
+static void add_number(struct hf_buf *to, const char *kind, unsigned int number)
 {
     char text[16];
 
@@ -25,7 +24,7 @@ static void add_number(char to[HF_NAMES_SIZE], const char *kind,
     add(to, kind, text);
 }
 
-static void add_user(uid_t uid, char to[HF_NAMES_SIZE])
+static void add_user(uid_t uid, struct hf_buf *to)
 {
     FILE *users = fopen("/etc/passwd", "re");
     const struct passwd *user;
@@ -38,23 +37,23 @@ static void add_user(uid_t uid, char to[HF_NAMES_SIZE])
         (void)fclose(users);
 }
 
-void hf_names_of(uid_t uid, const gid_t *gids, size_t count,
-                 char to[HF_NAMES_SIZE])
+char *hf_names_of(uid_t uid, const gid_t *gids, size_t count)
 {
     FILE *groups = count ? fopen("/etc/group", "re") : NULL;
     const struct group *group;
+    struct hf_buf names = HF_BUF_INIT(NAMES_BYTES_MAX);
 
-    to[0] = '\0';
-    add_number(to, "unix:", uid);
-    add_user(uid, to);
+    add_number(&names, "unix:", uid);
+    add_user(uid, &names);
     for (size_t i = 0; i < count; i++)
-        add_number(to, "group:", gids[i]);
+        add_number(&names, "group:", gids[i]);
     while (groups && (group = fgetgrent(groups))) {
         for (size_t i = 0; i < count; i++) {
             if (group->gr_gid == gids[i])
-                add(to, "group:", group->gr_name);
+                add(&names, "group:", group->gr_name);
         }
     }
     if (groups)
         (void)fclose(groups);
+    return hf_buf_take(&names);
 }

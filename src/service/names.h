@@ -10,14 +10,11 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-enum { HF_NAMES_SIZE = 2048 };
-
 /*
- * Write the names for this user and its `count` groups to `to`, separated by
- * blanks. `gids` are the groups of the process according to the kernel. Names
- * that do not fit are left out.
+ * Return the names for this user and its `count` groups, separated by blanks.
+ * `gids` are the groups of the process according to the kernel. The caller
+ * frees the string. Returns NULL if out of memory.
  */
-void hf_names_of(uid_t uid, const gid_t *gids, size_t count,
-                 char to[HF_NAMES_SIZE]);
+char *hf_names_of(uid_t uid, const gid_t *gids, size_t count);
 
 #endif

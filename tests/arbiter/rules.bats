@@ -18,6 +18,16 @@ as() {
     setpriv --reuid "$(id -u "$user")" --regid "$(id -g "$user")" --clear-groups "$@"
 }
 
+@test "a user in a thousand groups is allowed by the name of one" {
+    local groups
+    groups=$(seq -s, 70001 71000),$(id -g games)
+    echo 'allow: [group:games]' >"$D/classes/payments.yaml"
+    arbiter_start
+    setpriv --groups "$groups" lockrun --class=payments --key=jobs/pay -- true
+    HOLDFAST_STORE=sqlite:$D/local.db HOLDFAST_CLASSES=$D/classes \
+        setpriv --groups "$groups" lockrun --class=payments --key=jobs/pay -- true
+}
+
 @test "only those whom the class names may lock with it" {
     echo 'allow: [unix:daemon, group:games]' >"$D/classes/payments.yaml"
     arbiter_start
