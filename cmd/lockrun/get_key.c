@@ -332,8 +332,15 @@ static int wait_for_event(struct run *run)
  * its rules. */
 static bool has_outdated_rules(const struct run *run)
 {
-    return !run->slots.count &&
-           hf_session_error(run->session)->code == HF_ERR_OUTDATED;
+    return hf_session_error(run->session)->code == HF_ERR_OUTDATED;
+}
+
+/* Gives up the search for a slot, so that the next session begins a new search
+ * by the rules that it reads. */
+static void reset_slots(struct run *run)
+{
+    slots_end_turns(run);
+    run->slots = (struct slots){.count = 0};
 }
 
 /* Whether an answer of "busy" ends the run. Otherwise the run asks for a key
@@ -380,7 +387,9 @@ int run_get_key(struct run *run, bool *is_held)
             status = wait_for_event(run);
             break;
         case HF_SESSION_FAILED:
-            if (!slots_may_retry(run) && !has_outdated_rules(run))
+            if (has_outdated_rules(run))
+                reset_slots(run);
+            else if (!slots_may_retry(run))
                 return fail_or_run_unlocked(run, is_held);
             status = run_open_session(run);
             break;

@@ -26,6 +26,19 @@ teardown() { lockrun_teardown; }
     gets b 1
 }
 
+@test "a waiter for a slot begins again if its class changes" {
+    echo 'quorum_loss: open' >classes/pool.yaml
+    reload_classes
+    wants a one --class pool --slots 1
+    gets a 1
+    wants b one --class pool --slots 1 --verbose
+    within 60 grep -q 'waiting for a slot' b.err
+    echo 'quorum_loss: closed' >classes/pool.yaml
+    reload_classes
+    touch a.end
+    gets b 1
+}
+
 @test "--cluster-cron refuses what would run the job on every host" {
     exits 78 'needs an arbiter' "${L[@]}" --cluster-cron --store "$D/store/db" true
     exits 64 'needs --key' lockrun --cluster-cron true
