@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What the suites "package" and "hosts" share. Each thing is made once in a run.
+# Helpers for the suites that install our packages. Each thing is made once in a run.
 
 # once NAME COMMAND...: unless it has succeeded in this run of tests/run. A caller who comes
 # meanwhile waits for it.
@@ -15,7 +15,7 @@ once() (
 # Sets $packages. HF_PACKAGES names a directory with files that are already built.
 need_packages() {
     export packages=${HF_PACKAGES:-$HF_BUILD/package}
-    [ -n "${HF_PACKAGES-}" ] || once packages "$HF_SRC/debian/build-release" "$HF_BUILD"
+    [ -n "${HF_PACKAGES-}" ] || once packages "$HF_SRC/debian/build-packages" "$HF_BUILD"
 }
 
 # debian FOLDER OPTION...: a bare Debian from the mirror that this machine uses.

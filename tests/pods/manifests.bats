@@ -6,18 +6,13 @@
 load ../arbiter/arbiter
 load ../etcd/etcd
 load ../package/release
-load images
 
 examples=$HF_SRC/examples/kubernetes
 
 # Builds $D/image.tar. HF_IMAGE can name such an archive that already exists.
 build_image() {
     need_packages
-    debian "$D/base"
-    image_of_folder "$D/base" localhost/base
-    in_storage build -q --isolation=chroot --build-arg BASE=localhost/base \
-        -t localhost/holdfast:latest -f "$examples/Containerfile" "$packages"
-    image_save localhost/holdfast:latest "$D/image.tar"
+    "$HF_SRC/debian/build-image" "$packages" >"$D/image.tar"
 }
 
 setup_file() {
