@@ -154,6 +154,28 @@ exits() {
     [[ $status = "$1" && $output == *"$2"* ]]
 }
 
+# Waits until each server has a new snapshot, and lockctl doctor on web1 finds no problem.
+becomes_healthy() {
+    for name in s1 s2 s3; do
+        within 120 on $name 'systemctl start holdfast-snapshot || { sleep 2; false; }'
+    done
+    within 180 is_healthy || { cat "$D/doctor"; false; }
+}
+is_healthy() { on web1 'lockctl doctor' >"$D/doctor"; }
+
+# Starts a job on web1 that writes its token to the file "token", and runs until "end" exists.
+start_long_job() {
+    on web1 'systemd-run -d -u long lockrun --key=jobs/long --ttl=60s -- \
+        sh -c "printenv LOCK_TOKEN >token; until [ -e end ]; do sleep 1; done"'
+    within 60 on web1 'test -s token'
+}
+
+# The long job still runs, with its first token.
+job_lives() {
+    on web1 'systemctl is-active long; test "$(lockctl show jobs/long --json |
+        grep -c "$(cat token)")" = 1'
+}
+
 # write_job MACHINE NAME LINE: create the job NAME.sh, which records the minute in which it
 # starts and then runs LINE.
 write_job() {

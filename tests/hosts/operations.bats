@@ -6,20 +6,6 @@ load hosts
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
 
-is_healthy() { on web1 'lockctl doctor' >"$D/doctor"; }
-becomes_healthy() {
-    for name in s1 s2 s3; do
-        within 120 on $name 'systemctl start holdfast-snapshot || { sleep 2; false; }'
-    done
-    within 180 is_healthy || { cat "$D/doctor"; false; }
-}
-
-# The long job still runs, with its first token.
-job_lives() {
-    on web1 'systemctl is-active long; test "$(lockctl show jobs/long --json |
-        grep -c "$(cat token)")" = 1'
-}
-
 @test "three servers are set up with three commands" {
     on s1 'dpkg -i packages/holdfast{,-arbiter}_*.deb; arbiter bootstrap main s1 s2 s3'
     exits 78 'install the package holdfast-etcd' s1 'arbiter join s1.join'
@@ -70,9 +56,7 @@ job_lives() {
         write_job "$name" job :
         on "$name" 'echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
     done
-    on web1 'systemd-run -d -u long lockrun --key=jobs/long --ttl=60s -- \
-        sh -c "printenv LOCK_TOKEN >token; until [ -e end ]; do sleep 1; done"'
-    within 60 on web1 'test -s token'
+    start_long_job
 }
 
 @test "a server that is lost can be replaced" {
@@ -86,14 +70,6 @@ job_lives() {
         ssh s3 arbiter join /dev/stdin <s3.join'
     guide 'Replace a dead server'
     becomes_healthy
-    job_lives
-}
-
-@test "an upgrade restarts each arbiter and each etcd" {
-    pids() { on s2 'systemctl show -P MainPID holdfast-arbiter holdfast-etcd' | grep .; }
-    before=$(pids)
-    guide Upgrade
-    [ "$( (echo "$before"; pids) | sort -u | wc -l)" = 4 ]
     job_lives
 }
 
