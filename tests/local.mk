@@ -77,6 +77,8 @@ include tests/gate/local.mk
 include tests/clients/local.mk
 include tests/package/local.mk
 include tests/hosts/local.mk
+include tests/upgrade/local.mk
+include tests/release/local.mk
 include tests/pods/local.mk
 include tests/sanitizers/local.mk
 

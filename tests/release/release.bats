@@ -1,0 +1,136 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Runs ./dev release in two clones of HEAD, so uncommitted changes are not tested. Later tests
+# use the files that earlier ones have made. Needs root, Go and a Debian mirror.
+load ../lib/recipe
+load ../package/release
+
+setup_file() {
+    export D=$BATS_FILE_TMPDIR
+    export GNUPGHOME=$D/gnupg release=$D/first/build/release root=$D/root
+    mkdir -m 700 "$GNUPGHOME"
+    for name in 'release key' 'other key'; do
+        gpg --quiet --batch --passphrase '' --quick-generate-key "$name" ed25519 sign never
+    done
+    git clone -q "$HF_SRC" "$D/first"
+}
+
+teardown_file() { gpgconf --kill gpg-agent; }
+
+setup() {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    cd "$D/first"
+}
+
+# fails_with TEXT COMMAND...: COMMAND must fail and print TEXT.
+fails_with() {
+    run "${@:2}"
+    echo "$output"
+    [[ $status != 0 && $output == *"$1"* ]]
+}
+
+# inside LINE: run a shell line in the bare Debian. Its processes and mounts end with it.
+inside() {
+    unshare --pid --fork --kill-child --root="$root" --mount-proc \
+        env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "$1"
+}
+
+# Gives the bare Debian a fresh copy of the release, in $repository, and makes apt forget any
+# earlier copy.
+copy_release() {
+    repository=$root/srv/holdfast
+    [ -d "$root" ] || debian "$root" --aptopt='APT::Get::Assume-Yes "true"'
+    rm -rf "$repository" "$root"/var/lib/apt/lists/{,partial/}_srv_holdfast*
+    cp -a "$release" "$repository"
+}
+
+install_by_readme() {
+    local commands
+    commands=$(recipe README.md 'signed-by') && inside "$commands"
+}
+
+@test "a release needs exactly one key, which GnuPG must have" {
+    fails_with 'run ./dev release KEY' ./dev release
+    fails_with 'cannot sign with the key unknown' ./dev release unknown
+    fails_with 'several keys match' ./dev release key
+}
+
+@test "a tree with a changed file or a new file is refused" {
+    git clone -q . "$BATS_TEST_TMPDIR/dirty"
+    cd "$BATS_TEST_TMPDIR/dirty"
+    echo >>NEWS
+    fails_with 'uncommitted changes' ./dev release 'release key'
+    git checkout -q NEWS
+    touch src/base/new.c
+    fails_with 'src/base/new.c' ./dev release 'release key'
+}
+
+@test "a clean clone makes all files of a release, with signed checksums" {
+    HF_PEERS=${HF_PEERS:-$HF_SRC/build/peers} ./dev release 'release key'
+    version=$(dpkg-parsechangelog -S Version)
+    cd "$release"
+    for file in holdfast-"$version"{.tar.gz,-linux-*.tar.gz,-image-*.tar,-*.whl} \
+        {holdfast,holdfast-arbiter,holdfast-etcd,libholdfast0,libholdfast-dev}_*.deb; do
+        grep -F "  $file" SHA256SUMS
+    done
+    commands=$(recipe docs/install.md 'SHA256SUMS.asc')
+    mkdir -m 700 "$BATS_TEST_TMPDIR/gnupg"
+    echo no-autostart >"$BATS_TEST_TMPDIR/gnupg/gpg.conf"
+    GNUPGHOME=$BATS_TEST_TMPDIR/gnupg sh -ec "$commands"
+}
+
+@test "a later build with another directory, umask, time zone and key has the same checksums" {
+    umask 077
+    git clone -q . "$D/elsewhere/second-clone"
+    cd "$D/elsewhere/second-clone"
+    # Git ignores this file, so the tree counts as clean.
+    touch tests/peers/leftover.o
+    env -u HF_PEERS CCACHE_DISABLE=1 TZ=NZST-12 ./dev release 'other key'
+    diff "$release/SHA256SUMS" build/release/SHA256SUMS
+}
+
+@test "the image runs a job, and has no settings of the machine that built it" {
+    cd "$BATS_TEST_TMPDIR"
+    in_storage() { buildah --root "$PWD/storage" --runroot "$PWD/run" --storage-driver vfs "$@"; }
+    container=$(in_storage from -q "oci-archive:$(echo "$release"/holdfast-*-image-*.tar)")
+    files=$(in_storage mount "$container")
+    for file in hostname hosts resolv.conf apt/apt.conf apt/apt.conf.d/99mmdebstrap; do
+        [ ! -s "$files/etc/$file" ]
+    done
+    in_storage run --isolation=chroot "$container" lockrun --key=a -- lockfence held
+}
+
+@test "apt refuses a repository that another key has signed" {
+    copy_release
+    gpg --local-user 'other key' --clearsign <"$release/Release" >"$repository/InRelease"
+    fails_with NO_PUBKEY install_by_readme
+}
+
+@test "apt refuses a repository whose signature was removed" {
+    copy_release
+    rm "$repository/InRelease"
+    fails_with 'is not signed' install_by_readme
+}
+
+@test "apt refuses a changed list of packages" {
+    copy_release
+    sed -i 's/^Section: admin/Section: games/' "$repository/Packages"
+    fails_with 'Hash Sum mismatch' install_by_readme
+}
+
+@test "apt refuses a changed package" {
+    copy_release
+    # Byte 24 begins a timestamp in the archive, so dpkg would still accept the package.
+    printf 0 | dd of="$(echo "$repository"/holdfast_*.deb)" bs=1 seek=24 conv=notrunc
+    fails_with 'Hash Sum mismatch' install_by_readme
+    [ ! -e "$root/usr/bin/lockrun" ]
+}
+
+@test "a bare Debian installs from the repository by the commands of the README" {
+    copy_release
+    install_by_readme
+    inside 'lockrun --key=a -- lockfence held'
+    inside 'apt-get install --no-install-recommends holdfast-arbiter holdfast-etcd libholdfast-dev
+        arbiter --version
+        etcd --version'
+}
