@@ -97,6 +97,8 @@ install_by_readme() {
     for file in hostname hosts resolv.conf apt/apt.conf apt/apt.conf.d/99mmdebstrap; do
         [ ! -s "$files/etc/$file" ]
     done
+    # This program is set-group-ID, so it must have kept its own group.
+    [ "$(stat -c %g "$files/usr/bin/chage")" -ne 0 ]
     in_storage run --isolation=chroot "$container" lockrun --key=a -- lockfence held
 }
 
