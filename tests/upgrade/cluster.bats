@@ -69,9 +69,12 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "no run of the short job has failed, and its tokens have kept rising" {
-    on web1 'journalctl -u short; systemctl is-active short'
-    within 150 has_more_short_runs_than $(($(short_runs) + 1))
-    on web1 'systemctl stop short; sort --check --numeric-sort --unique short.tokens'
+    # These runs take longer than the lease of the long job. So its lockrun, which is still of
+    # the previous version, has to renew the lease with an upgraded arbiter.
+    within 300 has_more_short_runs_than $(($(short_runs) + 60)) ||
+        { on web1 'journalctl -u short'; false; }
+    on web1 'systemctl is-active short; systemctl stop short'
+    on web1 'sort --check --numeric-sort --unique short.tokens'
 }
 
 @test "the stored class still applies, and a new apply names the field to remove" {
@@ -99,7 +102,7 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "the history from before the upgrade is still there, and lockaudit check passes" {
-    on web1 'lockctl jobs | grep "jobs/broken  *failed"'
+    on web1 'lockctl jobs | grep "jobs/broken  *exit 3"'
     on web1 'lockctl history jobs/hello | grep cert:web1'
     on web1 'lockaudit check'
 }
