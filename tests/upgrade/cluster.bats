@@ -44,7 +44,7 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
         sh -c "printenv LOCK_TOKEN >waiter.token"'
     within 60 on web1 'lockctl ls jobs/long --json | grep "\"waiting\":1"'
     # The loop ends at the first run that fails.
-    on web1 'systemd-run -d -u short sh -c "
+    on web1 'systemd-run -d -u short --description=short sh -c "
         while lockrun --key=jobs/short -w 2m -- printenv LOCK_TOKEN >>short.tokens; do
             sleep 1
         done"'
@@ -56,7 +56,7 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
     (cd "$root/root/packages" && dpkg-scanpackages .) >"$D/Packages"
     for name in "${!ip[@]}"; do
         on "$name" 'cat >packages/Packages
-            echo "deb [trusted=yes] file:/root/packages ./" >/etc/apt/sources.list' <"$D/Packages"
+            echo "deb [trusted=yes] file:$HOME/packages ./" >/etc/apt/sources.list' <"$D/Packages"
     done
     guide Upgrade
     for name in s1 s2 s3; do
