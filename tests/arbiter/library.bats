@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests libholdfast, installed and used as holdfast(3) describes.
 load arbiter
+load ../cli/cron
 load force
 
 setup_file() {
@@ -24,6 +25,17 @@ teardown() { arbiter_teardown; }
 @test "the library exports what its header declares, and nothing else" {
     diff <(nm -D --defined-only "$HF_BUILD/libholdfast.so.0" | cut -d' ' -f3 | sort) \
         <(grep -v typedef "$HF_SRC/src/lib/holdfast.h" | grep -o 'holdfast_[a-z_]*(' | tr -d '(' | sort)
+}
+
+@test "holdfast(3): the printed command builds a program, and the printed callback has the right type" {
+    {
+        cat "$HF_SRC/examples/worker.c"
+        recipe holdfast.3 'void fence' | sed 's/fence/printed/'
+        echo 'holdfast_fence printed;'
+    } >"$D/program.c"
+    recipe holdfast.3 'pkg-config' |
+        CRON_AS="env PKG_CONFIG_PATH=$BATS_FILE_TMPDIR/lib/pkgconfig" in_cron
+    LD_LIBRARY_PATH=$BATS_FILE_TMPDIR/lib exits 0 'step 1 with token' "$D/a.out" jobs/import 1
 }
 
 @test "the example shares its key with lockrun, and needs an arbiter" {

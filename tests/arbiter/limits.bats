@@ -3,6 +3,7 @@
 # Tests freezes and quotas, both through an arbiter with its own database and without an
 # arbiter.
 load arbiter
+load ../cli/cron
 load limits
 
 setup() { limits_setup; }
@@ -160,20 +161,21 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     within 60 lockrun --class=slow --key=t/n/k -- true
 }
 
-@test "the examples in holdfast-limits(7) work as printed" {
+# Runs the commands of the terminal session on standard input. They must print each of its
+# other lines.
+session_works() {
     local line
+    sed "s|/etc/holdfast/classes.d|$D/classes|" >"$D/session"
+    sed -n 's/^\$ //p' "$D/session" | in_cron >"$D/said" || { cat "$D/said"; return 1; }
+    grep -v '^\$ ' "$D/session" >"$D/printed"
+    while IFS= read -r line; do grep -xF "$line" "$D/said"; done <"$D/printed"
+}
+
+@test "the examples in holdfast-limits(7) work as printed" {
     rm "$D/classes/few.yaml"
     arbiter_start
-    systemctl() { kill -HUP "$arbiter_pid"; within 60 has_metric 'holdfast_reloads_total 1'; }
-    sed -n "s|/etc/holdfast/classes.d|$D/classes|; /^\.Bd/,/^\.Ed/{/^\./!p}" \
-        "$HF_SRC/man/holdfast-limits.7" >"$D/examples"
-    while IFS= read -r -u 4 line; do
-        if [[ $line == '$ '* ]]; then
-            eval "${line#\$ }" >"$D/said"
-            cat "$D/said"
-        else
-            grep -xF "$line" "$D/said"
-        fi
-    done 4<"$D/examples"
-    grep import/acme/ "$D/said"
+    program bin/systemctl "kill -HUP $arbiter_pid" \
+        "timeout 60 sh -c 'until lockctl class show import; do sleep 0.05; done'"
+    recipe holdfast-limits.7 'lockctl freeze' | session_works
+    recipe holdfast-limits.7 'lockctl quota' | session_works
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests the policy of an arbiter with its own database, revoked hosts, and read-only access.
+load ../lib/recipe
 load arbiter
 load policy
 
@@ -183,8 +184,8 @@ END
     local watch pem
     foreign_ca
     certificate old x subjectAltName=URI:spiffe://example.org/web1
-    certificate proxy proxy
-    echo 'proxies: [cert:proxy]' >arbiter.yaml
+    certificate proxy locks.example.org
+    recipe arbiter.8 'proxies:' >arbiter.yaml
     serve
     arbiter_stop
     cp lock.db backup

@@ -3,6 +3,7 @@
 # Tests `lockctl report` with and without an arbiter, the related metrics, and the alert
 # rules.
 load arbiter
+load ../cli/cron
 load force
 load reports
 
@@ -26,7 +27,6 @@ waiver() {
 }
 # locks NAMESPACE CLASS: take 12 keys in NAMESPACE.
 locks() { curl -fsS --unix-socket "$socket" "http://a/v1/locks/$1/[1-12]" -d "{\"class\":\"$2\"}"; }
-example() { sed -n "/^$1/,/^\.Ed/p" "$HF_SRC/man/holdfast-reports.7" | sed '$d'; }
 
 @test "a class with purpose: correctness needs a fence or a complete waiver" {
     lints() {
@@ -117,7 +117,8 @@ END
 @test "the example in the manual works as printed" {
     mkdir "$D/empty"
     cd "$D/empty"
-    exits 0 'days overdue' sh -ec "$(example 'export HOLDFAST')"
+    recipe holdfast-reports.7 'lockctl report all' >"$D/example"
+    D=$PWD exits 0 'days overdue' in_cron <"$D/example"
     grep -E '^shop/invoices +25 +25 ' <<<"$output"
     grep -q '<svg' locks.html
 }
@@ -125,7 +126,8 @@ END
 @test "promtool accepts the alert rules, and each fires when it should" {
     command -v promtool >/dev/null || skip 'no promtool'
     promtool check rules --lint-fatal "$rules"
-    example rule_files | sed "s|/usr/share/holdfast/alerts.yaml|$rules|" >"$D/prometheus.yml"
+    recipe holdfast-reports.7 'rule_files' |
+        sed "s|/usr/share/holdfast/alerts.yaml|$rules|" >"$D/prometheus.yml"
     exits 0 'rules found' promtool check config "$D/prometheus.yml"
     promtool test rules "$BATS_TEST_DIRNAME/alerts.yaml"
     diff <(grep -o 'Holdfast[A-Z]\w*' "$rules" | sort) \

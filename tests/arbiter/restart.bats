@@ -2,6 +2,7 @@
 # Tests an arbiter that is killed and started again while jobs run and others wait.
 bats_require_minimum_version 1.5.0
 load arbiter
+load ../cli/cron
 
 # The figure in the manual was measured with HF_JOBS=200.
 jobs=${HF_JOBS:-60}
@@ -101,7 +102,7 @@ try_all() {
     logged 'no new locks are granted for 300 s'
     within 30 in_grace
     run -69 lockrun -n --key=t/n/other -- true
-    touch "$D/lock.db.resume"
+    recipe arbiter.8 'lock.db.resume' | sed "s,/var/lib/holdfast-arbiter,$D," | in_cron
     within 30 lockrun -n --key=t/n/other -- true
     run -75 lockrun -n --key=t/n/k -- true
     touch "$D/stop"

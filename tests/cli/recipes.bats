@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests the recipes of the manuals and of docs/cron.md. They are extracted from the text and
-# run in cron's environment. The recipes that need systemd are tested in tests/hosts, and
-# those for fences in tests/fence.
+# run in cron's environment. A recipe that needs more than the tools, such as systemd, etcd
+# or a database, is tested in the suite that has it.
 load kinds
 
 setup() { lockrun_setup; }
@@ -46,10 +46,9 @@ name_persons() {
         mails 0 '*batch*'
 }
 
-@test "every recipe of these pages is taken from the text by some test" {
+@test "every recipe of the manuals and of the guide is taken from the text by some test" {
     local page block text untested=
-    for page in docs/cron.md lockrun.1 lockrun-details.7 lockctl.1 lockfence.1 lockaudit.1 \
-        holdfast-recipes.7 holdfast-class.5; do
+    for page in docs/cron.md $(cd "$HF_SRC/man" && echo *.[1-9]); do
         grep -rhoE "recipe $page '[^']+'" "$HF_SRC/tests" | cut -d"'" -f2 | sort -u >texts
         while IFS= read -r text; do recipe "$page" "$text" | cksum; done <texts >tested
         while IFS= read -r -d $'\f' block; do
@@ -336,4 +335,20 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     exits 75 '' lockrun --key=team/jobs/nightly true
     sed "2,3d; s/=T/=$(member token)/; s/=G/=$(member grant)/" lines | mails 0 '*'
     lockrun --key=team/jobs/nightly true
+}
+
+# The group "ops" is played by alice's own group. bob is not in it, so he is added by name.
+@test "arbiter(8): the printed persons and operators can force a lock" {
+    two_persons
+    recipe arbiter.8 'bob: [unix:bob]' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' \
+        >>etc/holdfast/arbiter.yaml
+    recipe arbiter.8 'operators:' | sed 's/group:ops/group:daemon/; s/cert:alice-laptop/&, unix:bin/' \
+        >classes/default.yaml
+    recipe arbiter.8 'policy apply' | mails 0 '*default*'
+    holds a t/n/k --ttl=5s
+    token=$(token_of t/n/k)
+    $alice lockctl force-release t/n/k --token="$token" --reason=hangs >asked
+    exits 0 'revoked by alice and bob' $bob $(tail -n 1 asked) --key=t/n/k --digits="${token: -6}"
+    ended "$started"
+    [ "$status" = 79 ]
 }

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests an arbiter whose store is a real etcd cluster.
 load ../arbiter/arbiter
+load ../cli/cron
 load ../arbiter/paused
 load ../arbiter/reports
 load etcd
@@ -292,4 +293,21 @@ has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' |
     first_epoch
     another second
     lease_outlasts_pause "$other" sendto 2000
+}
+
+@test "arbiter(8): the printed store grants locks once the printed commands have initialized it" {
+    local urls
+    export HOLDFAST_STORE=unix:$socket
+    etcd_cluster printed 3
+    IFS=, read -r -a urls <<<"$etcd_urls"
+    recipe arbiter.8 'store: etcd:' | sed "s,http://192.0.2.1:2379,${urls[0]},
+        s,http://192.0.2.2:2379,${urls[1]},; s,http://192.0.2.3:2379,${urls[2]}," >"$D/arbiter.yaml"
+    arbiter_run --config="$D/arbiter.yaml" --listen="unix:$socket" --classes="$D/classes"
+    within 30 lockctl epoch show
+    run lockrun --key=t/n/k -- true
+    [ "$status" = 69 ]
+    # The command asks for the cluster's name, so it needs a terminal.
+    recipe arbiter.8 'cluster init' | sed "s,/run/holdfast-arbiter,$D," >"$D/init"
+    in_cron <<<'echo main | script -qec "sh -e init" /dev/null'
+    lockrun --key=t/n/k -- true
 }

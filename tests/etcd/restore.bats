@@ -5,6 +5,7 @@
 # of the manual. Only ssh and systemctl are imitated. HF_RESTORE_KILLS=all kills a restore
 # at each of its steps.
 load ../arbiter/arbiter
+load ../cli/cron
 load ../fence/s3
 load etcd
 
@@ -48,11 +49,10 @@ all() { for m in "$D"/c/*.pid; do [ ! -e "$m" ] || M=${m%.pid} systemctl "$1"; d
 option() { sed -n "s/^--$2=//p" "$D/c/m$1.options"; }
 ctl() { etcdctl --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
 
-# example N: print the Nth example of lockctl-cluster(8), with the paths of the test.
-example() {
-    awk -v n="$1" '/^\.Ed/ { on = 0 } on; /^\.Bd/ { on = !--n }' "$HF_SRC/man/lockctl-cluster.8" |
-        sed "s|/mnt/backup/holdfast|$D/backup|; s|/var/lib/etcd|$D/c|; s|/var/log|$D|
-            s|/run/holdfast-arbiter|$D|"
+# Copies a recipe of lockctl-cluster(8), and puts the paths of the test into it.
+with_our_paths() {
+    sed "s|/mnt/backup/holdfast|$D/backup|; s|/var/lib/etcd|$D/c|; s|/var/log|$D|
+        s|/run/holdfast-arbiter|$D|; s|/usr/local/sbin|$HF_BUILD/sbin:${etcd%/*}|"
 }
 setting() { sed -i "/^  $1:/d; 1a\\  $1: $2" "$HOLDFAST_CLUSTERS"; }
 
@@ -67,7 +67,8 @@ forget() { arbiter_stop; rm "$D"/state/*; }
 begin() {
     local m count=${1:-1}
     etcd_cluster c "$count" --heartbeat-interval=50 --election-timeout=500 --unsafe-no-fsync
-    example 1 | sed "/ m$count:/,\$d" >"$HOLDFAST_CLUSTERS"
+    recipe lockctl-cluster.8 'members:' | with_our_paths |
+        sed "/ m$count:/,\$d" >"$HOLDFAST_CLUSTERS"
     for ((m = 0; m < count; m++)); do
         echo "${etcd_pid[c/$m]}" >"$D/c/m$m.pid"
         disown "${etcd_pid[c/$m]}"
@@ -111,7 +112,9 @@ killed() {
 @test "the manual's two cron lines work, and so does its restore after two disks are lost" {
     local before
     begin 3
-    run sh -ec "$(example 2 | sed -n 's/.* root //p')"
+    local CRON_AS="env HOLDFAST_CLUSTERS=$HOLDFAST_CLUSTERS TMPDIR=$TMPDIR"
+    recipe lockctl-cluster.8 'cluster drill' | with_our_paths | sed 's/ root / /' >"$D/crontab"
+    run in_cron <"$D/crontab"
     echo "$output"
     cat "$D/holdfast-drill"
     [[ $status == 0 && -z $output ]]
@@ -123,7 +126,7 @@ killed() {
     rm -r "$D"/c/m[12]/member
     setting longest_ttl 1s
     before=$(date +%s)
-    example 3 >"$D/example"
+    recipe lockctl-cluster.8 'cluster restore' | with_our_paths >"$D/example"
     script -qec "sh -e $D/example" /dev/null <<<main
     job
     ((highest >> 48 == 1001 && highest % 2 ** 48 >= (before - 1767225600) * 60000))

@@ -3,6 +3,7 @@
 # Tests arbiters on several real clusters, and `lockctl cluster move`. Each test has its own
 # prefix in the clusters a, b and c.
 load ../arbiter/arbiter
+load ../cli/cron
 load etcd
 
 setup_file() {
@@ -344,4 +345,18 @@ at_most_one() {
     fails 0 'forgot e/n/k' lockctl forget e/n/k --cluster=a
     run lockctl jobs --check --cluster=a
     [[ $output != *overdue* ]]
+}
+
+# Each cluster has one member here, which stands for all the printed ones.
+@test "arbiter(8): the printed shard map sends orders and carts to the entity tier" {
+    recipe arbiter.8 'entity_keys:' |
+        sed -E "s,http://192.0.2.1:.*,$url_a,; s,http://192.0.2.11:.*,$url_b,
+            s,http://192.0.2.21:.*,$url_c," >"$D/map.yaml"
+    start one --config="$D/map.yaml"
+    move main east west
+    for key in shop/db/backup shop/{orders,carts}/{1..4}; do take 201 "$key"; done
+    holds_at() { "$etcdctl" --endpoints="$1" get --prefix --keys-only "/$BATS_TEST_NUMBER/" | grep /hold/; }
+    [ "$(holds_at "$url_a" | grep -o 'shop/.*')" = shop/db/backup ]
+    holds_at "$url_b" | grep -E 'shop/(orders|carts)/'
+    holds_at "$url_c" | grep -E 'shop/(orders|carts)/'
 }

@@ -124,3 +124,10 @@ has_run_thrice() { [[ $(runs_of short | uniq | wc -l) -ge 3 && $(runs_of slow | 
     recipe arbiter.8 'arbiter revoke' | at_arbiter
     within 60 exits 77 revoked web3 'lockctl ls'
 }
+
+@test "another machine sees the status page through the ssh command of arbiter(8)" {
+    on locks 'sed -i "/- https:/{p; s/https:.*/http:127.0.0.1:7421/}" /etc/holdfast/arbiter.yaml
+        systemctl restart holdfast-arbiter'
+    on web1 "systemd-run $(recipe arbiter.8 'ssh -N' | sed 's/locks.example.org/locks/')"
+    within 60 exits 0 '<title>' web1 'curl -fsS http://localhost:8080/'
+}

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests every command of every installed tool over HTTPS, while the first address of the
 # store is dead.
+load ../lib/recipe
 load network
 load ../fence/pg
 
@@ -137,4 +138,18 @@ all_work() {
 
 @test "every command works if the first address is silent" {
     all_work $SILENT
+}
+
+@test "arbiter(8): after make install, the printed commands create a valid unit and its user" {
+    local unit=/etc/systemd/system/holdfast-arbiter.service
+    # Keep the changes to /etc inside the namespaces of the test.
+    "${IN[@]}" sh -ec 'mkdir changes; mount -t tmpfs tmpfs changes; cd changes; mkdir upper scratch
+        mount -t overlay -o lowerdir=/etc,upperdir=upper,workdir=scratch overlay /etc
+        sed -i /^holdfast-arbiter:/d /etc/passwd /etc/shadow /etc/group /etc/gshadow'
+    recipe arbiter.8 'useradd' >commands
+    "${IN[@]}" env -i PATH=/usr/sbin:/usr/bin:/bin sh -e commands </dev/null
+    "${IN[@]}" systemd-analyze verify --man=no $unit
+    setting() { "${IN[@]}" sed -n "s/^$1=//p" $unit; }
+    "${IN[@]}" setpriv --reuid="$(setting User)" --regid="$(setting Group)" --clear-groups \
+        "$(setting ExecStart)" --version
 }

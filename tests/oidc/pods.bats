@@ -4,6 +4,7 @@
 # pods.
 load ../arbiter/arbiter
 load ../arbiter/hosts
+load ../lib/recipe
 load oidc
 
 POD=kubernetes:prod/shop/backup
@@ -12,7 +13,8 @@ setup() {
     oidc_setup
     unset SSL_CERT_FILE
     export HOLDFAST_RULES=$D/rules
-    setting="kubernetes: {prod: {issuer: \"$provider\", ca: $D/tls.pem, namespaces: [shop, mail]}}"
+    setting=$(recipe arbiter.8 'kubernetes:' |
+        sed "s,https://api.prod.example.org:6443,$provider,; s,/etc/holdfast/prod-ca.pem,$D/tls.pem,")
 }
 teardown() {
     touch "$D/end"

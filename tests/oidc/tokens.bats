@@ -3,6 +3,7 @@
 # Tests what the arbiter does with invalid login tokens and with wrong settings for OIDC.
 load ../arbiter/arbiter
 load ../arbiter/force
+load ../lib/recipe
 load oidc
 
 setup() { oidc_setup; }
@@ -31,4 +32,19 @@ teardown() { arbiter_teardown; }
     echo 'allow: [oidc:a]' >classes/a.yaml
     exits 78 'a.yaml:1:' checks '{issuer: "https://a", client: a}'
     exits 64 'at https://' lockctl --store="unix:$socket" login
+}
+
+@test "arbiter(8): with the printed settings, a login acts as the person with that address" {
+    issuer_start
+    echo 'operators: [oidc:alice@example.org]' >classes/default.yaml
+    serve "$(recipe arbiter.8 'claim: email' |
+        sed "s,https://sso.example.org/realms/team,$provider,; s/unix:alice/unix:daemon/")"
+    arbiter enroll web1 --config=arbiter.yaml
+    export HOLDFAST_CONFIG=$D/web1.yaml
+    answers 201 POST /v1/locks/t/n/k
+    token=$(sed 's/.*"token":"\([0-9]*\)".*/\1/' body)
+    exits 77 '' lockctl force-release t/n/k --token="$token" --reason=hangs
+    lockctl login
+    lockctl force-release t/n/k --token="$token" --reason=hangs
+    exits 0 '"alice"' lockctl requests --json
 }
