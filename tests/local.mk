@@ -67,6 +67,7 @@ include tests/story/local.mk
 include tests/fuzz/local.mk
 include tests/etcd/local.mk
 include tests/audit/local.mk
+include tests/compat/local.mk
 include tests/cli/local.mk
 include tests/arbiter/local.mk
 include tests/network/local.mk

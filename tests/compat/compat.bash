@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+# What the tests of the suite "compat" share.
+load ../etcd/etcd
+load ../fence/pg
+
+setup() {
+    [ "$(id -u)" = 0 ] || skip 'needs root, for namespaces'
+    etcd_find 3.6 && pg_bin >/dev/null || skip 'needs etcd and PostgreSQL'
+}
+
+# Runs the script on standard input for each release, on a new machine that has the settings
+# of that release. $samples is the folder of the release.
+for_each_release() {
+    local script samples
+    script=$(cat)
+    for samples in "$HF_SRC"/tests/compat/samples/*; do
+        echo "release ${samples##*/}"
+        "$HF_SRC/tests/compat/machine" "$samples" <<<"$script" 3>&-
+    done
+}
