@@ -50,8 +50,9 @@ uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 enum hf_err arbiter_policy_files(const struct arbiter_options *options,
                                  struct policy_files *files,
                                  struct hf_error *error);
-/* Write the path of the store's trail (its history file) to `to`. */
 enum { ARBITER_TRAIL_PATH_SIZE = PATH_MAX + 64 };
+
+/* Write the path of the store's trail (its history file) to `to`. */
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE]);
 

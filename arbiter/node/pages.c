@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/openapi.h"
 #include "api/wire.h"
 #include "arbiter/config/config.h"
 #include "arbiter/identity/identity.h"

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/remote.h"
+#include "client/remote_open.h"
 
 enum hf_err arbiter_connect(const struct arbiter_options *options,
                             struct hf_sys *sys, struct hf_transport **transport,

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "cli/time_range.h"
 #include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/question.h"
 
 /* The limit for a line: four times the largest record of a store. */
 enum { LINE_BYTES_MAX = 16384 };

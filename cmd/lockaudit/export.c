@@ -5,6 +5,7 @@
 
 #include "base/words.h"
 #include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/question.h"
 
 enum { PAGE_ROWS = 8192, FLUSH_BYTES = 65536 };
 

@@ -42,13 +42,6 @@ struct lockaudit {
  */
 enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
                                 struct hf_sink **sink, struct hf_error *error);
-/*
- * Open the store and the sink, read the history of `operand` into `source`, and
- * close both again. `operand` is a key, the path of a command, a prefix that
- * ends with a slash, or NULL for all keys. Errors: those of hf_source_read.
- */
-enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
-                           struct hf_source *source, struct hf_error *error);
 /* Print audit->out now, and empty it. Errors: NOMEM, UNAVAILABLE. */
 enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
 
@@ -56,12 +49,20 @@ enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
  * The commands. Each puts its output into audit->out, and may set
  * audit->status. If it returns an error, main prints that instead.
  */
+
+/* Show who held a key at a time, or during a period. */
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error);
+/* Add the new rows of a sink to an archive. */
 enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error);
+/* Check that an archive has not been changed. */
 enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error);
+/* Copy an archive into a sink. */
 enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error);
+/* Copy the store's changes into a sink as they happen. */
 enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error);
+/* Check that no holds overlap and that tokens rise. */
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error);
+/* Print the rows of the history. */
 enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error);
 
 #endif

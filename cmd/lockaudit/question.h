@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What both forms of `lockaudit who` share: reading the holds, waits and gaps
- * (spans, see audit/spans.h) of the operand, and describing them.
+ * Reads the history of an operand. For both forms of `lockaudit who`, it also
+ * finds and describes the holds, waits and gaps (spans, see audit/spans.h).
  */
 #ifndef LOCKAUDIT_QUESTION_H
 #define LOCKAUDIT_QUESTION_H
@@ -37,5 +37,13 @@ struct phrase words_of_holder(const struct hf_audit_span *span);
 struct phrase words_of_end(const struct hf_audit_span *span);
 /* Describe a gap, as in "the history has a gap between ... and ...". */
 struct phrase words_of_gap(const struct hf_audit_span *gap);
+
+/*
+ * Open the store and the sink, read the history of `operand` into `source`, and
+ * close both again. `operand` is a key, the path of a command, a prefix that
+ * ends with a slash, or NULL for all keys. Errors: those of hf_source_read.
+ */
+enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
+                           struct hf_source *source, struct hf_error *error);
 
 #endif

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/escape.h"
+#include "cmd/lockaudit/timeline_svg.h"
+#include "cmd/lockaudit/timeline_text.h"
 
 int timeline_offset(const struct timeline *timeline, int64_t ms, int width)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The layout of a timeline, which timeline.c computes, and the two functions
- * that draw it (timeline_text.c and timeline_svg.c).
+ * Computes the layout of a timeline, which timeline_text.h and timeline_svg.h
+ * draw.
  */
 #ifndef LOCKAUDIT_TIMELINE_H
 #define LOCKAUDIT_TIMELINE_H
@@ -47,10 +47,6 @@ const char *timeline_heading(const struct timeline *timeline, size_t lane);
 struct phrase timeline_label(const struct timeline *timeline, size_t lane);
 /* Did this hold end by expiry, by force or by a new epoch? */
 bool timeline_is_lost(const struct hf_audit_span *span);
-
-/* Append the picture to `out`, as ASCII text or as SVG. */
-void timeline_text(const struct timeline *timeline, struct hf_buf *out);
-void timeline_svg(const struct timeline *timeline, struct hf_buf *out);
 
 /*
  * Answer `lockaudit who` for the period that its options describe, and put the

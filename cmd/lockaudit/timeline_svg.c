@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Draws a timeline as SVG, without scripts or links. Sizes are in pixels. */
+#include "cmd/lockaudit/timeline_svg.h"
+
 #include <inttypes.h>
 #include <string.h>
 

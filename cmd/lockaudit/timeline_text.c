@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Draws a timeline in ASCII, which survives being pasted into a ticket. */
+#include "cmd/lockaudit/timeline_text.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>

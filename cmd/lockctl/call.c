@@ -3,6 +3,8 @@
  * Opens the store and sends requests to it, for all commands of lockctl; see
  * lockctl.h.
  */
+#include "cmd/lockctl/call.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -11,6 +13,7 @@
 #include "client/open.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/main.h"
 
 /* In quiet mode, as during shell completion, we wait at most this long for a
  * locked SQLite file, so that the user's typing is not held up. */

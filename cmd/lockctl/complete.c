@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/words.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"

@@ -11,7 +11,9 @@
 #include "client/config.h"
 #include "client/open.h"
 #include "client/remote_rules.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/main.h"
 
 static const struct table_column columns[] = {{.title = "SETTING"},
                                               {.title = "VALUE"},

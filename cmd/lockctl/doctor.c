@@ -14,6 +14,8 @@
 #include "client/failover.h"
 #include "client/open.h"
 #include "client/remote.h"
+#include "client/remote_open.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"

@@ -7,7 +7,9 @@
 
 #include "base/json.h"
 #include "client/login.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 
 static enum hf_err open_https(struct lockctl *ctl, struct hf_error *error)
 {

@@ -5,6 +5,8 @@
  * output. Among the exceptions are acquire, and ls in the middle of a very long
  * list.
  */
+#include "cmd/lockctl/main.h"
+
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,8 +15,10 @@
 
 #include "base/file.h"
 #include "cli/time_range.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
+#include "cmd/lockctl/options.h"
 
 /* The size limit for a command's output. It is enough for a million typical
  * records in JSON. */

@@ -7,6 +7,7 @@
 
 #include "client/command_key.h"
 #include "client/open.h"
+#include "cmd/lockctl/call.h"
 
 /* Computes the key that lockrun gives to the command at `path`. */
 static enum hf_err key_of_command(struct lockctl *ctl, const char *path,

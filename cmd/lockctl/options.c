@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The tables of lockctl's commands and their options. */
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/options.h"
 
 #include <stddef.h>
 
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 
 #define OPT(member, kind, ...)                                                 \

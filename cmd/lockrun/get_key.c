@@ -3,6 +3,8 @@
  * The first part of a run: gets the rules of the class, chooses the key, and
  * waits for it.
  */
+#include "cmd/lockrun/get_key.h"
+
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>

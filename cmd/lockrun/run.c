@@ -15,11 +15,13 @@
 #include <unistd.h>
 
 #include "base/duration.h"
+#include "cmd/lockrun/get_key.h"
 #include "cmd/lockrun/naming.h"
 #include "cmd/lockrun/not_started.h"
 #include "cmd/lockrun/report.h"
 #include "cmd/lockrun/restart.h"
 #include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/supervise.h"
 
 void run_read_clocks(struct run *run)
 {

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One run of lockrun: it acquires the key (get_key.c), runs the job
- * (supervise.c) and releases the key. The session (client/session.h) makes all
+ * One run of lockrun: it acquires the key (get_key.h), runs the job
+ * (supervise.h) and releases the key. The session (client/session.h) makes all
  * decisions about the lease, and job.h all decisions about processes; the run
  * connects the two.
- *
- * This header defines the state of a run, and declares the functions of run.c
- * and of its two phases, get_key.c and supervise.c.
  */
 #ifndef LOCKRUN_RUN_H
 #define LOCKRUN_RUN_H
@@ -108,14 +105,6 @@ _Noreturn void run_command(struct hf_sys *sys,
                            const struct lockrun_options *options,
                            unsigned int closed);
 
-/*
- * The first phase: waits for the key. If the job may start, sets *is_held and
- * returns 0. That includes a job that may run without the key, for which
- * run->is_unlocked is set too. Otherwise returns the exit status, and prints
- * the reason unless a busy key is to be skipped silently or a signal ended the
- * wait.
- */
-int run_get_key(struct run *run, bool *is_held);
 /* Returns the address or path of the open store, or NULL unless --store or
  * HOLDFAST_STORE named the store. */
 const char *run_named_store(const struct run *run);
@@ -123,9 +112,6 @@ const char *run_named_store(const struct run *run);
 /* Opens a session on the open store, and frees any earlier session. Returns 0,
  * or an exit status after printing the error. */
 int run_open_session(struct run *run);
-/* The second phase: runs the job under the key, and releases the key. Returns
- * the exit status. */
-int run_job(struct run *run);
 
 /* ---- helpers for the modules of a run ------------------------------------ */
 

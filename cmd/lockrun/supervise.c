@@ -3,6 +3,8 @@
  * The second part of a run: starts the job, and supervises the job and its
  * lease until both have ended.
  */
+#include "cmd/lockrun/supervise.h"
+
 #include <string.h>
 #include <unistd.h>
 

@@ -7,6 +7,8 @@
  */
 #include "api/fields.h"
 
+#include <string.h>
+
 #include "api/run.h"
 
 static const char *const kind_names[] = {"hold", "share", "waiter", "floor",
@@ -655,3 +657,9 @@ const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT] = {
 #include "api/request.def"
 #undef HF_REQUEST
 };
+
+bool hf_wire_has_query(const struct hf_wire_row *row)
+{
+    return strcmp(row->method, "GET") == 0 ||
+           strcmp(row->method, "DELETE") == 0;
+}

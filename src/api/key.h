@@ -131,11 +131,12 @@ bool hf_key_matches(const char *key, const char *name, bool is_whole);
 /* Return whether `key` ends with "/next-slot" or "/next-slot@HOST". */
 bool hf_key_is_slot_queue(const char *key);
 
+enum { HF_KEY_HASH_SIZE = 17 };
+
 /*
  * Write the 64-bit FNV-1a hash as 16 hex digits and a NUL. It is for short
  * names, not for security.
  */
-enum { HF_KEY_HASH_SIZE = 17 };
 void hf_key_hash(const void *bytes, size_t size, char to[HF_KEY_HASH_SIZE]);
 
 #endif

@@ -3,6 +3,8 @@
  * Generates the OpenAPI description from the same tables that encode and decode
  * the messages.
  */
+#include "api/openapi.h"
+
 #include <stdio.h>
 #include <string.h>
 

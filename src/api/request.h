@@ -1058,6 +1058,7 @@ struct hf_request {
     struct hf_request *link;
 };
 
+/* Return the row of request.def for the request's kind. */
 static inline const struct hf_request_row *
 hf_request_row(const struct hf_request *request)
 {

@@ -104,14 +104,16 @@ bool hf_map_next(const char **list, char *to, size_t room);
 /* Return whether the comma-separated `list` contains `item`. */
 bool hf_map_list_contains(const char *list, const char *item);
 
-/* Return whether there is no map, and whether two maps are equal. */
+/* Return whether there is no map. */
 bool hf_map_is_empty(const struct hf_map *map);
+/* Return whether two maps are equal. */
 bool hf_map_is_same(const struct hf_map *a, const struct hf_map *b);
 
 /* A short name of the map for messages: eight hex digits, or "none". */
 struct hf_map_digest {
     char text[9];
 };
+/* Return the short name of the map. Equal maps have the same name. */
 struct hf_map_digest hf_map_digest(const struct hf_map *map);
 
 /* Return whether the cluster is in either tier of the map. */

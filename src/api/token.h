@@ -29,8 +29,9 @@ enum { HF_TOKEN_TEXT_SIZE = 20 };
  */
 bool hf_token_make(uint32_t epoch, uint64_t revision, uint64_t *token);
 
-/* Return the two parts of a token. */
+/* Return the epoch, which is the high part of a token. */
 uint32_t hf_token_epoch(uint64_t token);
+/* Return the revision, which is the low 48 bits of a token. */
 uint64_t hf_token_revision(uint64_t token);
 
 /*

@@ -86,11 +86,12 @@ enum hf_request_kind hf_wire_kind(const struct hf_http_message *message);
  */
 const char *hf_wire_name(const struct hf_http_message *message);
 
+enum { HF_WIRE_METHODS_SIZE = 64 };
+
 /*
  * Write the methods that the message's path allows, such as "GET, PUT". This is
  * for the response to HF_WIRE_NO_METHOD.
  */
-enum { HF_WIRE_METHODS_SIZE = 64 };
 void hf_wire_methods(const struct hf_http_message *message,
                      char to[HF_WIRE_METHODS_SIZE]);
 
@@ -116,9 +117,5 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
  */
 enum hf_err hf_wire_add_problem(const struct hf_error *error, int *status,
                                 struct hf_buf *body);
-
-/* Append the OpenAPI description of all requests, for an arbiter of this
- * version. Errors: those of the buffer. */
-enum hf_err hf_wire_add_openapi(const char *version, struct hf_buf *to);
 
 #endif

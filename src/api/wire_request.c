@@ -28,12 +28,6 @@ void hf_wire_clear(struct hf_request *request)
     hf_request_clear(request);
 }
 
-bool hf_wire_has_query(const struct hf_wire_row *row)
-{
-    return strcmp(row->method, "GET") == 0 ||
-           strcmp(row->method, "DELETE") == 0;
-}
-
 /*
  * Return the member of the request that holds the KEY, SESSION or CLASS part of
  * the path, and set *size to its size. Returns NULL if the path has no such

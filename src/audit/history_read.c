@@ -4,6 +4,8 @@
  * finds its rows in an index, and then loads them. So if a row is corrupt, the
  * index still tells which key and which time to report as not known.
  */
+#include "audit/history_read.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>

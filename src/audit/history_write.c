@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "audit/history_db.h"
+#include "audit/history_read.h"
 
 #define UNFINISHED                                                             \
     "SELECT rowid FROM runs INDEXED BY unfinished WHERE NOT final "

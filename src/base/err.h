@@ -72,6 +72,7 @@ enum hf_err hf_error_wrap(struct hf_error *error, const char *format, ...)
  */
 #define hf_assert(condition)                                                   \
     ((condition) ? (void)0 : hf_assert_failed(__FILE__, __LINE__, #condition))
+/* Print the failed condition and abort. Use it through hf_assert. */
 void hf_assert_failed(const char *file, int line, const char *condition)
     __attribute__((noreturn));
 

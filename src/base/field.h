@@ -110,6 +110,8 @@ bool hf_field_is_sound(const struct hf_field *field);
 enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
                             struct hf_buf *to);
 
+enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
+
 /*
  * Read a JSON object into `record`. The members that `fields` names are set to
  * zero first, and are zero after an error; all others are left alone.
@@ -124,7 +126,6 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
  * This function is in a file of its own (field_decode.c), so that programs
  * which only write do not link the parser.
  */
-enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
 enum hf_err hf_field_decode(const struct hf_field *fields, const char *text,
                             size_t size, void *record, struct hf_error *error);
 

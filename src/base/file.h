@@ -48,6 +48,10 @@ struct hf_temp_file {
     char temp_path[PATH_MAX];
 };
 
+/*
+ * Create the temporary file for `path`, which is relative to the directory
+ * `dir` and must stay valid until the write ends. Returns 0 or an errno value.
+ */
 int hf_file_begin(struct hf_temp_file *file, int dir, const char *path,
                   mode_t mode);
 

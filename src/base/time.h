@@ -36,6 +36,10 @@ struct hf_span {
 #define HF_TIME_NEVER ((struct hf_time){INT64_MAX})
 #define HF_SPAN_FOREVER ((struct hf_span){INT64_MAX})
 
+/*
+ * Return a + b, saturating instead of overflowing. INT64_MAX stands for
+ * infinity, so any sum with it is INT64_MAX.
+ */
 static inline int64_t hf_sum_ns(int64_t a, int64_t b)
 {
     int64_t sum;
@@ -47,6 +51,7 @@ static inline int64_t hf_sum_ns(int64_t a, int64_t b)
     return sum;
 }
 
+/* Return the time `s` after `t`. The sum saturates as in hf_sum_ns. */
 static inline struct hf_time hf_time_add(struct hf_time t, struct hf_span s)
 {
     return (struct hf_time){hf_sum_ns(t.ns, s.ns)};
@@ -71,21 +76,25 @@ static inline bool hf_time_reached(struct hf_time t, struct hf_time now)
     return now.ns >= t.ns;
 }
 
+/* Return the earlier of two times. */
 static inline struct hf_time hf_time_min(struct hf_time a, struct hf_time b)
 {
     return a.ns < b.ns ? a : b;
 }
 
+/* Return the later of two times. */
 static inline struct hf_time hf_time_max(struct hf_time a, struct hf_time b)
 {
     return a.ns > b.ns ? a : b;
 }
 
+/* Return the shorter of two spans. */
 static inline struct hf_span hf_span_min(struct hf_span a, struct hf_span b)
 {
     return a.ns < b.ns ? a : b;
 }
 
+/* Return the longer of two spans. */
 static inline struct hf_span hf_span_max(struct hf_span a, struct hf_span b)
 {
     return a.ns > b.ns ? a : b;
@@ -100,6 +109,7 @@ static inline struct timespec hf_span_to_timespec(struct hf_span s)
                              .tv_nsec = ns % 1000000000};
 }
 
+/* Return a span of `ms` milliseconds. */
 static inline struct hf_span hf_span_ms(int64_t ms)
 {
     int64_t ns;

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+/* Return whether `start` is a prefix of `text`. */
 static inline bool hf_begins_with(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;

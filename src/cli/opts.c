@@ -10,6 +10,7 @@
 
 #include "base/spelling.h"
 #include "cli/opts_row.h"
+#include "cli/opts_value.h"
 
 enum { OF_COMMAND, OF_TOOL, TABLES };
 

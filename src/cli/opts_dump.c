@@ -7,6 +7,8 @@
 
 #include <ctype.h>
 
+#include "cli/opts_help.h"
+
 /*
  * Appends text in mdoc, which wants each sentence on a new line. Escapes
  * backslashes, dashes that begin an option, and anything that would be taken

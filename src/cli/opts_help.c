@@ -3,11 +3,12 @@
  * Implements --help, --help-all and --version. The help is wrapped for a
  * terminal with 80 columns.
  */
-#include "cli/opts_row.h"
+#include "cli/opts_help.h"
 
 #include <stdio.h>
 
 #include "cli/complete.h"
+#include "cli/opts_row.h"
 
 enum {
     WIDTH = 79,        /* never wraps on a terminal with 80 columns */

@@ -54,6 +54,7 @@ static inline bool hf_opt_is_shown(const struct hf_opt *row)
            !row->is_hidden;
 }
 
+/* Whether the option takes a value, as --wait=TIME does. */
 static inline bool hf_opt_takes_value(const struct hf_opt *row)
 {
     return (row->kind >= HF_OPT_KIND_TEXT && row->kind <= HF_OPT_KIND_PAIR) ||
@@ -90,43 +91,5 @@ static inline bool hf_opt_has_name(const char *names, struct hf_opt_name word)
     }
     return false;
 }
-
-/* The size limit for the buffer of hf_opts_reasons. */
-enum { HF_OPTS_REASONS_MAX = 1 << 16 };
-/*
- * Replaces the contents of `to` with all meanings of an exit status, separated
- * by `between`; the meanings from the tool's `errors` come first. Returns false
- * if the tool does not use that status.
- */
-bool hf_opts_reasons(const struct hf_tool *tool, int status,
-                     const char *between, struct hf_buf *to);
-
-/* ---- parsing ----------------------------------------------------------- */
-
-/* An option that the parser has recognised: its row, the table that contains
- * the row, and its spelling for error messages. */
-struct hf_opt_match {
-    const struct hf_opt *row;
-    int table;
-    char shown[40];
-};
-
-/*
- * Parses `value` and stores it in the row's member of the struct `to`. `value`
- * is NULL if the option takes none. Errors: USAGE, as from hf_opt_error;
- * INTERNAL if the row has no member.
- */
-enum hf_err hf_opt_set(const struct hf_opt_match *match, const char *value,
-                       void *to, struct hf_error *error);
-/* Sets *index to the position of `value` in the NULL-terminated `words`.
- * Errors: USAGE, with a message that lists the words. */
-enum hf_err hf_opt_find_word(const struct hf_opt_match *match,
-                             const char *const *words, const char *value,
-                             int *index, struct hf_error *error);
-/* Sets and returns a USAGE error about an option, in the form "--wait: MESSAGE
- * (HINT)". */
-enum hf_err hf_opt_error(const struct hf_opt_match *match,
-                         struct hf_error *error, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
 
 #endif

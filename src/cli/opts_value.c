@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses the value of an option and stores it in the row's member. */
+#include "cli/opts_value.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

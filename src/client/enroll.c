@@ -24,6 +24,7 @@
 #include "client/https.h"
 #include "client/https_trust.h"
 #include "client/remote.h"
+#include "client/remote_open.h"
 
 enum { FILE_MAX = HF_YAML_BYTES_MAX };
 

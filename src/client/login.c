@@ -20,6 +20,7 @@
 #include "client/failover.h"
 #include "client/provider.h"
 #include "client/remote.h"
+#include "client/remote_open.h"
 
 enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 /* The default interval between two polls of the provider, from RFC 8628, and

@@ -11,6 +11,7 @@
 #include "client/https.h"
 #include "client/local.h"
 #include "client/remote.h"
+#include "client/remote_open.h"
 
 struct hf_store_name hf_store_name(const char *given)
 {

@@ -54,11 +54,12 @@ void hf_open_prepare(struct hf_sys *sys, const char *given);
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
                     struct hf_transport **transport, struct hf_error *error);
 
-/* hf_store_of_user writes the path of a user's default store. For users other
- * than root, the store is in a subdirectory of HF_USER_STORES whose name ends
- * with the uid. */
 #define HF_USER_STORES "/var/tmp"
 enum { HF_USER_STORE_SIZE = 64 };
+
+/* Write the path of a user's default store. For users other
+ * than root, the store is in a subdirectory of HF_USER_STORES whose name ends
+ * with the uid. */
 void hf_store_of_user(uid_t uid, char path[HF_USER_STORE_SIZE]);
 
 /* Return the next message about damage that a local store has found or

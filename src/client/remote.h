@@ -23,17 +23,6 @@ struct hf_remote_files {
 };
 
 /*
- * Open a transport to options->store, which is "unix:PATH" or a comma-separated
- * list of "https://HOST:PORT". No connection is made yet. This switches the
- * steady clock of `sys` to one that keeps running while the machine is
- * suspended, as the lease does, so discard times that were read earlier.
- * Errors: USAGE, CONFIG, UNAVAILABLE, NOMEM.
- */
-enum hf_err hf_remote_open(struct hf_sys *sys,
-                           const struct hf_open_options *options,
-                           struct hf_transport **transport,
-                           struct hf_error *error);
-/*
  * Create a remote transport on any HTTP client. The transport takes over
  * `http`, even if this fails, and does no I/O except through `http`, `sys` and
  * `files`. `files` must outlive the transport, and any of its members may be
@@ -44,11 +33,5 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           const struct hf_remote_files *files,
                           struct hf_transport **transport,
                           struct hf_error *error);
-
-/* Create only the HTTP client for such a store, without a transport. The caller
- * closes *http. The errors are those of hf_remote_open. */
-enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
-                              struct hf_http_client **http,
-                              struct hf_error *error);
 
 #endif

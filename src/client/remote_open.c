@@ -3,6 +3,8 @@
  * Opens the remote transport with a real HTTP client and real files. The rest
  * of that transport is in remote.c, which the simulator also uses.
  */
+#include "client/remote_open.h"
+
 #include <string.h>
 #include <sys/un.h>
 

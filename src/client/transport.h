@@ -74,6 +74,7 @@ struct hf_transport {
     struct hf_span latency; /* how long the arbiter's last answer took, or 0 */
 };
 
+/* Return whether the service behind the transport has this feature. */
 static inline bool hf_supports(const struct hf_transport *transport,
                                enum hf_feature feature)
 {

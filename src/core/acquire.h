@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The ACQUIRE operation, which gets a hold on a key. It is spread over four
- * files: op_acquire.c tries to get the key and resolves unknown outcomes,
- * op_wait.c waits in the queue, acquire_min_hold.c handles minimum holds, and
- * acquire_busy.c builds the answer BUSY. Private to the core.
+ * The ACQUIRE operation, which gets a hold on a key. op_acquire.c tries to get
+ * the key and resolves unknown outcomes. It uses wait.h to wait in the queue,
+ * acquire_min_hold.h for minimum holds, and acquire_busy.h to answer BUSY.
+ * Private to the core.
  *
  * In these files "we" and "our" refer to the client of the operation. To
  * "settle" is to find out for certain whether a write with an unknown outcome
@@ -154,23 +154,6 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
  */
 void hf_acquire_granted(struct hf_op *op, uint64_t revision);
 
-/*
- * Write the record that blocks us, the number of waiters and our position into
- * the request's answer. The submitter may read these while the request still
- * waits.
- */
-void hf_acquire_report_blocker(struct hf_op *op,
-                               const struct hf_acquire_seen *seen);
-
-/* Return a static phrase for the trace that says why we cannot get the key. */
-const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen);
-
-/*
- * Answer BUSY and end the operation. Fails it instead if the key is frozen, or
- * if a newer program wrote the hold.
- */
-void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen);
-
 /* Answer LOST, because the session has ended, and end the operation. */
 void hf_acquire_lost(struct hf_op *op);
 
@@ -194,66 +177,5 @@ void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
  */
 bool hf_acquire_handle_refusal(struct hf_op *op,
                                const struct hf_store_request *store);
-
-/* ---- acquire_min_hold.c ------------------------------------------------- */
-
-/*
- * Part of hf_acquire_get_reads: set seen->is_duplicate. If the minimum hold
- * that was read is a duplicate window (core/min_hold.h) that does not block us,
- * remove it from `seen` and remember its revision.
- */
-void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen);
-
-/*
- * Call this before a transaction that may grant the key. Returns true if we
- * need no lease for a minimum hold, or have one. Otherwise requests the lease,
- * enters the state LEASE and returns false.
- */
-bool hf_acquire_need_lease(struct hf_op *op);
-
-/*
- * Handle the outcome COMMITTED in the state LEASE. Returns true if the lease is
- * ready, and false if a second store request has been sent for it.
- */
-bool hf_acquire_take_lease(struct hf_op *op);
-
-/*
- * If we have a lease for a minimum hold, add the put of that minimum hold to
- * the granting transaction.
- */
-void hf_acquire_put_min_hold(struct hf_op *op);
-
-/*
- * Call this with each answer of the store. If the transaction was to put our
- * minimum hold and certainly has not, this revokes the unused lease.
- */
-void hf_acquire_check_lease(struct hf_op *op);
-
-/* ---- op_wait.c ---------------------------------------------------------- */
-
-/*
- * Send the transaction that puts our row into the queue, and handle its answer.
- */
-void hf_wait_enqueue(struct hf_op *op);
-void hf_wait_enqueued(struct hf_op *op);
-
-/*
- * Send one poll, which takes the key if it is our turn, and handle its answer.
- */
-void hf_wait_poll(struct hf_op *op);
-void hf_wait_polled(struct hf_op *op);
-
-/*
- * End the operation and keep only a sleeping waiter. If the wait is over or the
- * client has gone, leave the queue instead.
- */
-void hf_wait_sleep(struct hf_op *op);
-
-/*
- * Send the transaction that deletes our row from the queue, and handle its
- * answer.
- */
-void hf_wait_leave(struct hf_op *op);
-void hf_wait_left(struct hf_op *op);
 
 #endif

@@ -3,6 +3,8 @@
  * The answer of an ACQUIRE to a client that does not get the key, or has to
  * wait for it.
  */
+#include "core/acquire_busy.h"
+
 #include <stdlib.h>
 
 #include "core/acquire.h"
@@ -10,6 +12,7 @@
 #include "core/freeze.h"
 #include "core/list.h"
 #include "core/policy.h"
+#include "core/trace.h"
 
 /*
  * Return our position in the queue, where 1 is next. If we have no row, return

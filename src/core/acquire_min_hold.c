@@ -5,6 +5,8 @@
  * for the minimum hold just before it is sent, because the store may count the
  * TTL from the lease's creation, and an older lease would end too early.
  */
+#include "core/acquire_min_hold.h"
+
 #include "core/acquire.h"
 #include "core/min_hold.h"
 

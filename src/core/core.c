@@ -17,6 +17,7 @@
 #include "core/policy.h"
 #include "core/quota.h"
 #include "core/seal.h"
+#include "core/trace.h"
 #include "core/wait.h"
 #include "core/wait_queues.h"
 

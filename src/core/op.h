@@ -3,7 +3,7 @@
  * Operations, and the state of the core that they share. An operation is a
  * small state machine that handles one request. Each kind of operation has a
  * table of handlers in a file op_*.c. core.c implements the functions declared
- * here, except hf_trace (trace.c). Private to the core.
+ * here. Private to the core.
  *
  * To "fail the operation" is to answer FAILED with an error and to end the
  * operation, as hf_op_fail does. An operation that has ended must not send
@@ -480,13 +480,6 @@ void hf_op_reply(struct hf_op *op, enum hf_answer answer);
 void hf_op_fail(struct hf_op *op, enum hf_err code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void hf_op_fail_with(struct hf_op *op, const struct hf_error *error);
-
-/*
- * Add a line to the trace (hf_core_trace) that says what was decided, and why.
- * Returns at once if tracing is off.
- */
-void hf_trace(struct hf_op *op, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 
 /*
  * Guess from the store's cache whether this path exists, or a path with this

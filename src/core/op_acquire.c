@@ -14,6 +14,8 @@
 #include <string.h>
 
 #include "core/acquire.h"
+#include "core/acquire_busy.h"
+#include "core/acquire_min_hold.h"
 #include "core/age.h"
 #include "core/freeze.h"
 #include "core/memo.h"
@@ -22,6 +24,8 @@
 #include "core/queue.h"
 #include "core/quota.h"
 #include "core/seal.h"
+#include "core/trace.h"
+#include "core/wait.h"
 #include "core/wait_queues.h"
 
 enum { RETRIES_MAX = 12 };

@@ -17,6 +17,7 @@
 #include "core/op.h"
 #include "core/policy.h"
 #include "core/seal.h"
+#include "core/trace.h"
 
 #define PATH_ENROLLMENT HF_PATH_ROOT "enrollment/"
 #define PATH_HOSTS PATH_ENROLLMENT "host/"

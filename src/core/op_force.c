@@ -17,6 +17,7 @@
 #include "core/op.h"
 #include "core/policy.h"
 #include "core/seal.h"
+#include "core/trace.h"
 
 enum { START, READ, LEASE, WRITE };
 enum {

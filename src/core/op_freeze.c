@@ -15,6 +15,7 @@
 #include "core/op.h"
 #include "core/policy.h"
 #include "core/seal.h"
+#include "core/trace.h"
 
 enum { START, READ, WRITE };
 enum { READ_EPOCH, READ_FREEZES };

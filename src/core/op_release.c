@@ -24,6 +24,7 @@
 #include "core/policy.h"
 #include "core/queue.h"
 #include "core/seal.h"
+#include "core/trace.h"
 #include "core/wait_queues.h"
 
 enum { START, READ, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP, REVOKE };

@@ -22,6 +22,7 @@
 #include "core/op.h"
 #include "core/policy.h"
 #include "core/seal.h"
+#include "core/trace.h"
 
 enum { START, KEEPALIVE, READ, READ_FIRST };
 enum { RETRIES_MAX = 2 };

@@ -19,6 +19,8 @@
 
 #include "base/hex.h"
 #include "core/acquire.h"
+#include "core/acquire_busy.h"
+#include "core/acquire_min_hold.h"
 #include "core/freeze.h"
 #include "core/min_hold.h"
 #include "core/policy.h"

@@ -7,6 +7,7 @@
 
 #include "core/acquire.h"
 #include "core/quota.h"
+#include "core/trace.h"
 
 #define SECOND hf_span_ms(1000)
 /*

@@ -74,6 +74,7 @@ void hf_path_of_withdrawal(char to[HF_PATH_SIZE],
 /* Build the path of a hold: hold/KEY or share/KEY//GRANT. */
 void hf_path_of_hold(char to[HF_PATH_SIZE], const struct hf_hold_ref *hold);
 
+/* Return the bytes of a string, without its NUL. Nothing is copied. */
 static inline struct hf_bytes hf_bytes_of(const char *text)
 {
     return (struct hf_bytes){text, __builtin_strlen(text)};
@@ -122,6 +123,7 @@ struct hf_value {
     size_t size;
 };
 
+/* Free the encoded record, and leave the value empty. */
 void hf_value_clear(struct hf_value *value);
 
 /*

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The trace has a line for each decision of the core; see hf_core_trace. */
+#include "core/trace.h"
+
 #include <stdarg.h>
 #include <string.h>
 

@@ -41,18 +41,20 @@ enum hf_side { HF_THEN, HF_OTHERWISE };
 /* Start an empty transaction, and free the previous answer. */
 void hf_txn_begin(struct hf_txn *txn);
 
-/* Add a condition; see enum hf_condition_kind in store/store.h. */
+/* Add the condition that `key` does not exist. */
 void hf_txn_if_absent(struct hf_txn *txn, const char *key);
+/* Add the condition that `key` was last written at `revision`. */
 void hf_txn_if_unchanged(struct hf_txn *txn, const char *key,
                          uint64_t revision);
+/* Add the condition that no key begins with `prefix`. */
 void hf_txn_if_prefix_absent(struct hf_txn *txn, const char *prefix);
 
-/*
- * Add a write to one side. A put attaches the key to `lease`, unless that is 0.
- */
+/* Add a put, which attaches the key to `lease` unless that is 0. */
 void hf_txn_put(struct hf_txn *txn, enum hf_side side, const char *key,
                 const char *value, size_t size, hf_lease_id lease);
+/* Add the deletion of one key, which need not exist. */
 void hf_txn_delete(struct hf_txn *txn, enum hf_side side, const char *key);
+/* Add the deletion of all keys that begin with `prefix`. */
 void hf_txn_delete_prefix(struct hf_txn *txn, enum hf_side side,
                           const char *prefix);
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The events of sleeping waiters, which have no operation that could handle
- * them. core.c calls these functions, and op_wait.c implements them. Private to
- * the core.
+ * Waiting in a key's queue (op_wait.c). An ACQUIRE joins, polls and leaves the
+ * queue. Between polls its waiter sleeps and has no operation, so core.c passes
+ * the waiter's events to this module. "We" are the client of the operation, as
+ * in acquire.h. Private to the core.
  */
 #ifndef HF_CORE_WAIT_H
 #define HF_CORE_WAIT_H
@@ -32,5 +33,29 @@ void hf_wait_changed(struct hf_core *core, struct hf_wait_queue *queue);
  * of the key take over the watching and polling.
  */
 void hf_wait_over(struct hf_op *op);
+
+/* Send the transaction that puts our row into the queue. */
+void hf_wait_enqueue(struct hf_op *op);
+
+/* Handle the store's answer to hf_wait_enqueue. */
+void hf_wait_enqueued(struct hf_op *op);
+
+/* Send one poll, which takes the key if it is our turn. */
+void hf_wait_poll(struct hf_op *op);
+
+/* Handle the store's answer to hf_wait_poll. */
+void hf_wait_polled(struct hf_op *op);
+
+/*
+ * End the operation and keep only a sleeping waiter. If the wait is over or the
+ * client has gone, leave the queue instead.
+ */
+void hf_wait_sleep(struct hf_op *op);
+
+/* Send the transaction that deletes our row from the queue. */
+void hf_wait_leave(struct hf_op *op);
+
+/* Handle the store's answer to hf_wait_leave. */
+void hf_wait_left(struct hf_op *op);
 
 #endif

@@ -31,11 +31,12 @@ enum hf_err hf_pg_open(struct hf_pg **pg, const char *dsn,
 /* Close the connection and free `pg`, which may be NULL. */
 void hf_pg_close(struct hf_pg *pg);
 
+typedef void (*hf_pg_notice_fn)(const char *text);
+
 /*
  * From now on, call `on_notice` with each notice and warning of the server. The
  * text is as psql prints it: one or more lines, not escaped.
  */
-typedef void (*hf_pg_notice_fn)(const char *text);
 void hf_pg_forward_notices(struct hf_pg *pg, hf_pg_notice_fn on_notice);
 
 /*

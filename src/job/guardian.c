@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "job/guardian_page.h"
+#include "job/guardian_watch.h"
 
 /*
  * If the guardian is stopped, lockrun resumes it after this delay. lockrun does

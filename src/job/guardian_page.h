@@ -69,14 +69,4 @@ struct guardian_page {
     _Atomic bool may_leave_running;
 };
 
-/*
- * The main function of the guardian process, which must be a child of the
- * process `lockrun`. Starts the command, detaches from the session and the
- * descriptors of lockrun's caller, watches the job, and then exits.
- */
-void guardian_watch(struct guardian_page *page,
-                    const struct guardian_options *options,
-                    const struct spawn *spawn, struct tree *tree, pid_t lockrun)
-    __attribute__((noreturn));
-
 #endif

@@ -7,7 +7,7 @@
  * A *stall* is a period in which a process should have run but did not, because
  * it was stopped or the machine was suspended or overloaded.
  */
-#include "job/guardian_page.h"
+#include "job/guardian_watch.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -28,6 +28,7 @@ struct pids {
  * runs out.
  */
 void pids_add(struct pids *pids, pid_t pid);
+/* Returns whether the pid is in the set. */
 bool pids_has(const struct pids *pids, pid_t pid);
 /* Removes a pid, if it is in the set. The last pid takes its place in
  * `list`. */

@@ -70,6 +70,7 @@ struct hf_bytes {
     size_t size;
 };
 
+/* Return whether `key` begins with `prefix`, which may be empty. */
 static inline bool hf_bytes_has_prefix(struct hf_bytes key,
                                        struct hf_bytes prefix)
 {
@@ -77,6 +78,7 @@ static inline bool hf_bytes_has_prefix(struct hf_bytes key,
            (!prefix.size || !memcmp(key.data, prefix.data, prefix.size));
 }
 
+/* Return whether both have the same size and the same bytes. */
 static inline bool hf_bytes_is_equal(struct hf_bytes a, struct hf_bytes b)
 {
     return a.size == b.size && hf_bytes_has_prefix(a, b);
@@ -191,6 +193,7 @@ struct hf_action {
     uint32_t limit; /* for LIST and RANGE: 1 to HF_STORE_LIST_MAX */
 };
 
+/* Return whether the action is a read rather than a write. */
 static inline bool hf_action_reads(const struct hf_action *action)
 {
     return action->kind >= HF_DO_GET;
@@ -654,6 +657,7 @@ struct hf_store {
     struct hf_store_traits traits;
 };
 
+/* Submit a request; see `submit` in struct hf_store_ops. */
 static inline void hf_store_submit(struct hf_store *store,
                                    struct hf_store_request *request,
                                    struct hf_time now)
@@ -661,6 +665,7 @@ static inline void hf_store_submit(struct hf_store *store,
     store->ops->submit(store, request, now);
 }
 
+/* Return an answered request or NULL; see `next` in struct hf_store_ops. */
 static inline struct hf_store_request *hf_store_next(struct hf_store *store,
                                                      struct hf_time now)
 {

@@ -12,6 +12,7 @@
 #include "base/duration.h"
 #include "cli/opts_row.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/options.h"
 #include "cmd/lockfence/frame.h"
 #include "cmd/lockrun/options.h"
 #include "tests/fuzz/fuzz.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/options.h"
 #include "cmd/lockctl/shell/completion.h"
 #include "tests/lib/cmocka_all.h"
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/options.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/main.h"
 
 struct lint {
     struct lockctl *ctl;

@@ -7,6 +7,7 @@
 
 #include "cli/table.h"
 #include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/main.h"
 
 static const struct table_column columns[] = {{.title = "FIELD"},
                                               {.title = "VALUE"},

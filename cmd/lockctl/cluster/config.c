@@ -14,6 +14,7 @@
 
 #include "base/duration.h"
 #include "client/open.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
 
 #define DEFAULT_FILE "/etc/holdfast/clusters.yaml"

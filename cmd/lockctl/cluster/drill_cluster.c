@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
 
 /*

@@ -5,6 +5,8 @@
  * the number of the current epoch. `lockctl cluster init NAME` uses the same
  * code to advance an empty cluster to its first epoch.
  */
+#include "cmd/lockctl/cluster/epoch_advance.h"
+
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -12,11 +14,14 @@
 #include <unistd.h>
 
 #include "client/call.h"
-#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cluster/epoch_show.h"
 #include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/main.h"
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_span_ms(5000)

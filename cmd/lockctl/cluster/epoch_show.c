@@ -3,12 +3,16 @@
  * `lockctl epoch show` and `lockctl cluster status`. Both also work on a sealed
  * store.
  */
+#include "cmd/lockctl/cluster/epoch_show.h"
+
 #include <inttypes.h>
 
 #include "base/json.h"
 #include "base/utc.h"
-#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/main.h"
 
 void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
 {

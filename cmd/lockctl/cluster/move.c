@@ -21,10 +21,12 @@
 #include <unistd.h>
 
 #include "base/siphash.h"
-#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/freeze.h"
+#include "cmd/lockctl/main.h"
 
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \

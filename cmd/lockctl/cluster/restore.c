@@ -13,8 +13,10 @@
 #include <unistd.h>
 
 #include "base/hex.h"
-#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 
 /*
  * The restored cluster starts at a revision of 60,000 for each second since

@@ -20,6 +20,7 @@
 #include "base/utc.h"
 #include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/main.h"
 
 static const struct hf_field fields[] = {
     HF_FIELD(struct snapshot, name, TEXT, ALWAYS),

@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "cmd/lockctl/cluster/blob.h"
-#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/cluster/epoch_advance.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 
 struct claim {
     uint32_t epoch;

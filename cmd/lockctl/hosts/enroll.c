@@ -12,6 +12,7 @@
 #include "base/utc.h"
 #include "client/enroll.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 
 /* Returns the id of the group, or (gid_t)-1 if /etc/group does not list it. */
 static gid_t find_group(const char *name)

@@ -8,7 +8,9 @@
 
 #include "base/utc.h"
 #include "cli/table.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 
 #define TTL_DEFAULT_MS INT64_C(86400000)
 

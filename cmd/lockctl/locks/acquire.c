@@ -19,6 +19,8 @@
 #include "base/launch.h"
 #include "base/proc.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/acquire_keeper.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 enum { WORDS_MAX = 32 };

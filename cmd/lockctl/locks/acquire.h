@@ -16,18 +16,6 @@
 #ifndef LOCKCTL_LOCKS_ACQUIRE_H
 #define LOCKCTL_LOCKS_ACQUIRE_H
 
-#include <sys/types.h>
-
-#include "api/request.h"
-
-/*
- * The descriptors that the keeper inherits: a pidfd of the owner, and a pipe to
- * the watcher. The keeper writes its pid into the pipe when it starts, and one
- * more byte before it exits normally. It prints the variables on standard
- * output, between two NUL bytes.
- */
-enum { KEEPER_OWNER_FD = 3, KEEPER_WATCHER_FD = 4 };
-
 struct lockctl;
 
 /*
@@ -37,12 +25,5 @@ struct lockctl;
  * terminal, the output is only emptied.
  */
 void acquire_failed(struct lockctl *ctl, int status);
-/* Returns the pid of the keeper of this hold, or 0 if the hold has no keeper on
- * this host. */
-pid_t keeper_find(const struct hf_hold_info *hold);
-/* Tells the keeper to exit, and waits until its lockrun has exited too. Errors:
- * DENIED, UNAVAILABLE. */
-enum hf_err keeper_end(pid_t keeper, const struct hf_hold_info *hold,
-                       struct hf_error *error);
 
 #endif

@@ -3,6 +3,8 @@
  * The keeper process of `lockctl acquire`, and the functions with which
  * `lockctl release` finds and ends it; see acquire.h.
  */
+#include "cmd/lockctl/locks/acquire_keeper.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -18,6 +20,7 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/main.h"
 
 #define KEEPER_NAME "holdfast-keeper"
 /* How long we wait for lockrun to exit. This is longer than lockrun keeps

@@ -11,9 +11,11 @@
 #include <unistd.h>
 
 #include "cli/table.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 

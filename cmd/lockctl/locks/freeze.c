@@ -12,7 +12,9 @@
 #include "cli/table.h"
 #include "cli/time_range.h"
 #include "cli/user.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 

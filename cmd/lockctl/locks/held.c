@@ -9,10 +9,12 @@
 #include <sys/utsname.h>
 
 #include "api/token.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 enum { STATUS_HELD, STATUS_NOT_HELD, STATUS_UNKNOWN };

@@ -9,6 +9,7 @@
 
 #include "cli/user.h"
 #include "client/call.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 

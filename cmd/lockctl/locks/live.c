@@ -11,6 +11,7 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/screen.h"
+#include "cmd/lockctl/main.h"
 
 /* The number of rows above the list: two header lines, an empty line, and the
  * column titles. */

@@ -6,11 +6,13 @@
 #include <unistd.h>
 
 #include "cli/table.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/live.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/locks/queue.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 /* Tells the user which store was searched in vain, because the lock that they

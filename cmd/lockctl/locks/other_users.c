@@ -18,6 +18,7 @@
 #include "base/escape.h"
 #include "client/open.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/main.h"
 
 enum {
     SECONDS_MAX = 10,

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "cli/user.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 /* On a narrow terminal, the columns with the highest `drop` are left out

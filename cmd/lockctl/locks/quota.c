@@ -9,7 +9,9 @@
 
 #include "base/json.h"
 #include "cli/table.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 static int by_name(const void *left, const void *right)

@@ -11,11 +11,14 @@
 #include <string.h>
 
 #include "api/token.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
+#include "cmd/lockctl/locks/acquire_keeper.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 enum outcome {

@@ -12,8 +12,10 @@
 #include "base/escape.h"
 #include "cli/table.h"
 #include "client/call.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
 /* The width of the column for the kind of change, which fits the longest

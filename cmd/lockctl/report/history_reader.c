@@ -13,8 +13,10 @@
 #include "base/array.h"
 #include "cli/user.h"
 #include "client/call.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/main.h"
 
 void history_add(struct history *history, const struct history_run *run)
 {

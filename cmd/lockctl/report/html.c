@@ -5,11 +5,15 @@
  * attribute. The page's Content-Security-Policy also forbids all scripts and
  * downloads.
  */
+#include "cmd/lockctl/report/html.h"
+
 #include <string.h>
 
 #include "base/escape.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/report/report.h"
+#include "cmd/lockctl/report/sum.h"
+#include "cmd/lockctl/report/text.h"
 
 static const char head[] =
     "<!DOCTYPE html>\n<html lang='en'>\n<head>\n<meta charset='utf-8'/>\n"

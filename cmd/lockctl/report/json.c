@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Prints a report as JSON. holdfast-reports(7) lists its members. */
-#include "cmd/lockctl/report/report.h"
+#include "cmd/lockctl/report/json.h"
+
+#include "cmd/lockctl/report/risk.h"
+#include "cmd/lockctl/report/text.h"
 
 static void add_risks(struct hf_json *json, const struct report *report)
 {

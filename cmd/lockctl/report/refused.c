@@ -7,7 +7,9 @@
 
 #include "client/arbiters.h"
 #include "client/refusals.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/main.h"
 
 /* Adds one arbiter's count for a key. If another arbiter has reported the same
  * key, in an entry from index `first` on, the two counts are added up. */

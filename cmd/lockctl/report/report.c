@@ -4,9 +4,16 @@
 
 #include <stdlib.h>
 
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/report/html.h"
+#include "cmd/lockctl/report/json.h"
+#include "cmd/lockctl/report/risk.h"
+#include "cmd/lockctl/report/sum.h"
+#include "cmd/lockctl/report/text.h"
 
 static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
                              struct hf_error *error)

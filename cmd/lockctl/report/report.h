@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The reports of `lockctl report`. report.c has the
- * commands. risk.c and sum.c compute the figures, and text.c, json.c and html.c
- * print them. holdfast-reports(7) defines each figure. All times are
- * milliseconds of the wall clock.
+ * The data of `lockctl report`. risk.h and sum.h compute the figures, and
+ * text.h, json.h and html.h print them. holdfast-reports(7) defines each
+ * figure. All times are milliseconds of the wall clock.
  */
 #ifndef LOCKCTL_REPORT_REPORT_H
 #define LOCKCTL_REPORT_REPORT_H
@@ -75,47 +74,5 @@ struct report {
     /* The number of keys that were first used in each step. */
     int64_t new_keys[REPORT_STEPS];
 };
-
-/*
- * Fills in `risks` and the members that go with it. Asks the arbiter if one is
- * open, and otherwise reads the class files. Errors: CONFIG, NOMEM, and those
- * of lockctl_call.
- */
-enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
-                              struct hf_error *error);
-/* Returns the number of days until the class's waiver expires: 0 on its last
- * day, and a negative number once it is overdue. */
-int64_t report_days_left(const struct report *report,
-                         const struct hf_class *class);
-
-/*
- * Computes the figures from `history`, whose runs are filtered and reordered in
- * the process. Moves `from_ms` forward to the start of the earliest run.
- * Returns false if memory runs out.
- */
-bool report_add_up(struct report *report);
-/* Returns the length of one step of the plots, which is at least 1 ms. */
-int64_t report_step_ms(const struct report *report);
-
-/* Returns the namespace of a row. The text is not escaped. */
-struct phrase report_namespace(const struct report_row *row);
-/* Formats a duration, such as "250ms", "1.5s" or "3m12s". */
-struct phrase report_span(int64_t ms);
-/* The title of each part. The text output and the HTML output share the titles
- * and the next two functions. */
-extern const char *const report_titles[REPORT_PARTS];
-/* Appends a few sentences that sum up a part. */
-void report_finding(const struct report *report, enum report_part part,
-                    struct hf_buf *to);
-/* Initialises `table` and fills it with the rows of a part. The caller clears
- * the table. */
-void report_table(const struct report *report, enum report_part part,
-                  struct table *table);
-
-/* Each of these appends the whole report in one format. A failure is recorded
- * in to->failed. */
-void report_print_text(const struct report *report, struct hf_buf *to);
-void report_print_json(const struct report *report, struct hf_buf *to);
-void report_print_html(const struct report *report, struct hf_buf *to);
 
 #endif

@@ -3,9 +3,12 @@
  * Reads the risk register: the classes that should have a fence, but have a
  * waiver with an expiry date instead.
  */
+#include "cmd/lockctl/report/risk.h"
+
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/report/report.h"
 

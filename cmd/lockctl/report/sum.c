@@ -4,6 +4,8 @@
  * namespace and key, so that the runs of each namespace and of each key are
  * adjacent.
  */
+#include "cmd/lockctl/report/sum.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>

@@ -3,6 +3,8 @@
  * Produces the sentences and tables of a report, and prints them as plain text.
  * html.c uses the same sentences and tables.
  */
+#include "cmd/lockctl/report/text.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +12,7 @@
 
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/report/report.h"
+#include "cmd/lockctl/report/risk.h"
 
 static const struct table_column risk_columns[] = {
     {.title = "CLASS"}, {.title = "OWNER"},          {.title = "EXPIRES"},

@@ -30,7 +30,4 @@ char *line_read(const char *prompt);
 /* Adds a line to the editor's history in memory. */
 void line_remember(const char *line);
 
-/* Like line_read, but never uses a line editor. */
-char *line_plain(const char *prompt);
-
 #endif

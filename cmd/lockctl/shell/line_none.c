@@ -5,6 +5,8 @@
  */
 #include "cmd/lockctl/shell/line.h"
 
+#include "cmd/lockctl/shell/line_plain.h"
+
 bool line_begin(line_offer_fn *offer, void *with)
 {
     (void)offer;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads a line without a line editor; see line.h. */
+#include "cmd/lockctl/shell/line_plain.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -14,9 +14,12 @@
 
 #include "cmd/lockctl/complete.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/main.h"
+#include "cmd/lockctl/options.h"
 #include "cmd/lockctl/shell/completion.h"
 #include "cmd/lockctl/shell/history.h"
 #include "cmd/lockctl/shell/line.h"
+#include "cmd/lockctl/shell/line_plain.h"
 
 #define PROMPT "lockctl> "
 

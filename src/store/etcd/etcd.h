@@ -91,13 +91,14 @@ int64_t hf_etcd_certificate_expires(const struct hf_store *store);
  */
 const char *hf_etcd_notice(struct hf_store *store);
 
+enum { HF_ETCD_SECRET_SIZE = 16 };
+
 /*
  * Return the store's secret: random bytes that all handles of one store share.
  * If the cluster turns out to have other data, the bytes are replaced in place
  * before any request is answered from that data. They may be outdated while
  * traits.is_connected returns false.
  */
-enum { HF_ETCD_SECRET_SIZE = 16 };
 const uint8_t *hf_etcd_secret(const struct hf_store *store);
 
 /*

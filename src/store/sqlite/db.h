@@ -162,11 +162,13 @@ struct hf_db {
     char last_notice[HF_ERROR_TEXT_MAX];
 };
 
+/* Return whether no error is recorded in db->error. */
 static inline bool hf_db_ok(const struct hf_db *db)
 {
     return db->error.code == HF_ERR_OK;
 }
 
+/* Forget the recorded error. */
 static inline void hf_db_clear_error(struct hf_db *db)
 {
     db->error.code = HF_ERR_OK;

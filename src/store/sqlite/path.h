@@ -24,6 +24,7 @@ struct hf_sqlite_paths {
  * Call hf_sqlite_paths_clear even after an error. */
 bool hf_sqlite_paths_find(struct hf_db *db, struct hf_sqlite_paths *paths,
                           const char *path);
+/* Free what hf_sqlite_paths_find has allocated in `paths`. */
 void hf_sqlite_paths_clear(struct hf_sqlite_paths *paths);
 /*
  * Return the file name of the database followed by `suffix`. The result is

@@ -89,6 +89,7 @@ struct hf_sqlite_evidence {
 struct hf_sqlite_run_name {
     char text[20];
 };
+/* Return the name of the file with this letter and number. */
 struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number);
 
 /*

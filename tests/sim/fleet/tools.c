@@ -8,8 +8,10 @@
 
 #include "client/arbiters.h"
 #include "client/call.h"
+#include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 #include "tests/sim/fleet/http_client.h"
 

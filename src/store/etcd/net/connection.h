@@ -33,29 +33,6 @@ void hf_endpoint_look_up(const struct hf_endpoint *name, int flags,
 /* The TLS settings and certificates that all connections share. */
 struct hf_connection_tls;
 
-/*
- * Load the TLS files. `ca`, `certificate` and `key` are paths or NULL. Each new
- * connection reads the files again if they have changed. The caller frees *tls
- * with hf_connection_tls_free, which accepts NULL. Errors: CONFIG, DENIED,
- * NOMEM, and USAGE if only one of `certificate` and `key` is given.
- */
-enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
-                                  const char *key,
-                                  struct hf_connection_tls **tls,
-                                  struct hf_error *error);
-void hf_connection_tls_free(struct hf_connection_tls *tls);
-/*
- * Read the TLS files again. Errors: as for hf_connection_tls_new. After an
- * error the previous certificates stay in use.
- */
-enum hf_err hf_connection_tls_reload(struct hf_connection_tls *tls,
-                                     struct hf_error *error);
-/*
- * Return when the client certificate expires, in seconds since 1970, or 0 if
- * there is no client certificate.
- */
-int64_t hf_connection_tls_expires(const struct hf_connection_tls *tls);
-
 struct hf_connection {
     int fd;    /* the socket, or -1 if it is closed */
     void *ssl; /* OpenSSL's state, or NULL without TLS */

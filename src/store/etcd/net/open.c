@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "store/etcd/net/channel.h"
+#include "store/etcd/net/connection_tls.h"
 #include "store/etcd/net/resolver.h"
 
 struct tcp_dialer {

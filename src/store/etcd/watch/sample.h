@@ -8,6 +8,7 @@
 
 #include "store/etcd/task.h"
 
+/* Convert protobuf's type for bytes to the store's. Nothing is copied. */
 static inline struct hf_bytes hf_etcd_bytes(ProtobufCBinaryData data)
 {
     return (struct hf_bytes){(const char *)data.data, data.len};

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Advances the epoch, which ends all holds. A store is *sealed*, and grants
+ * nothing, during an advance and after a suspected loss of data
+ * (docs/internals/etcd-seal.md).
+ */
+#ifndef LOCKCTL_CLUSTER_EPOCH_ADVANCE_H
+#define LOCKCTL_CLUSTER_EPOCH_ADVANCE_H
+
+#include "cmd/lockctl/lockctl.h"
+
+struct cluster_config;
+struct snapshot;
+
+/* Describes the person who runs lockctl, as "UID (NAME) on HOST", for the
+ * record of who advanced an epoch. */
+void epoch_describe_operator(char to[HF_HOST_SIZE]);
+
+/*
+ * Advances the epoch as the last step of a restore from `snapshot`, without
+ * asking for confirmation. Does nothing if somebody has already done so. Puts
+ * the resulting epoch into *info.
+ */
+enum hf_err epoch_reopen(struct lockctl *ctl,
+                         const struct cluster_config *config,
+                         const struct snapshot *snapshot,
+                         struct hf_epoch_info *info, struct hf_error *error);
+
+#endif

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Runs one command line of lockctl, and prints the output, errors and questions
+ * of the command.
+ */
+#ifndef LOCKCTL_MAIN_H
+#define LOCKCTL_MAIN_H
+
+#include "cmd/lockctl/lockctl.h"
+
+/*
+ * Runs one command line and returns its exit status. argv[0] is skipped.
+ * `preset` has default options that the command line may override, or is NULL.
+ */
+int lockctl_run(int argc, char **argv, const struct lockctl_options *preset);
+
+/* Prints "lockctl: MESSAGE" on standard error, and returns the exit status for
+ * the error. */
+int lockctl_fail(const struct hf_error *error);
+
+/* Like lockctl_fail, but formats a new error with the given code. */
+int lockctl_failf(enum hf_err code, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Prints "lockctl: MESSAGE" on standard error, for something that is not an
+ * error. The text is not escaped. */
+void lockctl_note(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+
+/*
+ * Asks the user a question. Moves the pending output, typically the plan of a
+ * dangerous command, to standard error, and prints `question` after it. Then
+ * reads a line into `to`, without its newline; the line is "" at the end of
+ * input. Returns `to`.
+ */
+const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
+                        int size);
+
+/* Writes `out` to standard output and empties it. If that fails, prints an
+ * error and returns false. */
+bool lockctl_flush(struct lockctl *ctl);
+
+#endif

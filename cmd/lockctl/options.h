@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line of lockctl. */
+#ifndef LOCKCTL_OPTIONS_H
+#define LOCKCTL_OPTIONS_H
+
+#include "cli/opts.h"
+
+/* The values of the options of all commands. The help texts in options.c
+ * explain them. */
+struct lockctl_options {
+    const char *store;
+    const char *cluster;
+    const char *classes;
+    const char *token;
+    const char *session;
+    const char *key;
+    const char *digits;
+    struct hf_opt_number pid;
+    /* `lockctl acquire` passes the following options to lockrun unparsed, and
+     * lockrun checks them. */
+    const char *wait;
+    const char *class_name;
+    const char *ttl;
+    const char *note;
+    const char *slots;
+    bool is_one_per_host;
+    bool is_shared;
+    const char *name; /* a host name, or a pattern of host names */
+    const char *group;
+    const char *until;
+    const char *snapshot;
+    const char *report;
+    struct hf_opt_span max_time;
+    struct hf_opt_span max_age;
+    const char *why;
+    bool is_json;
+    bool is_html;
+    bool is_dry_run;
+    bool is_yes;
+    bool is_now;
+    bool is_unwitnessed;
+    bool is_batch;
+    bool is_live;
+    bool lists_waiters;
+    bool is_all;
+    bool is_rebuilt;
+    struct hf_opt_number above;
+    bool is_failed;
+    bool is_check;
+    bool counts_waiters;
+    struct hf_opt_number count;
+    struct hf_opt_number keys;
+    struct hf_opt_span every;
+    const char *since;
+    struct hf_opt_word sort;
+};
+
+/* The tables of options, commands and exit statuses. */
+extern const struct hf_tool lockctl_tool;
+
+#endif

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks and creates the minimum hold (core/min_hold.h) of an ACQUIRE. "We" are
+ * the client of the operation, as in acquire.h. Private to the core.
+ */
+#ifndef HF_CORE_ACQUIRE_MIN_HOLD_H
+#define HF_CORE_ACQUIRE_MIN_HOLD_H
+
+#include "core/acquire.h"
+
+/*
+ * Part of hf_acquire_get_reads: set seen->is_duplicate. If the minimum hold
+ * that was read is a duplicate window (core/min_hold.h) that does not block us,
+ * remove it from `seen` and remember its revision.
+ */
+void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen);
+
+/*
+ * Call this before a transaction that may grant the key. Returns true if we
+ * need no lease for a minimum hold, or have one. Otherwise requests the lease,
+ * enters the state LEASE and returns false.
+ */
+bool hf_acquire_need_lease(struct hf_op *op);
+
+/*
+ * Handle the outcome COMMITTED in the state LEASE. Returns true if the lease is
+ * ready, and false if a second store request has been sent for it.
+ */
+bool hf_acquire_take_lease(struct hf_op *op);
+
+/*
+ * If we have a lease for a minimum hold, add the put of that minimum hold to
+ * the granting transaction.
+ */
+void hf_acquire_put_min_hold(struct hf_op *op);
+
+/*
+ * Call this with each answer of the store. If the transaction was to put our
+ * minimum hold and certainly has not, this revokes the unused lease.
+ */
+void hf_acquire_check_lease(struct hf_op *op);
+
+#endif
