@@ -83,8 +83,8 @@ static void show_status(const struct hf_fence_file_status *status,
     hf_buf_printf(text, "token   %" PRIu64 " (epoch %u, revision %" PRIu64 ")",
                   mark->token, hf_token_epoch(mark->token),
                   hf_token_revision(mark->token));
-    hf_buf_printf(text, "\ngrant   %s\nkey     %s\n%s %s\n",
-                  mark->grant[0] ? mark->grant : "-",
+    hf_buf_printf(text, "\nsession %s\nkey     %s\n%s %s\n",
+                  mark->session[0] ? mark->session : "-",
                   mark->key[0] ? mark->key : "-",
                   status->mark.is_unwritten ? "claimed" : "written",
                   hf_utc_print_ms(status->mark.wall_ms, 0).text);
@@ -111,7 +111,7 @@ static void show_json(const struct hf_fence_file_status *status,
     hf_json_text(&json, "file", status->path);
     hf_json_bool(&json, "exists", status->exists);
     hf_json_decimal(&json, "token", mark->token);
-    hf_json_text(&json, "grant", mark->grant);
+    hf_json_text(&json, "session", mark->session);
     hf_json_text(&json, "key", mark->key);
     hf_json_i64(&json, "wall_ms", status->mark.wall_ms);
     hf_json_bool(&json, "is_other", status->is_other);

@@ -39,10 +39,10 @@ static enum hf_err check_token(const struct hf_fence_mark *mark,
     if (verdict == HF_FENCE_OTHER_KEY)
         return hf_error_set(error, err, "%s is guarded under key %s, not %s",
                             path, mark->key, holder->key);
-    if (verdict == HF_FENCE_OTHER_GRANT)
+    if (verdict == HF_FENCE_OTHER_SESSION)
         return hf_error_set(
-            error, err, "token %" PRIu64 " has already been used by grant %s",
-            holder->token, mark->grant);
+            error, err, "token %" PRIu64 " has already been used by session %s",
+            holder->token, mark->session);
     return hf_error_set(error, err,
                         "token %" PRIu64
                         " is stale: a newer holder has written with token "

@@ -106,7 +106,7 @@ enum hf_err frame_writer(const struct lockfence_options *options,
 {
     const struct hf_fence_words words = {
         .token = options->token,
-        .grant = options->grant,
+        .session = options->session,
         .key = options->key,
         .env_token = getenv("LOCK_TOKEN"),
         .env_session = getenv("LOCK_SESSION"),

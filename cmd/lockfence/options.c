@@ -116,7 +116,7 @@ static const struct hf_opt s3_put_rows[] = {
     OPT(s3.stamp, WORD, .names = "stamp", .argument = "FORM",
         .words = s3_stamps,
         .excludes = "--stamp and --stamp-line",
-        .help = "Append the token and the grant id to the object's data, so "
+        .help = "Append the token and the session id to the object's data, so "
                 "that the object gets a new ETag even if the data is "
                 "unchanged. FORM is the format of the data, gzip or zstd; "
                 "decompressors ignore the appended bytes.")
@@ -273,9 +273,9 @@ static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
  * resource.
  */
 static const enum hf_err errors[] = {
-    HF_ERR_USAGE,    HF_ERR_REJECTED, HF_ERR_INTERNAL,    HF_ERR_DENIED,
-    HF_ERR_CONFIG,   HF_ERR_STALE,    HF_ERR_OTHER_GRANT, HF_ERR_REPEATED,
-    HF_ERR_NO_TOKEN, HF_ERR_UNFENCED, HF_ERR_OTHER_KEY,   HF_ERR_UNSETTLED,
+    HF_ERR_USAGE,    HF_ERR_REJECTED, HF_ERR_INTERNAL,      HF_ERR_DENIED,
+    HF_ERR_CONFIG,   HF_ERR_STALE,    HF_ERR_OTHER_SESSION, HF_ERR_REPEATED,
+    HF_ERR_NO_TOKEN, HF_ERR_UNFENCED, HF_ERR_OTHER_KEY,     HF_ERR_UNSETTLED,
     HF_ERR_OK,
 };
 

@@ -14,7 +14,7 @@
 struct lockfence_options {
     /* The token, session id and key of the writer, from claim.def. */
     const char *token;
-    const char *grant;
+    const char *session;
     const char *key;
     bool strict;
     bool rekey;

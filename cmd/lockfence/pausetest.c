@@ -35,7 +35,7 @@
 #include "cmd/lockfence/frame.h"
 
 enum { FENCED = 0, NOT_FENCED = 1, INCONCLUSIVE = 2 };
-enum { CONTENTS_MAX = 1 << 24, GRANT_MAX = 16384, OUTPUT_MAX = 4096 };
+enum { CONTENTS_MAX = 1 << 24, VARIABLES_MAX = 16384, OUTPUT_MAX = 4096 };
 
 /*
  * Writers are stopped at up to STOPS different moments of their write, one
@@ -85,8 +85,8 @@ static pid_t fork_or_exit(void)
 
 struct holder {
     pid_t lockrun;
-    int fd;              /* closing this socket ends lockrun's job */
-    struct hf_buf grant; /* the job's LOCK_* variables, one per line */
+    int fd;                  /* closing this socket ends lockrun's job */
+    struct hf_buf variables; /* the job's LOCK_* variables, one per line */
 };
 
 /* In a child process, execute lockrun. Never returns. */
@@ -111,8 +111,8 @@ static void become_lockrun(const struct test *test, int fd)
 }
 
 /*
- * Release the key. The LOCK_* variables in holder->grant are not freed, so that
- * a stale writer can still be started with them.
+ * Release the key. The LOCK_* variables in holder->variables are not freed, so
+ * that a stale writer can still be started with them.
  */
 static void release_key(const struct holder *holder)
 {
@@ -127,12 +127,12 @@ static void release_key(const struct holder *holder)
 
 /*
  * Acquire the key through a real lockrun, and read the LOCK_* variables that it
- * gives its job. The caller clears holder->grant in any case.
+ * gives its job. The caller clears holder->variables in any case.
  */
 static enum hf_err acquire_key(const struct test *test, struct holder *holder)
 {
     struct hf_error *error = test->run->error;
-    struct hf_buf *grant = &holder->grant;
+    struct hf_buf *variables = &holder->variables;
     int ends[2];
     char byte;
 
@@ -140,14 +140,15 @@ static enum hf_err acquire_key(const struct test *test, struct holder *holder)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot create a socket");
     holder->fd = ends[0];
-    hf_buf_init(grant, GRANT_MAX);
+    hf_buf_init(variables, VARIABLES_MAX);
     holder->lockrun = fork_or_exit();
     if (holder->lockrun == 0)
         become_lockrun(test, ends[1]);
     close(ends[1]);
     /* The variables end with an empty line. */
-    while (read(holder->fd, &byte, 1) == 1 && !hf_buf_add(grant, &byte, 1))
-        if (grant->size > 1 && !strcmp(grant->data + grant->size - 2, "\n\n"))
+    while (read(holder->fd, &byte, 1) == 1 && !hf_buf_add(variables, &byte, 1))
+        if (variables->size > 1 &&
+            !strcmp(variables->data + variables->size - 2, "\n\n"))
             return HF_ERR_OK;
     release_key(holder);
     return hf_error_set(error, HF_ERR_UNAVAILABLE, "lockrun got no key");
@@ -163,10 +164,10 @@ static enum hf_err acquire_key(const struct test *test, struct holder *holder)
 enum presented_token { AS_GRANTED, TOKEN_NINE, NO_TOKEN };
 
 /*
- * In a child process, replace all LOCK_* variables with those in `grant`, which
- * lockrun gave to a holder's job.
+ * In a child process, replace all LOCK_* variables with those in `variables`,
+ * which lockrun gave to a holder's job.
  */
-static void set_lock_variables(const struct hf_buf *grant,
+static void set_lock_variables(const struct hf_buf *variables,
                                enum presented_token presented_token)
 {
     size_t kept = 0;
@@ -177,7 +178,7 @@ static void set_lock_variables(const struct hf_buf *grant,
     environ[kept] = NULL;
     if (presented_token == NO_TOKEN)
         return;
-    for (char *line = grant->data; *line != '\n';) {
+    for (char *line = variables->data; *line != '\n';) {
         char *end = strchr(line, '\n');
 
         hf_assert(end); /* the variables end with an empty line */
@@ -191,28 +192,28 @@ static void set_lock_variables(const struct hf_buf *grant,
 
 /*
  * Start a shell command in a process group of its own, with its output in the
- * file `output`. It gets the LOCK_* variables of `grant`, and its standard
- * error goes to `output` too. If `grant` is NULL, the command inherits the
+ * file `output`. It gets the LOCK_* variables of `variables`, and its standard
+ * error goes to `output` too. If `variables` is NULL, the command inherits the
  * variables and the standard error of this process.
  */
 static pid_t start_command(struct test *test, const char *line,
-                           const struct hf_buf *grant,
+                           const struct hf_buf *variables,
                            enum presented_token presented_token, int output)
 {
     pid_t child = fork_or_exit();
     char id[32];
 
-    if (grant)
+    if (variables)
         test->writes++;
     if (child == 0) {
         setpgid(0, 0);
-        if (grant)
-            set_lock_variables(grant, presented_token);
+        if (variables)
+            set_lock_variables(variables, presented_token);
         snprintf(id, sizeof(id), "w%u-%d", test->writes, (int)getpid());
         setenv("PAUSETEST_WRITE", id, 1);
         if (dup2(test->dev_null, STDIN_FILENO) == STDIN_FILENO &&
             dup2(output, STDOUT_FILENO) == STDOUT_FILENO &&
-            (!grant || dup2(output, STDERR_FILENO) == STDERR_FILENO))
+            (!variables || dup2(output, STDERR_FILENO) == STDERR_FILENO))
             execl("/bin/sh", "sh", "-c", line, (char *)NULL);
         _exit(127);
     }
@@ -266,7 +267,7 @@ static void run_as(struct test *test, const struct holder *holder,
     ssize_t size;
 
     outcome->status = hf_wait_child(
-        start_command(test, line, &holder->grant, AS_GRANTED, output));
+        start_command(test, line, &holder->variables, AS_GRANTED, output));
     size = pread(output, outcome->output_text, sizeof(outcome->output_text), 0);
     outcome->output_size = size > 0 ? (size_t)size : 0;
     close(output);
@@ -334,8 +335,9 @@ static pid_t start_and_stop(struct test *test, const struct holder *holder,
                             struct hf_span delay)
 {
     const struct timespec time = hf_span_to_timespec(delay);
-    pid_t writer = start_command(test, test->run->options->pause.write,
-                                 &holder->grant, AS_GRANTED, test->dev_null);
+    pid_t writer =
+        start_command(test, test->run->options->pause.write, &holder->variables,
+                      AS_GRANTED, test->dev_null);
 
     clock_nanosleep(CLOCK_MONOTONIC, 0, &time, NULL);
     kill(-writer, SIGSTOP);
@@ -391,8 +393,8 @@ static void let_first_write(struct test *test, struct round *round)
         hf_wait_child(round->writer);
     } else if (round->delay.ns < 0) {
         hf_wait_child(start_command(test, test->run->options->pause.write,
-                                    &round->first.grant, round->presented_token,
-                                    test->dev_null));
+                                    &round->first.variables,
+                                    round->presented_token, test->dev_null));
     }
 }
 
@@ -472,8 +474,8 @@ static enum hf_err run_round(struct test *test, struct round *round,
             err = try_late_write(test, round, has_hole);
         release_key(&round->next);
     }
-    hf_buf_clear(&round->first.grant);
-    hf_buf_clear(&round->next.grant);
+    hf_buf_clear(&round->first.variables);
+    hf_buf_clear(&round->next.variables);
     return err;
 }
 

@@ -33,7 +33,7 @@ enum hf_failure hf_failure_of(enum hf_err code)
     case HF_ERR_OK:
     case HF_ERR_REJECTED:
     case HF_ERR_STALE:
-    case HF_ERR_OTHER_GRANT:
+    case HF_ERR_OTHER_SESSION:
     case HF_ERR_REPEATED:
     case HF_ERR_NO_TOKEN:
     case HF_ERR_UNFENCED:

@@ -92,7 +92,7 @@ enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
  * key, the file is opened without any check.
  *
  * Errors: REJECTED (the file does not exist; it is claimed all the same),
- * STALE, OTHER_GRANT, OTHER_KEY, DAMAGED, NOSPACE, and those of
+ * STALE, OTHER_SESSION, OTHER_KEY, DAMAGED, NOSPACE, and those of
  * hf_fence_file_open.
  */
 enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,

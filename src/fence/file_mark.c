@@ -31,7 +31,8 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct hf_fence_file_mark, turn, U64, ALWAYS),
     HF_FIELD_AS("token", struct hf_fence_file_mark, mark.token, DECIMAL,
                 ALWAYS),
-    HF_FIELD_AS("grant", struct hf_fence_file_mark, mark.grant, TEXT, OPTIONAL),
+    HF_FIELD_AS("grant", struct hf_fence_file_mark, mark.session, TEXT,
+                OPTIONAL),
     HF_FIELD_AS("key", struct hf_fence_file_mark, mark.key, TEXT, OPTIONAL),
     HF_FIELD(struct hf_fence_file_mark, is_unwritten, BOOL, OPTIONAL),
     HF_FIELD(struct hf_fence_file_mark, inode, DECIMAL, OPTIONAL),
@@ -103,7 +104,7 @@ static bool is_plausible(const struct hf_fence_file_mark *mark)
 {
     return mark->version == 1 && mark->turn > 0 &&
            mark->mark.token <= INT64_MAX &&
-           hf_fence_grant_is_valid(mark->mark.grant) &&
+           hf_fence_session_is_valid(mark->mark.session) &&
            (!mark->mark.key[0] || !hf_key_check(mark->mark.key, NULL));
 }
 

@@ -31,7 +31,7 @@ static const struct {
     enum hf_err err;
 } states[] = {
     {"LK001", HF_ERR_STALE},
-    {"LK002", HF_ERR_OTHER_GRANT},
+    {"LK002", HF_ERR_OTHER_SESSION},
     {"LK003", HF_ERR_REPEATED},
     {"LK004", HF_ERR_NO_TOKEN},
     {"LK005", HF_ERR_USAGE},

@@ -51,7 +51,7 @@ bool hf_pg_is_broken(const struct hf_pg *pg);
 /*
  * Run statements and ignore their results. This function and those below return
  * these errors:
- * - STALE, OTHER_GRANT, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED, DENIED: as
+ * - STALE, OTHER_SESSION, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED, DENIED: as
  *   reported by the guard (pg_guard.sql). UNFENCED also means that the guard is
  *   not installed, and DENIED that a permission is missing.
  * - BUSY: SQLSTATE 40001 or 40P01; run the transaction again.

@@ -24,12 +24,16 @@
 --     holdfast.problem    problems with them
 --     holdfast.advice     what the guard means for other tables
 --
+-- The column, the arguments and the setting that are named grant_id contain the
+-- session id of the lock (LOCK_SESSION), which is unrelated to the sessions of
+-- PostgreSQL.
+--
 -- Errors, by SQLSTATE:
 --     LK001  stale: a higher token was accepted
---     LK002  the same token was accepted from another grant
+--     LK002  the same token was accepted with another session id
 --     LK003  this grant has already had its one transaction (strict)
 --     LK004  the connection or transaction has no token
---     LK005  not a valid token, key or grant id
+--     LK005  not a valid token, key or session id
 --     LK006  the token was granted for another key than the table's
 --     LK007  holdfast.token was SET: a pooled connection would keep it
 --     LK008  a mark cannot be lowered or removed
@@ -232,7 +236,7 @@ BEGIN
 END
 $parse$;
 
--- Prepares a transaction to raise the mark of key k to token t of grant g:
+-- Prepares a transaction to raise the mark of key k to token t with session id g:
 -- checks the syntax of all three, and takes the advisory lock of the key
 -- exclusively.
 CREATE OR REPLACE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text)
@@ -242,7 +246,7 @@ AS $lock$
 BEGIN
     PERFORM holdfast.check_key(k), holdfast.parse_token(t::text);
     IF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
-        RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
+        RAISE 'holdfast: "%" is not a valid session id', left(g, 80)
             USING ERRCODE = 'LK005';
     END IF;
     -- Announce key and token to other sessions, for holdfast.blockers. Before
@@ -280,8 +284,8 @@ BEGIN
                     m.accepted_by),
                 HINT = 'A newer holder has the lock: stop this job.';
     ELSIF m.token = t AND m.grant_id <> g THEN
-        RAISE 'holdfast: token % of key % was accepted from grant "%", but now '
-            'comes from grant "%"', t, k, m.grant_id, g
+        RAISE 'holdfast: token % of key % was accepted from lock session "%", but now '
+            'comes from lock session "%"', t, k, m.grant_id, g
             USING ERRCODE = 'LK002';
     ELSIF m.token = t THEN
         RAISE 'holdfast: token % of key % has already been used for its one '
@@ -293,7 +297,7 @@ BEGIN
 END
 $refuse$;
 
--- Accepts token t of grant g for key k, and raises the mark if necessary, or
+-- Accepts token t with session id g for key k, and raises the mark if necessary, or
 -- else raises an error. This is the common part of holdfast.guard and the
 -- trigger. Both run it as the owner of the marks (SECURITY DEFINER) and with a
 -- safe search path.
@@ -320,7 +324,7 @@ DECLARE
     -- Until the transaction ends, the setting holdfast.passed records that its
     -- token was accepted. It holds the transaction id, the key, "first" or
     -- "again" (whether this is the grant's first transaction), the token and
-    -- the grant id.
+    -- the session id.
     xact CONSTANT text := concat(pg_current_xact_id(), ' ', k, ' ');
     raised boolean := false;
     shared boolean;
@@ -356,7 +360,7 @@ BEGIN
     END IF;
 
     IF NOT raised THEN
-        -- The mark was not raised, so token and grant id must equal those of
+        -- The mark was not raised, so token and session id must equal those of
         -- the mark.
         IF current_setting('transaction_isolation') = 'read committed' THEN
             SELECT mark.token = t AND mark.grant_id = g AND NOT strict
@@ -806,7 +810,7 @@ BEGIN
         RAISE 'holdfast: holdfast.token was SET in this session'
             USING ERRCODE = 'LK007',
                 DETAIL = 'A pooled connection would keep it for the next job.',
-                HINT = 'Call holdfast.guard(key, token, grant) first in the '
+                HINT = 'Call holdfast.guard(key, token, grant_id) first in the '
                     'transaction, or connect with lockfence pg run.';
     ELSIF t = '' THEN
         RAISE 'holdfast: this transaction has no fencing token'

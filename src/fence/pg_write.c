@@ -23,7 +23,7 @@ enum { TEXT_BYTES_MAX = 512 << 20 };
 enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
                         struct hf_error *error)
 {
-    char sql[HF_KEY_SIZE + HF_FENCE_GRANT_SIZE + 256];
+    char sql[HF_KEY_SIZE + HF_FENCE_SESSION_SIZE + 256];
 
     if (holder->shared)
         return HF_ERR_OK;
@@ -37,7 +37,7 @@ enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
              "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "
              "SET LOCAL statement_timeout = 0; "
              "SELECT holdfast.claim('%s', %" PRIu64 ", '%s')",
-             holder->key, holder->token, holder->grant);
+             holder->key, holder->token, holder->session);
     return hf_pg_run(pg, sql, error);
 }
 
@@ -70,7 +70,7 @@ static enum hf_err call_guard(struct hf_pg *pg,
                               struct hf_error *error)
 {
     char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {holder->key, token, holder->grant,
+    const char *const parameters[] = {holder->key, token, holder->session,
                                       holder->strict ? "true" : "false"};
     struct hf_pg_rows rows;
     enum hf_err err;

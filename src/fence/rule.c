@@ -41,8 +41,8 @@ enum hf_fence_verdict hf_fence_decide(const struct hf_fence_mark *mark,
         return HF_FENCE_STALE;
     if (holder->token > mark->token)
         return HF_FENCE_RAISED;
-    if (strcmp(mark->grant, holder->grant) != 0)
-        return HF_FENCE_OTHER_GRANT;
+    if (strcmp(mark->session, holder->session) != 0)
+        return HF_FENCE_OTHER_SESSION;
     return holder->strict ? HF_FENCE_REPEATED : HF_FENCE_SAME;
 }
 
@@ -50,15 +50,15 @@ void hf_fence_raise(struct hf_fence_mark *mark,
                     const struct hf_fence_holder *holder)
 {
     mark->token = holder->token;
-    memcpy(mark->grant, holder->grant, sizeof(mark->grant));
+    memcpy(mark->session, holder->session, sizeof(mark->session));
     if (holder->key[0])
         memcpy(mark->key, holder->key, sizeof(mark->key));
 }
 
 /* Return a session id as messages show it: "none" if it is empty. */
-static const char *grant_for_message(const char *grant)
+static const char *session_for_message(const char *session)
 {
-    return grant[0] ? grant : "none";
+    return session[0] ? session : "none";
 }
 
 enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
@@ -79,14 +79,15 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
                             " is stale: a newer holder has used token %" PRIu64
                             "; nothing was changed, and this job should stop",
                             what, holder->token, mark->token);
-    case HF_FENCE_OTHER_GRANT:
-        return hf_error_set(error, err,
-                            "%s: token %" PRIu64
-                            " was accepted from grant %s, but now comes from "
-                            "grant %s; nothing was changed (pass LOCK_SESSION "
-                            "to the writer together with LOCK_TOKEN)",
-                            what, holder->token, grant_for_message(mark->grant),
-                            grant_for_message(holder->grant));
+    case HF_FENCE_OTHER_SESSION:
+        return hf_error_set(
+            error, err,
+            "%s: token %" PRIu64
+            " was accepted from session %s, but now comes from "
+            "session %s; nothing was changed (pass LOCK_SESSION "
+            "to the writer together with LOCK_TOKEN)",
+            what, holder->token, session_for_message(mark->session),
+            session_for_message(holder->session));
     case HF_FENCE_REPEATED:
         return hf_error_set(error, err,
                             "%s: token %" PRIu64
@@ -106,14 +107,14 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
     return HF_ERR_INTERNAL;
 }
 
-bool hf_fence_grant_is_valid(const char *grant)
+bool hf_fence_session_is_valid(const char *session)
 {
-    size_t size = strlen(grant);
+    size_t size = strlen(session);
 
-    return size <= HF_FENCE_GRANT_MAX &&
-           size == strspn(grant, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                 "abcdefghijklmnopqrstuvwxyz"
-                                 "0123456789._@:+=%-");
+    return size <= HF_FENCE_SESSION_MAX &&
+           size == strspn(session, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                   "abcdefghijklmnopqrstuvwxyz"
+                                   "0123456789._@:+=%-");
 }
 
 /*
@@ -169,24 +170,24 @@ static bool is_env_token(const struct hf_fence_words *words)
                              strcmp(words->token, words->env_token) == 0);
 }
 
-static enum hf_err make_grant(const struct hf_fence_words *words,
-                              struct hf_fence_holder *holder,
-                              struct hf_error *error)
+static enum hf_err make_session(const struct hf_fence_words *words,
+                                struct hf_fence_holder *holder,
+                                struct hf_error *error)
 {
-    const char *session = nonempty_or_null(words->env_session);
-    bool is_option = words->grant != NULL;
-    const char *grant = "";
+    const char *inherited = nonempty_or_null(words->env_session);
+    bool is_option = words->session != NULL;
+    const char *session = "";
 
     if (is_option)
-        grant = words->grant;
-    else if (session && is_env_token(words))
-        grant = session;
-    if (!hf_fence_grant_is_valid(grant))
+        session = words->session;
+    else if (inherited && is_env_token(words))
+        session = inherited;
+    if (!hf_fence_session_is_valid(session))
         return hf_error_set(error, HF_ERR_USAGE,
-                            "%s: \"%.40s\" is not a grant id: it can have up "
+                            "%s: \"%.40s\" is not a session id: it can have up "
                             "to 128 characters of A-Z a-z 0-9 . _ @ : + = %% -",
-                            is_option ? "--grant" : "LOCK_SESSION", grant);
-    memcpy(holder->grant, grant, strlen(grant) + 1);
+                            is_option ? "--session" : "LOCK_SESSION", session);
+    memcpy(holder->session, session, strlen(session) + 1);
     return HF_ERR_OK;
 }
 
@@ -219,7 +220,7 @@ enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
         error = &ignored;
     err = make_token(words, holder, error);
     if (!err)
-        err = make_grant(words, holder, error);
+        err = make_session(words, holder, error);
     if (!err)
         err = make_key(words, holder, error);
     holder->shared = nonempty_or_null(words->env_shared) && is_env_token(words);

@@ -21,10 +21,8 @@
  * That is because a session that takes a key twice gets two tokens, and a store
  * that was recreated has new sessions.
  *
- * In the fences, the members, options and stored fields that are called `grant`
- * contain this session id. They do not contain the grant id of
- * docs/protocol.md, which is a random number that a client chooses for one
- * acquisition.
+ * The stored marks keep the session id under an older name, so that existing
+ * marks stay readable: `grant` in files and S3, and `grant_id` in PostgreSQL.
  */
 #ifndef HF_FENCE_RULE_H
 #define HF_FENCE_RULE_H
@@ -39,21 +37,24 @@
 
 /*
  * A session id has 1 to 128 characters of [A-Za-z0-9._@:+=%-].
- * HF_FENCE_GRANT_SIZE includes the terminating NUL.
+ * HF_FENCE_SESSION_SIZE includes the terminating NUL.
  */
-enum { HF_FENCE_GRANT_MAX = 128, HF_FENCE_GRANT_SIZE = HF_FENCE_GRANT_MAX + 1 };
+enum {
+    HF_FENCE_SESSION_MAX = 128,
+    HF_FENCE_SESSION_SIZE = HF_FENCE_SESSION_MAX + 1
+};
 
 /* What a resource remembers: the highest token that it has accepted. */
 struct hf_fence_mark {
-    uint64_t token;                  /* 0 if no token was accepted yet */
-    char grant[HF_FENCE_GRANT_SIZE]; /* the token's session id, or "" */
-    char key[HF_KEY_SIZE];           /* the lock key, or "" if unknown */
+    uint64_t token;                      /* 0 if no token was accepted yet */
+    char session[HF_FENCE_SESSION_SIZE]; /* the token's session id, or "" */
+    char key[HF_KEY_SIZE];               /* the lock key, or "" if unknown */
 };
 
 /* What the holder of a lock presents to a fence when it reads or writes. */
 struct hf_fence_holder {
     uint64_t token;
-    char grant[HF_FENCE_GRANT_SIZE];
+    char session[HF_FENCE_SESSION_SIZE];
     char key[HF_KEY_SIZE];
     /* Allow one write per acquisition: refuse a token that equals the mark. */
     bool strict;
@@ -92,7 +93,7 @@ void hf_fence_raise(struct hf_fence_mark *mark,
 
 /*
  * Like hf_fence_decide, but a refusal becomes an error with a message. `what`
- * is the name of the resource in that message. Errors: STALE, OTHER_GRANT,
+ * is the name of the resource in that message. Errors: STALE, OTHER_SESSION,
  * REPEATED, OTHER_KEY.
  */
 enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
@@ -105,7 +106,7 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
 struct hf_fence_words {
     const char *token;       /* the value of the option `token_name` */
     const char *token_name;  /* that option, for messages; NULL means --token */
-    const char *grant;       /* --grant: the session id */
+    const char *session;     /* --session */
     const char *key;         /* --key: a full key, or a name without a slash */
     const char *env_token;   /* LOCK_TOKEN */
     const char *env_session; /* LOCK_SESSION */
@@ -125,6 +126,6 @@ enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
                                  struct hf_error *error);
 
 /* Is it a valid session id? "" means no id, and is valid too. */
-bool hf_fence_grant_is_valid(const char *grant);
+bool hf_fence_session_is_valid(const char *session);
 
 #endif

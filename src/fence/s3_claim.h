@@ -33,7 +33,7 @@ enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
  * Call this after the hf_s3_read_mark that returned `object`, so that a claim
  * between the two calls is not missed.
  *
- * Errors: STALE, OTHER_GRANT or OTHER_KEY if somebody else has claimed the
+ * Errors: STALE, OTHER_SESSION or OTHER_KEY if somebody else has claimed the
  * object; REJECTED if somebody else has changed it since this holder claimed
  * it; those of hf_s3_read_mark except DENIED.
  */

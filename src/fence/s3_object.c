@@ -30,9 +30,9 @@ static bool read_mark(const struct hf_s3_answer *answer,
         return true;
     object->is_marked = true;
     return hf_token_parse(token, strlen(token), &mark->token) &&
-           copy_header(answer, HF_S3_META_GRANT, mark->grant,
-                       sizeof(mark->grant)) &&
-           hf_fence_grant_is_valid(mark->grant) &&
+           copy_header(answer, HF_S3_META_SESSION, mark->session,
+                       sizeof(mark->session)) &&
+           hf_fence_session_is_valid(mark->session) &&
            copy_header(answer, HF_S3_META_KEY, mark->key, sizeof(mark->key)) &&
            (!mark->key[0] || !hf_key_check(mark->key, NULL)) &&
            copy_header(answer, HF_S3_META_READ, object->read,

@@ -18,7 +18,7 @@ enum { HF_S3_VERSION_SIZE = HF_S3_ETAG_SIZE + HF_S3_PUT_ID_SIZE };
  * so that a writer can recognize its own write after a lost answer.
  */
 #define HF_S3_META_TOKEN "x-amz-meta-lock-token"
-#define HF_S3_META_GRANT "x-amz-meta-lock-grant"
+#define HF_S3_META_SESSION "x-amz-meta-lock-grant"
 #define HF_S3_META_KEY "x-amz-meta-lock-key"
 #define HF_S3_META_PUT "x-amz-meta-lock-put"
 /* Only on claim objects: the version that the holder read; see s3_claim.h. */

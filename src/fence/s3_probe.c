@@ -73,7 +73,7 @@ static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
         .own_headers = {{"if-match", attempt->etag},
                         {"if-none-match", attempt->etag ? NULL : "*"},
                         {HF_S3_META_TOKEN, attempt->token},
-                        {HF_S3_META_GRANT, "lockfence"},
+                        {HF_S3_META_SESSION, "lockfence"},
                         {HF_S3_META_PUT, prober->id}},
         .body = &bytes.body,
         .payload_hash = bytes.hash,
@@ -375,7 +375,7 @@ static enum hf_err check_mark(struct prober *prober, struct hf_error *error)
         return err;
     record_result(prober, HF_S3_PROBE_MARK,
                   object.exists && object.mark.token == INT64_MAX &&
-                      !strcmp(object.mark.grant, "lockfence") &&
+                      !strcmp(object.mark.session, "lockfence") &&
                       !strcmp(object.put, prober->id) &&
                       !strcmp(object.etag, prober->etag));
     return HF_ERR_OK;

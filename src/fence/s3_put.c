@@ -63,8 +63,8 @@ static enum hf_err write_once(struct attempt *attempt,
         .name = put->name,
         .headers = put->headers,
         .own_headers = {{HF_S3_META_TOKEN, token},
-                        {HF_S3_META_GRANT,
-                         holder->grant[0] ? holder->grant : NULL},
+                        {HF_S3_META_SESSION,
+                         holder->session[0] ? holder->session : NULL},
                         {HF_S3_META_KEY, key[0] ? key : NULL},
                         {HF_S3_META_PUT, put->id},
                         {object->exists ? "if-match" : "if-none-match",
@@ -215,7 +215,7 @@ static enum hf_err make_guard_bytes(struct hf_sys *sys,
     hf_json_object(&json, NULL);
     hf_json_i64(&json, "version", 1);
     hf_json_decimal(&json, "token", holder->token);
-    hf_json_text(&json, "grant", holder->grant);
+    hf_json_text(&json, "grant", holder->session);
     hf_json_text(&json, "key", holder->key);
     hf_json_text(&json, "put", id);
     hf_json_object_end(&json);

@@ -48,8 +48,8 @@ struct entry {
     /* A copy of the lock's state, which the worker updates after each run. */
     struct hf_lock_state state;
     /*
-     * The session id that holdfast_grant returns. The program reads it without
-     * the mutex, so it is written only once.
+     * The session id that holdfast_session_id returns. The program reads it
+     * without the mutex, so it is written only once.
      */
     char grant[HF_SESSION_ID_SIZE];
     /*
@@ -732,7 +732,8 @@ int64_t holdfast_token(struct holdfast_session *session, const char *key)
     return read_hold_info(session, key).token;
 }
 
-const char *holdfast_grant(struct holdfast_session *session, const char *key)
+const char *holdfast_session_id(struct holdfast_session *session,
+                                const char *key)
 {
     return read_hold_info(session, key).grant;
 }

@@ -143,15 +143,19 @@ int holdfast_in_doubt(struct holdfast_session *session, const char *key);
  */
 int64_t holdfast_left_ms(struct holdfast_session *session, const char *key);
 /*
- * holdfast_token returns the key's fencing token. holdfast_grant returns the id
- * of the session in which the arbiter has granted the key; despite the name,
- * this is not the grant id of the arbiter's protocol. A fenced resource checks
- * both values (lockrun passes them as LOCK_TOKEN and LOCK_SESSION). Both are
- * available, and the string is valid, from when the key is granted until its
- * release begins. At other times the results are 0 and "".
+ * Returns the key's fencing token, which lockrun would pass as LOCK_TOKEN. It
+ * is available from when the key is granted until its release begins; at other
+ * times the result is 0.
  */
 int64_t holdfast_token(struct holdfast_session *session, const char *key);
-const char *holdfast_grant(struct holdfast_session *session, const char *key);
+/*
+ * Returns the id of the session in which the arbiter has granted the key, which
+ * lockrun would pass as LOCK_SESSION. A fenced resource checks it together with
+ * the token. The string is valid as long as the token is available; at other
+ * times the result is "".
+ */
+const char *holdfast_session_id(struct holdfast_session *session,
+                                const char *key);
 /*
  * Returns a message for the last status that was not OK or PENDING. `session`
  * may be NULL. The string is valid until the next call of this function, or

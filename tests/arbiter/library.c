@@ -80,7 +80,7 @@ static void turns(void)
     assert(holdfast_status(a, NAME) == HOLDFAST_INVALID);
     assert(holdfast_try(a, KEY) == HOLDFAST_OK);
     first = holdfast_token(a, NAME);
-    assert(strlen(holdfast_grant(a, NAME)) >= 32);
+    assert(strlen(holdfast_session_id(a, NAME)) >= 32);
     assert(holdfast_try(a, KEY) == HOLDFAST_INVALID);
     assert(holdfast_status(a, NAME) == HOLDFAST_OK &&
            holdfast_left_ms(a, NAME) > 0);

@@ -58,7 +58,7 @@ status_of() {
     case $1 in
     first | raised | same) echo 0 ;;
     stale) echo 80 ;;
-    other-grant) echo 81 ;;
+    other-session) echo 81 ;;
     repeated) echo 82 ;;
     other-key) echo 85 ;;
     esac
@@ -70,12 +70,12 @@ rule_row() {
     unset LOCK_KEY
     if [ "$3" != - ]; then
         [ "$mark_key" = - ] || export LOCK_KEY=$mark_key
-        expect 0 put old f --token="$3" --grant="${4#-}"
+        expect 0 put old f --token="$3" --session="${4#-}"
         unset LOCK_KEY
     fi
     [ "$key" = - ] || export LOCK_KEY=$key
     expect "$(status_of "$verdict")" \
-        put new f --token="$6" --grant="${7#-}" ${strict/#strict/--strict}
+        put new f --token="$6" --session="${7#-}" ${strict/#strict/--strict}
     unset LOCK_KEY
     case $verdict in
     first | raised | same) [ "$(cat f)" = new ] ;;
@@ -261,7 +261,7 @@ as_user() { setpriv --reuid=daemon --regid=daemon --clear-groups "$@"; }
     LOCK_TOKEN=281474976710656 LOCK_SESSION=s1 LOCK_KEY=t/n/k put a f
     expect 0 lockfence file status f
     contains 'token   281474976710656 (epoch 1, revision 0)'
-    contains 'grant   s1'
+    contains 'session s1'
     contains 'key     t/n/k'
     [[ $output != *warning* ]]
     expect 0 lockfence file status f --json
@@ -418,12 +418,12 @@ whole_story() {
 @test "with concurrent writers, accepted tokens never decrease" {
     local i
     # Start with the lowest token, so that at least one more write is accepted.
-    echo 1 | lockfence file write log -t 1 --grant g1 --append
+    echo 1 | lockfence file write log -t 1 --session g1 --append
     writer() {
         local n
         for n in $(seq 12); do
             local token=$((2 + RANDOM % 1000))
-            echo "$token" | lockfence file write log -t $token --grant g$token \
+            echo "$token" | lockfence file write log -t $token --session g$token \
                 --append 2>/dev/null
             case $? in 0 | 80) ;; *) echo "status $?" >>strange ;; esac
         done

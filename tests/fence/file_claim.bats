@@ -26,16 +26,16 @@ get() { lockfence file read "$@"; }
 
 @test "after a holder has read a file, older holders can neither write nor read it" {
     put one f -t 7
-    expect 0 get f -t 8 --grant b
+    expect 0 get f -t 8 --session b
     [ "$output" = one ]
     expect 80 put late f -t 7
     expect 80 put late f -t 7 --append
     expect 80 get f -t 7
-    expect 81 get f -t 8 --grant c
+    expect 81 get f -t 8 --session c
     expect 0 lockfence file status f
     contains claimed
     [[ $output != *warning* ]]
-    expect 0 put two f -t 8 --grant b
+    expect 0 put two f -t 8 --session b
 }
 
 @test "a claim is not the one write of --strict, and does not allow a second one" {
@@ -93,11 +93,11 @@ get() { lockfence file read "$@"; }
 }
 
 @test "of 1,000 increments of a file by holders that are suspended at random, none is lost" {
-    put 0 f -t 1 --grant grant-1
+    put 0 f -t 1 --session session-1
     no_increment_is_lost 'lockfence file read f' 'echo VALUE | lockfence file write f'
 }
 
 @test "without the claim, the same test finds lost increments of the file" {
-    put 0 f -t 1 --grant grant-1
+    put 0 f -t 1 --session session-1
     an_increment_is_lost 'LOCK_TOKEN= lockfence file read f' 'echo VALUE | lockfence file write f'
 }

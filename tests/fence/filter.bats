@@ -36,11 +36,11 @@ lines() { printf '%b\n' "$@" | lockfence filter --mark m >out; }
     contains '--force writes anyway'
 }
 
-@test "lines with another grant or key than the mark are dropped, and the message says why" {
-    expect 0 lockfence file write m --token 5 --grant a --key t/n/k </dev/null
+@test "lines with another session or key than the mark are dropped, and the message says why" {
+    expect 0 lockfence file write m --token 5 --session a --key t/n/k </dev/null
     expect 81 lines '5\ta'
     [ ! -s out ]
-    [ "$output" = 'lockfence: line 1 dropped: token 5 has already been used by grant a' ]
+    [ "$output" = 'lockfence: line 1 dropped: token 5 has already been used by session a' ]
     LOCK_KEY=t/n/other expect 85 lines '6\ta'
     [ ! -s out ]
     [ "$output" = "lockfence: line 1 dropped: $T/m is guarded under key t/n/k, not t/n/other" ]

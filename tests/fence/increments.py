@@ -43,7 +43,7 @@ class Holder:
         self.process = subprocess.Popen(
             ["bash", "-c", options.holder], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             bufsize=0, start_new_session=True,
-            env=dict(os.environ, LOCK_TOKEN=str(token), LOCK_SESSION=f"grant-{token}"))
+            env=dict(os.environ, LOCK_TOKEN=str(token), LOCK_SESSION=f"session-{token}"))
 
     def ask(self, line, expected):
         """Returns the answer if it matches `expected`, and None for a refusal."""

@@ -18,15 +18,15 @@ teardown() {
     rm -rf "$T"
 }
 
-# guard TOKEN GRANT: print the SQL that begins the guarded part of a transaction.
+# guard TOKEN SESSION: print the SQL that begins the guarded part of a transaction.
 guard() { printf "SELECT holdfast.guard('t/n/k', '%s', '%s');" "$1" "$2"; }
 token() { sql -c "SELECT token FROM holdfast.mark WHERE key = 't/n/k'"; }
 
 # Run a command with the token in the connection options, like lockfence pg run.
 with_token() {
-    local token=$1 grant=$2
+    local token=$1 session=$2
     shift 2
-    PGOPTIONS="-c holdfast.token=$token -c holdfast.grant_id=$grant" "$@"
+    PGOPTIONS="-c holdfast.token=$token -c holdfast.grant_id=$session" "$@"
 }
 
 # ---- the rule ----------------------------------------------------------------------
@@ -70,7 +70,7 @@ rule_row() {
     case ${10} in
     first | raised | same) state=00000 ;;
     stale) state=LK001 ;;
-    other-grant) state=LK002 ;;
+    other-session) state=LK002 ;;
     repeated) state=LK003 ;;
     other-key) state=LK006 ;;
     esac
@@ -532,11 +532,11 @@ S
 @test "a plain UPDATE with the token in the row is a fence without functions or triggers" {
     # This form is documented in docs/fencing.md.
     sql -c "CREATE TABLE job (id int PRIMARY KEY, v text, fence bigint NOT NULL
-        DEFAULT 1 CHECK (fence > 0), fence_grant text NOT NULL DEFAULT '')" \
+        DEFAULT 1 CHECK (fence > 0), fence_session text NOT NULL DEFAULT '')" \
         -c "INSERT INTO job VALUES (1, 'old', 5, 'a')"
     form() {
-        sql -c "BEGIN ISOLATION LEVEL $3" -c "UPDATE job SET v = 'w', fence = $1, fence_grant = '$2'
-            WHERE id = 1 AND (fence < $1 OR (fence = $1 AND fence_grant = '$2')) RETURNING 1" \
+        sql -c "BEGIN ISOLATION LEVEL $3" -c "UPDATE job SET v = 'w', fence = $1, fence_session = '$2'
+            WHERE id = 1 AND (fence < $1 OR (fence = $1 AND fence_session = '$2')) RETURNING 1" \
             -c COMMIT
     }
     once() {
@@ -544,7 +544,7 @@ S
         [ "$(form 6 b "$1")" = 1 ]
         [ "$(form 5 a "$1")" = '' ]
         [ "$(form 6 c "$1")" = '' ]
-        sql -c "UPDATE job SET fence = 5, fence_grant = 'a'"
+        sql -c "UPDATE job SET fence = 5, fence_session = 'a'"
     }
     each_level once
 }

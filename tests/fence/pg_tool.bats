@@ -410,10 +410,10 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     expect 0 lockfence pg status
     contains 't/n/k
   token    281474976710657 (epoch 1, revision 1)
-  grant    s1'
+  session  s1'
     contains 't/n/other'
     expect 0 lockfence pg status --json
-    contains '{"key":"t/n/k","token":"281474976710657","grant":"s1"'
+    contains '{"key":"t/n/k","token":"281474976710657","session":"s1"'
     expect 84 lockfence pg status t/n/none
     contains 'has no mark'
 }

@@ -3,7 +3,7 @@
 # lib.bash.
 #
 # Each file in recipes/ defines these functions for one recipe. They use files in the current
-# directory, and take token and grant from LOCK_TOKEN and LOCK_SESSION.
+# directory, and take token and session from LOCK_TOKEN and LOCK_SESSION.
 #
 #   recipe_start        starts the server and installs the recipe, or skips the test
 #   recipe_reset        removes the mark, and sets the value to 0
@@ -65,7 +65,7 @@ refused_if() {
 }
 export -f refused_if
 
-# holder TOKEN GRANT COMMAND...: run COMMAND with this token and grant in its environment.
+# holder TOKEN SESSION COMMAND...: run COMMAND with this token and session in its environment.
 holder() { LOCK_TOKEN=$1 LOCK_SESSION=$2 "${@:3}"; }
 
 value_is() { expect 0 recipe_read && [ "$output" = "$1" ]; }
@@ -75,20 +75,20 @@ follows_the_rules() {
     each_row rules.tsv follows_rule
 }
 follows_rule() {
-    local mark=$3 mark_grant=${4#-} token=$6 grant=${7#-} mode=$9 result=${10} wanted
+    local mark=$3 mark_session=${4#-} token=$6 session=${7#-} mode=$9 result=${10} wanted
     # The recipes have one key and no strict mode.
     [[ $mode != strict && $result != other-key ]] || return 0
     case $result in
     first | raised | same) wanted=0 ;;
-    stale | other-grant) wanted=80 ;;
+    stale | other-session) wanted=80 ;;
     esac
     # A write must obey a mark that a claim has set, and a claim one that a write has set.
     recipe_reset &&
-        { [ "$mark" = - ] || expect 0 holder "$mark" "$mark_grant" recipe_claim; } &&
-        expect $wanted holder "$token" "$grant" recipe_write 1 &&
+        { [ "$mark" = - ] || expect 0 holder "$mark" "$mark_session" recipe_claim; } &&
+        expect $wanted holder "$token" "$session" recipe_write 1 &&
         recipe_reset &&
-        { [ "$mark" = - ] || expect 0 holder "$mark" "$mark_grant" recipe_write 1; } &&
-        expect $wanted holder "$token" "$grant" recipe_claim
+        { [ "$mark" = - ] || expect 0 holder "$mark" "$mark_session" recipe_write 1; } &&
+        expect $wanted holder "$token" "$session" recipe_claim
 }
 
 # takes_only_tokens [PATTERN]: claims and writes give the results of tokens.tsv, for the texts

@@ -29,7 +29,7 @@ teardown() { recipe_teardown; }
 
     # A variable that was never set is NULL. That must not pass, even without the strict mode.
     holder 20 a recipe_claim
-    expect 1 my -e "SET sql_mode = '', @grant_id = 'a'; $(<claim.sql)"
+    expect 1 my -e "SET sql_mode = '', @session_id = 'a'; $(<claim.sql)"
     expect 1 my -e "SET sql_mode = '', @token = '20'; $(<claim.sql)"
 
     # A newer holder claims after the older one's transaction has read, at each isolation level.
@@ -55,9 +55,9 @@ teardown() { recipe_teardown; }
 
     # Only a user with EXECUTE can claim, and needs no permission on the table of marks.
     my -e 'CREATE USER job@localhost; GRANT SELECT ON stock TO job@localhost'
-    expect 1 my -u job -e "SET @token = '30', @grant_id = 'a'; $(<claim.sql)"
+    expect 1 my -u job -e "SET @token = '30', @session_id = 'a'; $(<claim.sql)"
     my -e 'GRANT EXECUTE ON PROCEDURE fence_guard TO job@localhost'
-    expect 0 my -u job -e "SET @token = '30', @grant_id = 'a'; $(<claim.sql)"
+    expect 0 my -u job -e "SET @token = '30', @session_id = 'a'; $(<claim.sql)"
 }
 
 @test "SQLite follows the rules, and its claim keeps out the older holder" {

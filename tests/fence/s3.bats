@@ -33,17 +33,17 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
 
 @test "an object that was put can be read back, with its mark" {
     stub
-    expect 0 put one s3://fence/o -t 7 --grant g --key t/n/k
+    expect 0 put one s3://fence/o -t 7 --session g --key t/n/k
     [ -z "$output" ]
     expect 0 get s3://fence/o
     [ "$output" = one ]
     expect 0 lockfence s3 status s3://fence/o
     contains 'token     7'
-    contains 'grant     g'
+    contains 'session   g'
     contains 'key       t/n/k'
     contains 'size      4'
     expect 0 lockfence s3 status s3://fence/o --json
-    contains '"token":"7","grant":"g","key":"t/n/k","size":4'
+    contains '"token":"7","session":"g","key":"t/n/k","size":4'
     expect 0 lockfence s3 status s3://fence/absent
     contains 'state     absent'
 }
@@ -75,7 +75,7 @@ status_of() {
     case $1 in
     first | raised | same) echo 0 ;;
     stale) echo 80 ;;
-    other-grant) echo 81 ;;
+    other-session) echo 81 ;;
     repeated) echo 82 ;;
     other-key) echo 85 ;;
     esac
@@ -86,12 +86,12 @@ rule_row() {
     unset LOCK_KEY
     if [ "$3" != - ]; then
         [ "$mark_key" = - ] || export LOCK_KEY=$mark_key
-        expect 0 put old "$url" --token="$3" --grant="${4#-}"
+        expect 0 put old "$url" --token="$3" --session="${4#-}"
         unset LOCK_KEY
     fi
     [ "$key" = - ] || export LOCK_KEY=$key
     expect "$(status_of "$verdict")" \
-        put new "$url" --token="$6" --grant="${7#-}" ${strict/#strict/--strict}
+        put new "$url" --token="$6" --session="${7#-}" ${strict/#strict/--strict}
     unset LOCK_KEY
     case $verdict in
     first | raised | same) [ "$(get "$url")" = new ] ;;
@@ -421,15 +421,15 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
 
 @test "a guard object has the mark for a group of objects" {
     stub
-    expect 0 lockfence s3 guard s3://fence/guard -t 7 --grant a
+    expect 0 lockfence s3 guard s3://fence/guard -t 7 --session a
     [ "$(token_of s3://fence/guard)" = 7 ]
-    expect 0 put one s3://fence/new -t 8 --grant b --guard s3://fence/guard
+    expect 0 put one s3://fence/new -t 8 --session b --guard s3://fence/guard
     [ "$(token_of s3://fence/guard)" = 8 ]
     # The newer holder has not written this object yet.
-    expect 80 put late s3://fence/other -t 7 --grant a --guard s3://fence/guard
+    expect 80 put late s3://fence/other -t 7 --session a --guard s3://fence/guard
     expect 0 lockfence s3 status s3://fence/other
     contains absent
-    expect 80 lockfence s3 guard s3://fence/guard -t 7 --grant a
+    expect 80 lockfence s3 guard s3://fence/guard -t 7 --session a
     contains s3://fence/guard
 }
 
@@ -456,19 +456,19 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
 @test "after a holder has read an object, older holders can neither write nor read it" {
     stub
     expect 0 put one s3://fence/d/o -t 7
-    expect 0 get s3://fence/d/o -t 8 --grant b
+    expect 0 get s3://fence/d/o -t 8 --session b
     [ "$output" = one ]
     [ "$(token_of s3://fence/d/.o.fence)" = 8 ]
     expect 80 put late s3://fence/d/o -t 7
     expect 80 get s3://fence/d/o -t 7
-    expect 81 put twin s3://fence/d/o -t 8 --grant c
+    expect 81 put twin s3://fence/d/o -t 8 --session c
     # The claim is written once, and is not the one write of --strict.
-    expect 0 get s3://fence/d/o -t 8 --grant b
+    expect 0 get s3://fence/d/o -t 8 --session b
     [ "$(requests '^PUT /fence/d/.o.fence')" = 1 ]
-    expect 0 put two s3://fence/d/o -t 8 --grant b --strict
-    expect 82 put three s3://fence/d/o -t 8 --grant b --strict
-    expect 0 get s3://fence/d/o -t 8 --grant b
-    expect 0 put three s3://fence/d/o -t 8 --grant b
+    expect 0 put two s3://fence/d/o -t 8 --session b --strict
+    expect 82 put three s3://fence/d/o -t 8 --session b --strict
+    expect 0 get s3://fence/d/o -t 8 --session b
+    expect 0 put three s3://fence/d/o -t 8 --session b
     expect 0 put blind s3://fence/d/o -t 9
 }
 

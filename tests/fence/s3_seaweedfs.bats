@@ -36,12 +36,12 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
 }
 
 @test "the rules apply, and refused writes change nothing" {
-    expect 0 put one "$O" -t 7 --grant a --key t/n/k
-    expect 0 put two "$O" -t 7 --grant a
-    expect 81 put three "$O" -t 7 --grant b
-    expect 82 put three "$O" -t 7 --grant a --strict
-    expect 80 put three "$O" -t 6 --grant a
-    expect 85 put three "$O" -t 9 --grant a --key t/n/other
+    expect 0 put one "$O" -t 7 --session a --key t/n/k
+    expect 0 put two "$O" -t 7 --session a
+    expect 81 put three "$O" -t 7 --session b
+    expect 82 put three "$O" -t 7 --session a --strict
+    expect 80 put three "$O" -t 6 --session a
+    expect 85 put three "$O" -t 9 --session a --key t/n/other
     expect 0 lockfence s3 get "$O"
     [ "$output" = two ]
     # 2^53 and 2^53 + 1 are different, so tokens are not converted to doubles.
@@ -82,7 +82,7 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
 @test "concurrent writers of one grant do not overwrite each other unnoticed" {
     local i pids=()
     for i in 1 2 3 4; do
-        put "$i" "$O" -t 5 --grant a &
+        put "$i" "$O" -t 5 --session a &
         pids+=($!)
     done
     for i in "${pids[@]}"; do wait "$i"; done
@@ -115,12 +115,12 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
 }
 
 @test "of 1,000 increments of an object by holders that are suspended at random, none is lost" {
-    put 0 "$O" -t 1 --grant grant-1
+    put 0 "$O" -t 1 --session session-1
     no_increment_is_lost "lockfence s3 get $O" "echo VALUE | lockfence s3 put $O"
 }
 
 @test "without the claim, the same test finds lost increments of the object" {
-    put 0 "$O" -t 1 --grant grant-1
+    put 0 "$O" -t 1 --session session-1
     an_increment_is_lost "LOCK_TOKEN= lockfence s3 get $O" "echo VALUE | lockfence s3 put $O"
 }
 
@@ -141,7 +141,7 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     put first s3://www/index.json -t 1
     # The older holder writes between the job's read and its write.
     own_command add-entries 'echo second >>"$1"
-        echo late | lockfence s3 put s3://www/index.json -t 1 --grant ""; echo $? >late'
+        echo late | lockfence s3 put s3://www/index.json -t 1 --session ""; echo $? >late'
     snippet s3-change >example.sh
     expect 0 sh -e example.sh
     [ "$(<late)" = 80 ]

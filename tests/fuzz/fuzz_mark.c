@@ -24,7 +24,7 @@ static bool same(const struct hf_fence_file_mark *a,
                  const struct hf_fence_file_mark *b)
 {
     return a->version == b->version && a->mark.token == b->mark.token &&
-           !strcmp(a->mark.grant, b->mark.grant) &&
+           !strcmp(a->mark.session, b->mark.session) &&
            !strcmp(a->mark.key, b->mark.key) && a->inode == b->inode &&
            a->is_appending == b->is_appending &&
            a->append_from == b->append_from && a->append_to == b->append_to;
@@ -33,10 +33,10 @@ static bool same(const struct hf_fence_file_mark *a,
 static void is_sound(const struct hf_fence_file_mark *mark)
 {
     must(mark->version == 1);
-    must(memchr(mark->mark.grant, '\0', sizeof(mark->mark.grant)) != NULL);
+    must(memchr(mark->mark.session, '\0', sizeof(mark->mark.session)) != NULL);
     must(memchr(mark->mark.key, '\0', sizeof(mark->mark.key)) != NULL);
     must(mark->mark.token <= INT64_MAX);
-    must(hf_fence_grant_is_valid(mark->mark.grant));
+    must(hf_fence_session_is_valid(mark->mark.session));
     must(!mark->mark.key[0] || !hf_key_check(mark->mark.key, NULL));
 }
 

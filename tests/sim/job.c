@@ -109,7 +109,7 @@ static void arrive(struct sim_run *run, const struct sim_write *write)
     uint64_t before = mark->token;
     bool taken;
 
-    memcpy(claim.grant, write->session, sizeof(write->session));
+    memcpy(claim.session, write->session, sizeof(write->session));
     taken = !hf_fence_verdict_error(hf_fence_decide(mark, &claim));
     if (taken)
         hf_fence_raise(mark, &claim);

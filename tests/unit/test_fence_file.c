@@ -58,7 +58,7 @@ static int input_of(const char *text)
 enum how { REPLACE, APPEND };
 
 static enum hf_err put(struct fixture *fixture, enum how how, uint64_t token,
-                       const char *grant, const char *text,
+                       const char *session, const char *text,
                        struct hf_error *error)
 {
     struct hf_fence_holder claim = {.token = token};
@@ -66,7 +66,7 @@ static enum hf_err put(struct fixture *fixture, enum how how, uint64_t token,
     enum hf_err err;
     int input = input_of(text);
 
-    snprintf(claim.grant, sizeof(claim.grant), "%s", grant);
+    snprintf(claim.session, sizeof(claim.session), "%s", session);
     err = hf_fence_file_open(&file, &fixture->fake.sys, fixture->path, false,
                              error);
     if (!err)
@@ -155,7 +155,7 @@ static void a_file_is_replaced_by_a_token_that_is_not_lower(void **state)
     assert_int_equal(put(&fixture, REPLACE, 5, "a", "old", &error),
                      HF_ERR_STALE);
     assert_int_equal(put(&fixture, REPLACE, 6, "x", "other", &error),
-                     HF_ERR_OTHER_GRANT);
+                     HF_ERR_OTHER_SESSION);
     assert_int_equal(put(&fixture, APPEND, 5, "a", "old", &error),
                      HF_ERR_STALE);
     expect(&fixture, "three");
@@ -165,7 +165,7 @@ static void a_file_is_replaced_by_a_token_that_is_not_lower(void **state)
     assert_false(status.is_other);
     assert_false(status.is_cut);
     assert_int_equal(status.mark.mark.token, 6);
-    assert_string_equal(status.mark.mark.grant, "b");
+    assert_string_equal(status.mark.mark.session, "b");
     leave(&fixture);
 }
 
@@ -194,7 +194,7 @@ static void a_writer_that_gets_stale_while_reading_is_refused(void **state)
 {
     struct fixture fixture;
     struct hf_error error;
-    struct hf_fence_holder slow = {.token = 5, .grant = "a"};
+    struct hf_fence_holder slow = {.token = 5, .session = "a"};
     struct hf_fence_file file;
     int input = input_of("slow");
 
@@ -329,7 +329,7 @@ static void no_kill_leaves_a_partial_write(void **state)
 static enum hf_err get(struct fixture *fixture, uint64_t token, char found[256],
                        struct hf_error *error)
 {
-    const struct hf_fence_holder claim = {.token = token, .grant = "d"};
+    const struct hf_fence_holder claim = {.token = token, .session = "d"};
     int fd = -1;
     enum hf_err err = hf_fence_file_read(&fixture->fake.sys, fixture->path,
                                          &claim, &fd, error);

@@ -101,10 +101,10 @@ static void marks_and_tokens_are_compared_as_in_the_table(void **state)
         char *rest = line;
 
         mark.token = strtoull(word(&rest), NULL, 10);
-        snprintf(mark.grant, sizeof(mark.grant), "%s", word(&rest));
+        snprintf(mark.session, sizeof(mark.session), "%s", word(&rest));
         snprintf(mark.key, sizeof(mark.key), "%s", word(&rest));
         claim.token = strtoull(word(&rest), NULL, 10);
-        snprintf(claim.grant, sizeof(claim.grant), "%s", word(&rest));
+        snprintf(claim.session, sizeof(claim.session), "%s", word(&rest));
         snprintf(claim.key, sizeof(claim.key), "%s", word(&rest));
         claim.strict = word(&rest)[0] != '\0';
         verdict = hf_fence_decide(&mark, &claim);
@@ -126,7 +126,8 @@ static void marks_and_tokens_are_compared_as_in_the_table(void **state)
 static void a_resource_may_move_to_another_key(void **state)
 {
     struct hf_fence_mark mark = {5, "a", "t/n/old"};
-    struct hf_fence_holder claim = {.token = 6, .grant = "b", .key = "t/n/new"};
+    struct hf_fence_holder claim = {
+        .token = 6, .session = "b", .key = "t/n/new"};
 
     (void)state;
     claim.rekey = true;
@@ -141,13 +142,13 @@ static void a_resource_may_move_to_another_key(void **state)
 static void without_a_key_the_mark_keeps_its_own(void **state)
 {
     struct hf_fence_mark mark = {5, "a", "t/n/k"};
-    struct hf_fence_holder claim = {.token = 6, .grant = "b"};
+    struct hf_fence_holder claim = {.token = 6, .session = "b"};
 
     (void)state;
     hf_fence_raise(&mark, &claim);
     assert_string_equal(mark.key, "t/n/k");
     assert_int_equal(mark.token, 6);
-    assert_string_equal(mark.grant, "b");
+    assert_string_equal(mark.session, "b");
 }
 
 static void without_a_token_the_message_names_likely_causes(void **state)
@@ -168,40 +169,41 @@ static void without_a_token_the_message_names_likely_causes(void **state)
                      HF_ERR_NO_TOKEN);
 }
 
-/* Check that `words` yield the grant id `grant`. "" stands for no id. */
-static void expect_grant(struct hf_fence_words words, const char *grant)
+/* Check that `words` yield the session id `session`. "" stands for no id. */
+static void expect_session(struct hf_fence_words words, const char *session)
 {
     struct hf_fence_holder claim = {0};
     struct hf_error error;
 
     assert_int_equal(hf_fence_holder_make(&words, &claim, &error), HF_ERR_OK);
-    assert_string_equal(claim.grant, grant);
+    assert_string_equal(claim.session, session);
 }
 
 static void the_session_is_only_used_with_its_own_token(void **state)
 {
     (void)state;
-    expect_grant((struct hf_fence_words){.env_token = "7", .env_session = "s"},
-                 "s");
-    expect_grant((struct hf_fence_words){.token = "7", .env_session = "s"}, "");
-    expect_grant((struct hf_fence_words){.token = "7",
-                                         .env_token = "7",
-                                         .env_session = "s"},
-                 "s");
-    expect_grant((struct hf_fence_words){.token = "8",
-                                         .env_token = "7",
-                                         .env_session = "s"},
-                 "");
-    expect_grant(
+    expect_session(
+        (struct hf_fence_words){.env_token = "7", .env_session = "s"}, "s");
+    expect_session((struct hf_fence_words){.token = "7", .env_session = "s"},
+                   "");
+    expect_session((struct hf_fence_words){.token = "7",
+                                           .env_token = "7",
+                                           .env_session = "s"},
+                   "s");
+    expect_session((struct hf_fence_words){.token = "8",
+                                           .env_token = "7",
+                                           .env_session = "s"},
+                   "");
+    expect_session(
         (struct hf_fence_words){
-            .token = "8", .grant = "g", .env_token = "7", .env_session = "s"},
+            .token = "8", .session = "g", .env_token = "7", .env_session = "s"},
         "g");
-    expect_grant((struct hf_fence_words){.grant = "",
-                                         .env_token = "7",
-                                         .env_session = "s"},
-                 "");
-    expect_grant((struct hf_fence_words){.env_token = "7", .env_session = ""},
-                 "");
+    expect_session((struct hf_fence_words){.session = "",
+                                           .env_token = "7",
+                                           .env_session = "s"},
+                   "");
+    expect_session((struct hf_fence_words){.env_token = "7", .env_session = ""},
+                   "");
 }
 
 static void ids_have_an_alphabet_and_a_length(void **state)
@@ -209,20 +211,20 @@ static void ids_have_an_alphabet_and_a_length(void **state)
     struct hf_fence_words words = {.token = "7"};
     struct hf_fence_holder claim = {0};
     struct hf_error error;
-    char grant[HF_FENCE_GRANT_SIZE + 1];
+    char session[HF_FENCE_SESSION_SIZE + 1];
 
     (void)state;
-    memset(grant, 'x', sizeof(grant));
-    grant[HF_FENCE_GRANT_SIZE] = '\0';
-    words.grant = grant;
+    memset(session, 'x', sizeof(session));
+    session[HF_FENCE_SESSION_SIZE] = '\0';
+    words.session = session;
     assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
                      HF_ERR_USAGE);
-    grant[HF_FENCE_GRANT_MAX] = '\0';
+    session[HF_FENCE_SESSION_MAX] = '\0';
     assert_int_equal(hf_fence_holder_make(&words, &claim, &error), HF_ERR_OK);
-    words.grant = "a b";
+    words.session = "a b";
     assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
                      HF_ERR_USAGE);
-    words.grant = "a'b";
+    words.session = "a'b";
     assert_int_equal(hf_fence_holder_make(&words, &claim, &error),
                      HF_ERR_USAGE);
 }

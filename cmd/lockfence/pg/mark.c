@@ -19,7 +19,7 @@ static const char marks_sql[] =
     "'YYYY-MM-DD\"T\"HH24:MI:SS\"Z\"'), accepted_by FROM holdfast.mark "
     "WHERE $1::text IS NULL OR key = $1::text ORDER BY key";
 
-enum { KEY, TOKEN, GRANT, AT, BY };
+enum { KEY, TOKEN, SESSION, AT, BY };
 
 /* Return the token of a row, which is a positive bigint. */
 static uint64_t token_of(const struct hf_pg_rows *rows, int row)
@@ -31,13 +31,13 @@ static void show_text(const struct hf_pg_rows *rows, struct hf_buf *text)
 {
     for (int i = 0; i < rows->count; i++) {
         uint64_t token = token_of(rows, i);
-        const char *grant = hf_pg_value(rows, i, GRANT);
+        const char *session = hf_pg_value(rows, i, SESSION);
 
         hf_buf_printf(text,
                       "%s\n  token    %" PRIu64 " (epoch %u, revision %" PRIu64
-                      ")\n  grant    %s\n  accepted %s from ",
+                      ")\n  session  %s\n  accepted %s from ",
                       hf_pg_value(rows, i, KEY), token, hf_token_epoch(token),
-                      hf_token_revision(token), grant[0] ? grant : "-",
+                      hf_token_revision(token), session[0] ? session : "-",
                       hf_pg_value(rows, i, AT));
         hf_escape_line(text, "%s", hf_pg_value(rows, i, BY));
     }
@@ -54,7 +54,7 @@ static void show_json(const struct hf_pg_rows *rows, const char *warning,
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", hf_pg_value(rows, i, KEY));
         hf_json_decimal(&json, "token", token_of(rows, i));
-        hf_json_text(&json, "grant", hf_pg_value(rows, i, GRANT));
+        hf_json_text(&json, "session", hf_pg_value(rows, i, SESSION));
         hf_json_text(&json, "accepted_at", hf_pg_value(rows, i, AT));
         hf_json_text(&json, "accepted_by", hf_pg_value(rows, i, BY));
         hf_json_object_end(&json);

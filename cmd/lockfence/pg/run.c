@@ -51,7 +51,7 @@ static enum hf_err set_options(const struct hf_fence_holder *holder,
     snprintf(token, sizeof(token), "%" PRIu64, holder->token);
     err = add_option("holdfast.token", token, error);
     if (!err)
-        err = add_option("holdfast.grant_id", holder->grant, error);
+        err = add_option("holdfast.grant_id", holder->session, error);
     if (!err)
         err = add_option("holdfast.key", holder->key, error);
     return err;
@@ -212,7 +212,7 @@ static enum hf_err check_token(const struct lockfence_run *run,
                                struct refusal_count *refusals)
 {
     char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {holder->key, token, holder->grant};
+    const char *const parameters[] = {holder->key, token, holder->session};
     struct hf_pg_rows rows = {0};
     enum hf_err err;
 
@@ -345,7 +345,7 @@ static enum hf_err check_after_command(const struct lockfence_run *run,
                              run->operands[0], status);
     if (!err)
         return HF_ERR_OK;
-    if (err == HF_ERR_STALE || err == HF_ERR_OTHER_GRANT)
+    if (err == HF_ERR_STALE || err == HF_ERR_OTHER_SESSION)
         return hf_error_wrap(run->error,
                              "%s exited with %d, but a newer holder took over, "
                              "and what it wrote after that was refused",

@@ -150,11 +150,11 @@ static enum hf_err add_stamp(const struct lockfence_run *run,
                              const struct hf_fence_holder *holder,
                              const char *id)
 {
-    char text[sizeof(holder->grant) + HF_S3_PUT_ID_SIZE + 64];
+    char text[sizeof(holder->session) + HF_S3_PUT_ID_SIZE + 64];
 
     snprintf(text, sizeof(text),
              "lock-token=%" PRIu64 " lock-grant=%s lock-put=%s", holder->token,
-             holder->grant[0] ? holder->grant : "none", id);
+             holder->session[0] ? holder->session : "none", id);
     return hf_s3_bytes_stamp(run->sys, bytes, stamp_of(run->options),
                              run->options->s3.stamp_line, text, run->error);
 }

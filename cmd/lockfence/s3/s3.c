@@ -63,7 +63,7 @@ static void print_status(const struct hf_s3_name *name,
                   object->is_marked ? "fenced" : "without a mark");
     if (object->is_marked) {
         hf_buf_printf(out, "token     %" PRIu64 "\n", object->mark.token);
-        hf_buf_printf(out, "grant     %s\n", object->mark.grant);
+        hf_buf_printf(out, "session   %s\n", object->mark.session);
         hf_buf_printf(out, "key       %s\n", object->mark.key);
     }
     hf_buf_printf(out, "size      %" PRIu64 "\n", object->size);
@@ -84,7 +84,7 @@ static void print_status_json(const struct hf_s3_name *name,
     hf_json_bool(&json, "fenced", object->is_marked);
     if (object->is_marked) {
         hf_json_decimal(&json, "token", object->mark.token);
-        hf_json_text(&json, "grant", object->mark.grant);
+        hf_json_text(&json, "session", object->mark.session);
         hf_json_text(&json, "key", object->mark.key);
     }
     if (object->exists) {

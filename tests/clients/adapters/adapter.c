@@ -80,9 +80,10 @@ static void run_sql(struct holdfast_session *session, const char *key,
     PGresult *result;
     const char *state;
     char sql[1024];
-    int size = snprintf(
-        sql, sizeof(sql), "SELECT holdfast.%s('%s', %" PRId64 ", '%s')",
-        writes ? "guard" : "claim", key, token, holdfast_grant(session, key));
+    int size = snprintf(sql, sizeof(sql),
+                        "SELECT holdfast.%s('%s', %" PRId64 ", '%s')",
+                        writes ? "guard" : "claim", key, token,
+                        holdfast_session_id(session, key));
 
     if (writes)
         snprintf(sql + size, sizeof(sql) - (size_t)size,

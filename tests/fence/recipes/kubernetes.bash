@@ -21,10 +21,10 @@ recipe_start() {
 # The policy protects the mark, so first remove the label with the highest possible token,
 # which beats any mark. Without the label the mark has no effect, and can be removed.
 recipe_reset() {
-    local grant
-    grant=$(kubectl get configmap report \
+    local session
+    session=$(kubectl get configmap report \
         --output='jsonpath={.metadata.annotations.holdfast\.example/mark}' | cut -d/ -f2)
-    remove_label 9223372036854775807 "$grant" >/dev/null &&
+    remove_label 9223372036854775807 "$session" >/dev/null &&
         kubectl replace -f - >/dev/null <<<'{"apiVersion": "v1", "kind": "ConfigMap",
             "metadata": {"name": "report"}, "data": {"value": "0"}}'
 }
@@ -35,7 +35,7 @@ recipe_read() { kubectl get configmap report --output='jsonpath={.data.value}{"\
 printed_claim() { . ./function.sh && . ./claim.sh && printf '%s\n' "$value"; }
 printed_write() { . ./function.sh && . ./write.sh; }
 
-# remove_label TOKEN GRANT: take the ConfigMap out of the fence, as that holder.
+# remove_label TOKEN SESSION: take the ConfigMap out of the fence, as that holder.
 remove_label() {
     kubectl patch configmap report --type=merge --patch='{"metadata": {
         "labels": {"holdfast.example/fenced": null},

@@ -20,5 +20,5 @@ recipe_write() { as_job "SET @value = '$1'; $(<write.sql)"; }
 recipe_read() { my -e 'SELECT v FROM stock'; }
 
 as_job() {
-    refused_if 'fence: ' my -e "SET @token = '$LOCK_TOKEN', @grant_id = '$LOCK_SESSION'; $1"
+    refused_if 'fence: ' my -e "SET @token = '$LOCK_TOKEN', @session_id = '$LOCK_SESSION'; $1"
 }

@@ -8,7 +8,7 @@ recipe_start() {
     recipe lockfence.1 'UPDATE job SET fence' >claim.sql
     recipe lockfence.1 'UPDATE job SET v' >write.sql
     my -e "CREATE TABLE job (id int PRIMARY KEY, v text, fence bigint NOT NULL DEFAULT 0,
-        fence_grant varchar(128) NOT NULL DEFAULT '', fence_writes bigint NOT NULL DEFAULT 0)"
+        fence_session varchar(128) NOT NULL DEFAULT '', fence_writes bigint NOT NULL DEFAULT 0)"
 }
 
 recipe_reset() { my -e "REPLACE INTO job (id, v) VALUES (1, '0')"; }

@@ -14,13 +14,13 @@ recipe_start() {
         -f columns.sql
 }
 
-recipe_reset() { sql -c "UPDATE job SET v = '0', fence = DEFAULT, fence_grant = DEFAULT"; }
-recipe_claim() { change_row claim.sql "EXECUTE claim ($(token_and_grant), 1)"; }
-recipe_write() { change_row write.sql "EXECUTE fenced ($(token_and_grant), '$1', 1)"; }
+recipe_reset() { sql -c "UPDATE job SET v = '0', fence = DEFAULT, fence_session = DEFAULT"; }
+recipe_claim() { change_row claim.sql "EXECUTE claim ($(token_and_session), 1)"; }
+recipe_write() { change_row write.sql "EXECUTE fenced ($(token_and_session), '$1', 1)"; }
 recipe_read() { psql -XqAt -c 'SELECT v FROM job'; }
 
 # A missing token is NULL.
-token_and_grant() { echo "nullif('$LOCK_TOKEN', '')::bigint, '$LOCK_SESSION'"; }
+token_and_session() { echo "nullif('$LOCK_TOKEN', '')::bigint, '$LOCK_SESSION'"; }
 
 # change_row FILE STATEMENT: print what the statement returns. It is refused if it changes no row.
 change_row() {

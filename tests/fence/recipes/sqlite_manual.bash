@@ -8,7 +8,7 @@ recipe_start() {
     recipe lockfence.1 'UPDATE job SET fence' >claim.sql
     recipe lockfence.1 'UPDATE job SET v' >write.sql
     query "CREATE TABLE job (id INTEGER PRIMARY KEY, v TEXT, fence INTEGER NOT NULL DEFAULT 0,
-        fence_grant TEXT NOT NULL DEFAULT '', fence_writes INTEGER NOT NULL DEFAULT 0)"
+        fence_session TEXT NOT NULL DEFAULT '', fence_writes INTEGER NOT NULL DEFAULT 0)"
 }
 
 recipe_claim() { change_row claim.sql && recipe_read; }

@@ -50,7 +50,7 @@ claim_succeeds() {
 
 @test "a blocked claim in MariaDB fails, and the query finds the session" {
     use_recipe mariadb
-    suspended_after "SET @token = '9', @grant_id = 'old', @value = '1';
+    suspended_after "SET @token = '9', @session_id = 'old', @value = '1';
         $(grep -v COMMIT write.sql) SELECT 'written';" my --unbuffered
     claim_gives_up 'ERROR 1205'
     snippet mariadb-blocker >blocker.sql

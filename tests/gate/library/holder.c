@@ -45,7 +45,7 @@ static void record(const struct holder *holder, const char *what,
             at, from, left_ms ? at + left_ms * 1000 : 0, holder->name, what,
             answer, getpid(), holder->key,
             holdfast_token(holder->session, holder->key),
-            holdfast_grant(holder->session, holder->key));
+            holdfast_session_id(holder->session, holder->key));
 }
 
 static void fence(void *context, const char *key, int64_t left_ms)
