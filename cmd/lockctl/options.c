@@ -189,7 +189,7 @@ static const struct hf_opt advance_options[] = {
                 "you know has been used; the epoch of a token is the token "
                 "divided by 2^48.")
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Open a restored cluster although no witness remembers its "
+        .help = "Open a restored cluster although no arbiter or witness remembers its "
                 "last epoch, or too few witnesses answer. Tokens can then "
                 "repeat, if the epoch was advanced after the snapshot was "
                 "taken.")

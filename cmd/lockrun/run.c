@@ -45,14 +45,14 @@ static void print_trace(const struct run *run)
 
 enum hf_session_event run_next_session_event(struct run *run)
 {
-    enum hf_session_event news;
+    enum hf_session_event event;
 
     run_read_clocks(run);
-    news = hf_session_next(run->session, run->now, run->wall);
+    event = hf_session_next(run->session, run->now, run->wall);
     print_trace(run);
     /* Read the clocks again, because a renewal may have taken a while. */
     run_read_clocks(run);
-    return news;
+    return event;
 }
 
 void run_wait(struct run *run, struct hf_time at, int events_fd)
@@ -127,13 +127,13 @@ int run_take_ending_signal(struct run *run)
 void run_wait_for_session_end(struct run *run)
 {
     for (;;) {
-        enum hf_session_event news = run_next_session_event(run);
+        enum hf_session_event event = run_next_session_event(run);
         int number;
 
-        if (news == HF_SESSION_RELEASED || news == HF_SESSION_ENDED ||
-            news == HF_SESSION_FAILED)
+        if (event == HF_SESSION_RELEASED || event == HF_SESSION_ENDED ||
+            event == HF_SESSION_FAILED)
             return;
-        if (news != HF_SESSION_NO_EVENT)
+        if (event != HF_SESSION_NO_EVENT)
             continue;
         run_wait(run, HF_TIME_NEVER, -1);
         /* Read the signals, because an unread signal would end each wait

@@ -275,14 +275,14 @@ static void stop_for_lease(struct run *run)
     job_terminate(&run->job, left, run->now);
 }
 
-static void handle_session_event(struct run *run, enum hf_session_event news)
+static void handle_session_event(struct run *run, enum hf_session_event event)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
     struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
     struct hf_time later = hf_time_add(run->now, GIVE_UP_AFTER);
     const char *why = hf_session_error(run->session)->text;
 
-    switch (news) {
+    switch (event) {
     case HF_SESSION_DOUBT:
         say_step(&run->say, "could not renew the lease (%s); retrying", why);
         run_event_reason(run, EVENT_DOUBT, why);
@@ -319,20 +319,20 @@ static void handle_session_event(struct run *run, enum hf_session_event news)
 
 static void handle_session_events(struct run *run)
 {
-    enum hf_session_event news = run_next_session_event(run);
+    enum hf_session_event event = run_next_session_event(run);
     struct guardian_limits limits;
 
-    while (news != HF_SESSION_NO_EVENT) {
+    while (event != HF_SESSION_NO_EVENT) {
         if (!run->is_unlocked &&
-            (news == HF_SESSION_TERM || news == HF_SESSION_KILL)) {
+            (event == HF_SESSION_TERM || event == HF_SESSION_KILL)) {
             if (unlocked_may_continue(run))
                 unlocked_begin(run);
             else
                 run->is_stopping = true;
         }
         if (!run->is_unlocked)
-            handle_session_event(run, news);
-        news = run_next_session_event(run);
+            handle_session_event(run, event);
+        event = run_next_session_event(run);
     }
     limits = limits_of(run);
     /* Once the job is being stopped because of its lease, the guardian's

@@ -138,11 +138,12 @@ static bool choose_next_epoch(struct hf_op *op)
                    (unsigned)in->above);
         return false;
     }
-    if (checks && checks->failed[0] && !checks->witness_here &&
-        !checks->witness_sealer && !in->above && !in->unwitnessed) {
+    if (checks && checks->failed[0] && !checks->last_seen_here &&
+        !checks->last_seen_sealer && !in->above && !in->unwitnessed) {
         hf_op_fail(
             op, HF_ERR_SEALED,
-            "no witness knows which epochs were used before the data was lost, "
+            "no arbiter or witness knows which epochs were used before the "
+            "data was lost, "
             "so epoch %u may repeat one; nothing was changed. Use an arbiter "
             "that has its state file, or --above=EPOCH, or --unwitnessed",
             (unsigned)info->next);
@@ -290,7 +291,7 @@ static bool has_lost_data(const struct hf_op *op)
     if (epoch)
         return epoch < op->u.epoch.identity.epoch_min;
     return checks && checks->failed[0] &&
-           (checks->witness_here || checks->witness_sealer);
+           (checks->last_seen_here || checks->last_seen_sealer);
 }
 
 /*

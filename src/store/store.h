@@ -543,11 +543,11 @@ struct hf_store_checks {
     char failed[160];
     /* The last epoch that this handle saw while the store was not sealed, or
      * 0. */
-    uint32_t witness_here;
+    uint32_t last_seen_here;
     /* The last epoch that the handle which sealed the store saw without a
      * seal. */
-    uint32_t witness_sealer;
-    /* This handle can write its state file, so `witness_here` survives a
+    uint32_t last_seen_sealer;
+    /* This handle can write its state file, so `last_seen_here` survives a
      * restart. */
     bool has_state_file;
     /* While the store is sealed: the number of arbiters that have not yet

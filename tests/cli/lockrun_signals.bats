@@ -55,7 +55,7 @@ has_got() { [ "$(tr '\n' ' ' <got)" = "$* " ]; }
     done
 }
 
-has_witness() { pgrep -P "$1" -x holdfast-group; }
+has_sentinel() { pgrep -P "$1" -x holdfast-group; }
 
 @test "a signal to the whole process group reaches the job once" {
     recorder
@@ -66,7 +66,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
         setsid env --default-signal=INT,QUIT lockrun --key t/n/k -- python3 recorder.py 3>&- &
         appears up
         started=$(pgrep -x lockrun -s "$!")
-        within 10 has_witness "$started"
+        within 10 has_sentinel "$started"
         kill -"$name" -- "-$started"
         within 10 has_got "$name"
         # Signals arrive in order, so a duplicate of the first signal would arrive before
@@ -89,7 +89,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
         outer=$!
         appears up
         started=$(pgrep -P "$outer" -x lockrun)
-        within 10 has_witness "$started"
+        within 10 has_sentinel "$started"
         kill -"$name" "$outer"
         within 10 grep -q "$name" got
         kill -USR1 "$started"

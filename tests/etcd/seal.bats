@@ -149,11 +149,11 @@ opens() {
     serve
     sealed_by log
     run lockctl epoch advance --dry-run
-    [[ $output == *'witness   this arbiter: epoch 1001'*'It chooses epoch 1002.'* ]]
+    [[ $output == *'last seen by this arbiter: epoch 1001'*'It chooses epoch 1002.'* ]]
     opens 1002
 }
 
-@test "an advance is refused without a witness of the last epoch, and an arbiter that returns is a witness" {
+@test "an advance is refused while nobody knows the last epoch, until an arbiter that has seen it returns" {
     begin
     snapshot
     opens 1001
@@ -164,13 +164,13 @@ opens() {
     sealed_by log
     [[ $(lockctl epoch advance --dry-run) == *'needs --above or --unwitnessed'* ]]
     run lockctl epoch advance --why test --yes
-    [[ $status == 69 && $output == *'no witness'* ]]
+    [[ $status == 69 && $output == *'no arbiter or witness'* ]]
     socket=$D/second serve
     says 'the arbiter that sealed it: epoch 1001'
     opens 1002
 }
 
-@test "the operator can be the witness of the last epoch, with --above" {
+@test "the operator can name the last epoch, with --above" {
     begin
     snapshot
     opens 1001
@@ -221,13 +221,13 @@ opens() {
     copy older
     job
     arbiter_stop
-    serve # a restarted arbiter writes a heartbeat at once, not after a minute
+    serve # a restarted arbiter writes a canary at once, not after a minute
     arbiter_stop
     put_back older
     climb
     ctl compact "$(revision)"
     serve
-    sealed_by heartbeat
+    sealed_by canary
     opens 1001
 }
 

@@ -255,7 +255,7 @@ dropped() { [ "$(requests dropped)" = 1 ]; }
     [ "$(get s3://fence/o)" = one ]
 }
 
-@test "put and status give the store's own reason, as probe does" {
+@test "put and status give the store's own reason, as check does" {
     local reason
     for fault in clock=3600 clock=-3600 host=backend; do
         stub $fault
@@ -264,7 +264,7 @@ dropped() { [ "$(requests dropped)" = 1 ]; }
             [ -n "${peers-}" ] || skip 'the stub cannot check signatures without botocore'
             reason='or a proxy changed the request: HTTP 403 SignatureDoesNotMatch'
         }
-        for command in 'put x s3://fence/o -t 7' 'lockfence s3 status s3://fence/o' 'lockfence s3 probe s3://fence/'; do
+        for command in 'put x s3://fence/o -t 7' 'lockfence s3 status s3://fence/o' 'lockfence s3 check s3://fence/'; do
             expect 77 $command
             [ ${#lines[@]} = 1 ]
             contains "$reason"
@@ -596,17 +596,17 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     [ "$(get s3://fence/o)" = two ]
 }
 
-# ---- the probe ----------------------------------------------------------------------
+# ---- the check ----------------------------------------------------------------------
 
 @test "a store that cannot be fenced is reported in one line" {
     local fault sentence
     while IFS=: read -r fault sentence; do
         stub "$fault"
-        expect 84 lockfence s3 probe s3://fence/
+        expect 84 lockfence s3 check s3://fence/
         contains "$sentence"
         [ "$(printf '%s\n' "${lines[@]}" | grep -c '^lockfence: ')" = 1 ]
         ! contains 'can be fenced' >/dev/null || false
-        expect 84 lockfence s3 probe s3://fence/ --json
+        expect 84 lockfence s3 check s3://fence/ --json
         contains '"fence":false'
         stub_stop
     done <<'END'
@@ -621,12 +621,12 @@ no-etag:no ETag
 END
 }
 
-@test "a store that honours conditions can be fenced, and the probe leaves no objects behind" {
+@test "a store that honours conditions can be fenced, and the check leaves no objects behind" {
     stub
-    expect 0 lockfence s3 probe s3://fence/folder/
+    expect 0 lockfence s3 check s3://fence/folder/
     contains 'This store can be fenced.'
     [ "$(requests '^DELETE .* 204')" = 2 ]
-    expect 0 env --ignore-signal=CHLD lockfence s3 probe s3://fence --json
+    expect 0 env --ignore-signal=CHLD lockfence s3 check s3://fence --json
     contains '"fence":true'
     contains '"race":true'
 }

@@ -31,7 +31,7 @@ put() {
 token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
 
 @test "the store can be fenced" {
-    expect 0 lockfence s3 probe s3://fence/probe/
+    expect 0 lockfence s3 check s3://fence/check/
     contains 'This store can be fenced.'
 }
 
@@ -131,7 +131,7 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     expect 0 sh -e example.sh
     [ "$(lockfence s3 get s3://www/site.tar.gz)" = site ]
     echo site >site.tar
-    recipe lockfence.1 'lockfence s3 probe' >example.sh
+    recipe lockfence.1 'lockfence s3 check' >example.sh
     expect 0 sh -e example.sh
     [ "$(lockfence s3 get s3://www/site.tar)" = site ]
 }

@@ -73,7 +73,7 @@ END
 others() {
     printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' 'cluster '{snapshot,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \
-        's3 '{put,get,guard,status,probe}
+        's3 '{put,get,guard,status,check}
     printf 'lockaudit %s\n' export archive verify import
 }
 

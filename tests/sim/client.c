@@ -349,11 +349,11 @@ static void must_die(struct sim_run *run, struct sim_process *process,
 }
 
 static void is_over(struct sim_run *run, struct sim_client *client,
-                    enum hf_session_event news)
+                    enum hf_session_event event)
 {
     struct sim_process *process = client->process;
 
-    switch (news) {
+    switch (event) {
     case HF_SESSION_BUSY:
         run->counts.busy++;
         sim_print(run, "%s busy", sim_process_name(process));
@@ -377,11 +377,11 @@ static void is_over(struct sim_run *run, struct sim_client *client,
 }
 
 static void handle_event(struct sim_run *run, struct sim_client *client,
-                         enum hf_session_event news, struct hf_time now)
+                         enum hf_session_event event, struct hf_time now)
 {
     struct sim_process *process = client->process;
 
-    switch (news) {
+    switch (event) {
     case HF_SESSION_NO_EVENT:
         break;
     case HF_SESSION_READY:
@@ -414,7 +414,7 @@ static void handle_event(struct sim_run *run, struct sim_client *client,
     case HF_SESSION_RELEASED:
     case HF_SESSION_ENDED:
     case HF_SESSION_FAILED:
-        is_over(run, client, news);
+        is_over(run, client, event);
         break;
     }
 }
@@ -483,13 +483,13 @@ static void process_turn(struct sim_run *run, struct sim_client *client)
 {
     struct sim_process *process = client->process;
     struct hf_time now = read_clock(run, client->index);
-    enum hf_session_event news;
+    enum hf_session_event event;
 
     while (client->process == process && !run->broken &&
-           (news = hf_session_next(process->session, now, sim_wall(run)))) {
+           (event = hf_session_next(process->session, now, sim_wall(run)))) {
         sim_oracle_drain(run);
         was_renewed(run, process);
-        handle_event(run, client, news, now);
+        handle_event(run, client, event, now);
         sim_oracle_drain(run);
     }
     sim_oracle_drain(run);

@@ -329,7 +329,7 @@ static void do_watches(struct story *story, struct client *client)
         snprintf(client->watch.key, sizeof(client->watch.key), "t/n/%s",
                  story_word(story, 2));
     client->watching = true;
-    client->news[0] = '\0';
+    client->events[0] = '\0';
     hf_service_submit(client->service, &client->watch, story->now, story_wall);
 }
 
@@ -342,9 +342,9 @@ static void do_sees(struct story *story, struct client *client)
     for (i = 2; i < story->count; i++)
         snprintf(want + strlen(want), sizeof(want) - strlen(want), "%s%s",
                  want[0] ? " " : "", story->words[i]);
-    if (strcmp(want, client->news[0] ? client->news : "nothing") != 0)
-        story_wrong(story, want, client->news);
-    client->news[0] = '\0';
+    if (strcmp(want, client->events[0] ? client->events : "nothing") != 0)
+        story_wrong(story, want, client->events);
+    client->events[0] = '\0';
 }
 
 static void do_freeze(struct story *story, struct client *client,

@@ -228,15 +228,15 @@ static void note_events(struct story *story, struct client *client)
     if (watch->answer != HF_ANSWER_DONE)
         story_wrong(story, "a watch", watch->error.text);
     for (i = 0; i < watch->out.watch.event_count; i++)
-        snprintf(client->news + strlen(client->news),
-                 sizeof(client->news) - strlen(client->news), "%s%s c%u",
-                 client->news[0] ? " " : "",
+        snprintf(client->events + strlen(client->events),
+                 sizeof(client->events) - strlen(client->events), "%s%s c%u",
+                 client->events[0] ? " " : "",
                  hf_event_names[watch->out.watch.events[i].kind],
                  (unsigned)watch->out.watch.events[i].info.who.pid);
     if (watch->out.watch.missed) {
-        snprintf(client->news + strlen(client->news),
-                 sizeof(client->news) - strlen(client->news), "%smissed",
-                 client->news[0] ? " " : "");
+        snprintf(client->events + strlen(client->events),
+                 sizeof(client->events) - strlen(client->events), "%smissed",
+                 client->events[0] ? " " : "");
         client->watching = false;
         hf_request_clear(watch);
         return;

@@ -28,7 +28,7 @@ struct client {
     bool answered;
     struct hf_request watch;
     bool watching;
-    char news[LINE_MAX_];
+    char events[LINE_MAX_];
 };
 
 struct story {

@@ -254,16 +254,16 @@ static enum hf_session_event run(int64_t span)
                                          .wait_ms = world.free_at};
 
     for (int64_t until = world.now + span; world.now < until;) {
-        enum hf_session_event news =
+        enum hf_session_event event =
             hf_session_next(world.session, now(), wall);
 
-        if (news == HF_SESSION_READY) {
+        if (event == HF_SESSION_READY) {
             world.renewed_at = world.now;
             hf_session_acquire(world.session, &want, now(), wall);
-        } else if (news == HF_SESSION_NO_EVENT) {
+        } else if (event == HF_SESSION_NO_EVENT) {
             sleep_until(until);
-        } else if (news != HF_SESSION_DOUBT && news != HF_SESSION_RENEWED) {
-            return news;
+        } else if (event != HF_SESSION_DOUBT && event != HF_SESSION_RENEWED) {
+            return event;
         }
         /*
          * For safety, the deadline must count from when the answered attempt

@@ -45,17 +45,17 @@ struct advancing {
 };
 
 /*
- * Whether the arbiter will refuse the advance because no witness knows which
- * epochs were used. The arbiter makes that decision; we only predict it for the
- * plan.
+ * Whether the arbiter will refuse the advance because no arbiter or witness
+ * knows which epochs were used. The arbiter makes that decision; we only
+ * predict it for the plan.
  */
-static bool lacks_witness(const struct advancing *advancing)
+static bool is_last_epoch_unknown(const struct advancing *advancing)
 {
     const struct hf_store_checks *checks = &advancing->show.out.epoch.checks;
     const struct lockctl_options *options = &advancing->ctl->options;
 
-    return checks->failed[0] && !checks->witness_here &&
-           !checks->witness_sealer && !advancing->witnesses.highest &&
+    return checks->failed[0] && !checks->last_seen_here &&
+           !checks->last_seen_sealer && !advancing->witnesses.highest &&
            !options->above.number && !options->is_unwitnessed;
 }
 
@@ -109,10 +109,10 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     print_min_holds(list, to);
     if (info->checks.members || advancing->ctl->options.above.number)
         (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
-    if (lacks_witness(advancing))
-        (void)hf_buf_add_str(to,
-                             "No witness knows whether that epoch was used "
-                             "before: it needs --above or --unwitnessed.\n");
+    if (is_last_epoch_unknown(advancing))
+        (void)hf_buf_add_str(
+            to, "No arbiter or witness knows whether that epoch was used "
+                "before: it needs --above or --unwitnessed.\n");
     if (info->checks.unheard)
         (void)hf_buf_printf(
             to,
@@ -227,7 +227,7 @@ static enum hf_err claim_next_epoch(struct advancing *advancing,
     struct hf_time end =
         hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
 
-    if (!advancing->witnesses.count || lacks_witness(advancing))
+    if (!advancing->witnesses.count || is_last_epoch_unknown(advancing))
         return HF_ERR_OK;
     while (!advancing->ctl->options.is_now &&
            !hf_time_reached(end, sys->steady(sys)))
@@ -395,8 +395,8 @@ static int check_and_advance(struct advancing *advancing)
     if (ctl->options.is_dry_run) {
         if (ctl->options.is_json)
             print_json(advancing,
-                       lacks_witness(advancing) ? "needs-witness"
-                                                : "would-advance",
+                       is_last_epoch_unknown(advancing) ? "needs-witness"
+                                                        : "would-advance",
                        &advancing->show.out.epoch);
         else
             print_plan(advancing, &ctl->out);

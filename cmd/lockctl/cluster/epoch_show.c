@@ -35,19 +35,19 @@ void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
     hf_json_text(json, "failed_check", info->checks.failed);
     hf_json_u64(json, "members", info->checks.members);
     hf_json_u64(json, "members_agree", info->checks.members_agree);
-    hf_json_u64(json, "witness_here", info->checks.witness_here);
-    hf_json_u64(json, "witness_sealer", info->checks.witness_sealer);
+    hf_json_u64(json, "last_seen_here", info->checks.last_seen_here);
+    hf_json_u64(json, "last_seen_sealer", info->checks.last_seen_sealer);
     hf_json_bool(json, "has_state_file", info->checks.has_state_file);
     hf_json_u64(json, "next_epoch", info->next);
 }
 
-static void add_witness(struct hf_buf *to, const char *who, uint32_t epoch)
+static void add_last_seen(struct hf_buf *to, const char *who, uint32_t epoch)
 {
     if (epoch)
-        (void)hf_buf_printf(to, "witness   %s: epoch %" PRIu32 "\n", who,
+        (void)hf_buf_printf(to, "last seen by %s: epoch %" PRIu32 "\n", who,
                             epoch);
     else
-        (void)hf_buf_printf(to, "witness   %s: remembers nothing\n", who);
+        (void)hf_buf_printf(to, "last seen by %s: no epoch\n", who);
 }
 
 static void add_checks(struct hf_buf *to, const struct hf_store_checks *checks)
@@ -60,12 +60,13 @@ static void add_checks(struct hf_buf *to, const struct hf_store_checks *checks)
                         "members   %" PRIu32 " of %" PRIu32
                         " answered with the same data\n",
                         checks->members_agree, checks->members);
-    add_witness(to,
-                checks->has_state_file ? "this arbiter"
-                                       : "this arbiter (no state file)",
-                checks->witness_here);
+    add_last_seen(to,
+                  checks->has_state_file ? "this arbiter"
+                                         : "this arbiter (no state file)",
+                  checks->last_seen_here);
     if (checks->failed[0])
-        add_witness(to, "the arbiter that sealed it", checks->witness_sealer);
+        add_last_seen(to, "the arbiter that sealed it",
+                      checks->last_seen_sealer);
 }
 
 void epoch_text(struct hf_buf *to, const char *store_name,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Opens the S3 store for all s3 commands, and implements lockfence s3 status
- * and lockfence s3 probe.
+ * and lockfence s3 check.
  */
 #include "cmd/lockfence/s3/s3.h"
 
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "fence/s3_probe.h"
+#include "fence/s3_check.h"
 
 const char s3_user_agent[] = "holdfast-lockfence/" PACKAGE_VERSION;
 
@@ -115,30 +115,30 @@ enum hf_err command_s3_status(const struct lockfence_run *run)
     return err;
 }
 
-/* ---- probe -------------------------------------------------------------- */
+/* ---- check -------------------------------------------------------------- */
 
 static const char *const result_words[] = {
-    [HF_S3_PROBE_NOT_TRIED] = "not tried",
-    [HF_S3_PROBE_PASSED] = "yes",
-    [HF_S3_PROBE_FAILED] = "NO",
+    [HF_S3_CHECK_NOT_TRIED] = "not tried",
+    [HF_S3_CHECK_PASSED] = "yes",
+    [HF_S3_CHECK_FAILED] = "NO",
 };
 
-static void print_probe(const struct hf_s3_probe *probe, bool is_fence,
+static void print_check(const struct hf_s3_check *check, bool is_fence,
                         struct hf_buf *out)
 {
-    for (int i = 0; i < HF_S3_PROBE_COUNT; i++)
-        hf_buf_printf(out, "%-9s  %s\n", result_words[probe->results[i]],
-                      hf_s3_probe_texts[i].wanted);
+    for (int i = 0; i < HF_S3_CHECK_COUNT; i++)
+        hf_buf_printf(out, "%-9s  %s\n", result_words[check->results[i]],
+                      hf_s3_check_texts[i].wanted);
     if (!is_fence)
         return;
-    if (probe->etag_is_of_bytes_alone)
+    if (check->etag_is_of_bytes_alone)
         hf_buf_add_str(out, "note       objects with the same bytes have the "
                             "same ETag, whoever wrote them: see --stamp and "
                             "--guard of lockfence s3 put\n");
     hf_buf_add_str(out, "This store can be fenced.\n");
 }
 
-static void print_probe_json(const struct hf_s3_probe *probe, bool is_fence,
+static void print_check_json(const struct hf_s3_check *check, bool is_fence,
                              struct hf_buf *out)
 {
     struct hf_json json;
@@ -146,37 +146,37 @@ static void print_probe_json(const struct hf_s3_probe *probe, bool is_fence,
     hf_json_begin_line(&json, out);
     hf_json_bool(&json, "fence", is_fence);
     hf_json_object(&json, "cases");
-    for (int i = 0; i < HF_S3_PROBE_COUNT; i++) {
-        const char *word = hf_s3_probe_texts[i].word;
+    for (int i = 0; i < HF_S3_CHECK_COUNT; i++) {
+        const char *word = hf_s3_check_texts[i].word;
 
-        if (probe->results[i] == HF_S3_PROBE_NOT_TRIED)
+        if (check->results[i] == HF_S3_CHECK_NOT_TRIED)
             hf_json_null(&json, word);
         else
-            hf_json_bool(&json, word, probe->results[i] == HF_S3_PROBE_PASSED);
+            hf_json_bool(&json, word, check->results[i] == HF_S3_CHECK_PASSED);
     }
     hf_json_object_end(&json);
     hf_json_bool(&json, "etag_is_of_bytes_alone",
-                 probe->etag_is_of_bytes_alone);
+                 check->etag_is_of_bytes_alone);
     hf_json_end_line(&json);
 }
 
-enum hf_err command_s3_probe(const struct lockfence_run *run)
+enum hf_err command_s3_check(const struct lockfence_run *run)
 {
     struct s3_session session;
-    struct hf_s3_probe probe;
+    struct hf_s3_check check;
     enum hf_err err = s3_open(run, true, &session);
 
     if (err)
         return err;
-    err = hf_s3_probe_run(session.s3, &session.config, s3_user_agent,
-                          &session.name, &probe, run->error);
+    err = hf_s3_check_run(session.s3, &session.config, s3_user_agent,
+                          &session.name, &check, run->error);
     if (!err || err == HF_ERR_UNFENCED) {
         struct hf_error finding = *run->error;
 
         if (run->options->json)
-            print_probe_json(&probe, !err, run->out);
+            print_check_json(&check, !err, run->out);
         else
-            print_probe(&probe, !err, run->out);
+            print_check(&check, !err, run->out);
         /*
          * If the store cannot be fenced, report that, even if printing fails
          * too.

@@ -33,11 +33,11 @@
  */
 #define QUORUM_LASTS hf_span_ms(4000)
 /*
- * How often the heartbeat key is written. That key takes over as evidence of a
+ * How often the canary key is written. That key takes over as evidence of a
  * rollback when our last put has been compacted. So this must be much less than
  * the five minutes of history that compaction leaves.
  */
-#define HEARTBEAT_EVERY hf_span_ms(60000)
+#define CANARY_EVERY hf_span_ms(60000)
 /*
  * How long requests wait for the comparison of the members. There must be a
  * limit, because a member may be frozen.
@@ -85,7 +85,7 @@ static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
                 const ProtobufCMessage *message)
 {
     struct hf_etcd_round *round = &etcd->round;
-    bool writes = step == HF_STEP_BIND || step == HF_STEP_HEARTBEAT;
+    bool writes = step == HF_STEP_BIND || step == HF_STEP_CANARY;
 
     round->step = step;
     round->task =
@@ -119,7 +119,7 @@ static const Hf__TxnRequest *build_txn(struct hf_build *build,
     const struct hf_etcd_round *round = &build->etcd->round;
     const struct hf_bytes none = {0};
     ProtobufCBinaryData store = hf_build_key(build, "store", none);
-    ProtobufCBinaryData heartbeat = hf_build_lease_key(
+    ProtobufCBinaryData canary = hf_build_lease_key(
         build, "heartbeat/", build->etcd->last_seen.memory.name);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 0);
     Hf__Op *op;
@@ -132,10 +132,10 @@ static const Hf__TxnRequest *build_txn(struct hf_build *build,
         hf_build_if(build, txn, store, HF__COMPARE_TARGET__COMPARE_MOD,
                     HF__COMPARE_RESULT__COMPARE_EQUAL, round->changed);
         op = hf_build_put(build, store, hf_etcd_identity_value(build, 0), 0);
-    } else if (step == HF_STEP_HEARTBEAT) {
-        op = hf_build_put(build, heartbeat, (ProtobufCBinaryData){0, NULL}, 0);
+    } else if (step == HF_STEP_CANARY) {
+        op = hf_build_put(build, canary, (ProtobufCBinaryData){0, NULL}, 0);
     } else {
-        txn->success[txn->n_success++] = hf_build_range(build, heartbeat);
+        txn->success[txn->n_success++] = hf_build_range(build, canary);
         op = hf_build_range(build, store);
     }
     txn->success[txn->n_success++] = op;
@@ -390,17 +390,16 @@ static void compare_members(struct hf_etcd *etcd)
 }
 
 /*
- * A handle without a state file writes no heartbeat key. It has no lasting
+ * A handle without a state file writes no canary key. It has no lasting
  * name, so each start would leave another key behind in etcd.
  */
-static bool is_heartbeat_due(const struct hf_etcd *etcd)
+static bool is_canary_due(const struct hf_etcd *etcd)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
-    return etcd->last_seen.file &&
-           memory->commit.revision > memory->heartbeat &&
-           (!memory->heartbeat ||
-            hf_time_reached(etcd->round.heartbeat_at, etcd->now));
+    return etcd->last_seen.file && memory->commit.revision > memory->canary &&
+           (!memory->canary ||
+            hf_time_reached(etcd->round.canary_at, etcd->now));
 }
 
 static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
@@ -431,9 +430,9 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     round->term = round->first_term;
     if (revision > etcd->revision)
         etcd->revision = revision;
-    if (is_heartbeat_due(etcd)) {
-        round->heartbeat_at = hf_time_add(etcd->now, HEARTBEAT_EVERY);
-        ask_txn(etcd, HF_STEP_HEARTBEAT);
+    if (is_canary_due(etcd)) {
+        round->canary_at = hf_time_add(etcd->now, CANARY_EVERY);
+        ask_txn(etcd, HF_STEP_CANARY);
     } else {
         compare_members(etcd);
     }
@@ -455,8 +454,8 @@ static void handle_txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
         /* Begin again, whether this handle or another one has written the store
          * record. */
         ask_first(etcd);
-    } else if (round->step == HF_STEP_HEARTBEAT) {
-        etcd->last_seen.memory.heartbeat = (uint64_t)answer->header->revision;
+    } else if (round->step == HF_STEP_CANARY) {
+        etcd->last_seen.memory.canary = (uint64_t)answer->header->revision;
         etcd->last_seen.is_dirty = true;
         compare_members(etcd);
     } else if (round->step == HF_STEP_COMMIT && first) {
@@ -467,7 +466,7 @@ static void handle_txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     } else if (round->step == HF_STEP_FIRST) {
         round->revision = (uint64_t)answer->header->revision;
         round->first_term = answer->header->raft_term;
-        round->heartbeat = changed_at(first);
+        round->canary = changed_at(first);
         round->changed = changed_at(record);
         ask_status(etcd, HF_STEP_STATUS);
     } else if (changed_at(record) != round->changed) {
@@ -492,8 +491,8 @@ static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
         /* The revision of our last put is compacted or not reached yet, so the
          * put cannot be checked. Other checks cover both cases. */
         ask_txn(etcd, HF_STEP_LAST);
-    else if (step == HF_STEP_HEARTBEAT && call->status != HF_RPC_OK)
-        /* Continue without the heartbeat key, because releases must still work
+    else if (step == HF_STEP_CANARY && call->status != HF_RPC_OK)
+        /* Continue without the canary key, because releases must still work
          * on a full cluster. */
         compare_members(etcd);
     else if (call->status == HF_RPC_RESOURCE_EXHAUSTED && etcd->has_alarm)

@@ -4,9 +4,8 @@
  * the handle is connected to, and whether that cluster has lost data. Only for
  * src/store/etcd; state.h explains the other terms.
  *
- * The "heartbeat" in this folder is the key heartbeat/NAME, which a handle
- * writes about once a minute so that it can detect a rollback. It is unrelated
- * to lease/heartbeat.h.
+ * The *canary* is a key that a handle writes about once a minute, so that it
+ * can detect a rollback. Its path is heartbeat/NAME.
  */
 #ifndef HF_STORE_ETCD_SEAL_CLUSTER_H
 #define HF_STORE_ETCD_SEAL_CLUSTER_H
@@ -22,20 +21,20 @@ struct hf_etcd_round {
         HF_STEP_NONE,
         HF_STEP_LOGIN,
         HF_STEP_VERSION,
-        HF_STEP_FIRST, /* read the store record and our heartbeat key */
+        HF_STEP_FIRST, /* read the store record and our canary key */
         HF_STEP_STATUS,
         HF_STEP_MEMBERS,
         HF_STEP_COMMIT, /* read our last put, at its revision */
         HF_STEP_LAST,   /* read the store record again */
         HF_STEP_BIND,   /* write the store record, and begin again */
-        HF_STEP_HEARTBEAT,
+        HF_STEP_CANARY,
         HF_STEP_AGREE
     } step;
     struct hf_task *task; /* the call in flight, or NULL */
     /* In HF_STEP_NONE, when the next round begins. In HF_STEP_AGREE, when to
      * stop waiting for the comparison of the members. */
     struct hf_time at;
-    struct hf_time heartbeat_at;
+    struct hf_time canary_at;
     /* etcd has recently answered a call of a round that needs a quorum. Until
      * this time the quorum is assumed to exist. */
     struct hf_time quorum_until;
@@ -58,9 +57,9 @@ struct hf_etcd_round {
     /* What the calls of this round have returned. */
     uint64_t revision; /* etcd's revision at the first read */
     uint64_t first_term;
-    uint64_t changed;   /* the revision of the store record, or 0 */
-    uint64_t heartbeat; /* the revision of our heartbeat key, or 0 */
-    int64_t applied;    /* the applied index of etcd's Raft log */
+    uint64_t changed; /* the revision of the store record, or 0 */
+    uint64_t canary;  /* the revision of our canary key, or 0 */
+    int64_t applied;  /* the applied index of etcd's Raft log */
     bool is_commit_lost;
     /* The contents of the store record that HF_STEP_BIND writes. */
     struct hf_store_identity identity;

@@ -31,7 +31,7 @@ static const struct hf_field fields[] = {
     FIELD("epoch_min", identity.epoch_min, U32),
     FIELD("open_epoch", open_epoch, U32),
     FIELD("revision", revision, DECIMAL),
-    FIELD("heartbeat", heartbeat, DECIMAL),
+    FIELD("heartbeat", canary, DECIMAL),
     FIELD("commit_key", commit.key, TEXT),
     FIELD("commit_revision", commit.revision, DECIMAL),
     FIELD("commit_size", commit.size, U64),

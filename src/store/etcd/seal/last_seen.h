@@ -35,8 +35,8 @@ struct hf_etcd_memory {
     struct hf_store_identity identity;
     uint32_t open_epoch; /* the last epoch that was seen without a seal */
     uint64_t revision;   /* the newest revision that was seen */
-    /* the revision at which our heartbeat key was written */
-    uint64_t heartbeat;
+    /* the revision at which our canary key was written */
+    uint64_t canary;
     struct hf_etcd_commit commit; /* our newest acknowledged put */
     int64_t ttl_ms; /* the longest TTL in use in the last minute or two */
     /* The longest TTL that this arbiter has ever granted. It is saved before

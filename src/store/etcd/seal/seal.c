@@ -220,8 +220,8 @@ static const char *check_memory(const struct hf_etcd *etcd,
                "was restored";
     if (round->is_commit_lost)
         return "commit: a change that etcd had acknowledged is gone";
-    if (round->heartbeat < memory->heartbeat)
-        return "heartbeat: the last heartbeat of an arbiter is gone, so older "
+    if (round->canary < memory->canary)
+        return "canary: the last canary of an arbiter is gone, so older "
                "data was restored";
     return NULL;
 }
@@ -352,7 +352,7 @@ static void forget_data(struct hf_etcd *etcd)
 }
 
 /*
- * Start to remember a new epoch. The last put and the heartbeat key of the
+ * Start to remember a new epoch. The last put and the canary key of the
  * previous epoch are forgotten, and the store record becomes the last put.
  */
 static void remember_new_epoch(struct hf_etcd *etcd,
@@ -367,7 +367,7 @@ static void remember_new_epoch(struct hf_etcd *etcd,
     }
     memory->identity = record->identity;
     memory->failed[0] = '\0';
-    memory->heartbeat = memory->commit.revision = 0;
+    memory->canary = memory->commit.revision = 0;
     hf_etcd_last_seen_put(
         etcd, "", (struct hf_bytes){"store", 5},
         (struct hf_bytes){(const char *)kv->value.data, kv->value.len},
@@ -410,8 +410,8 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     etcd->identity = record->identity;
     etcd->identity_revision = (uint64_t)kv->mod_revision;
     memcpy(etcd->checks.failed, seal->failed, sizeof(seal->failed));
-    etcd->checks.witness_here = memory->open_epoch;
-    etcd->checks.witness_sealer = seal->last_seen;
+    etcd->checks.last_seen_here = memory->open_epoch;
+    etcd->checks.last_seen_sealer = seal->last_seen;
     etcd->checks.members = (uint32_t)etcd->member_count;
 }
 

@@ -15,10 +15,10 @@
  */
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Send a probe for the task: a call that only reads the store record and the
- * current revision. `probe` says what then happens to the request.
+ * Send a recheck for the task: a call that only reads the store record and the
+ * current revision. `recheck` says what then happens to the request.
  */
-void hf_etcd_probe(struct hf_etcd *etcd, struct hf_task *task,
-                   enum hf_task_probe probe);
+void hf_etcd_recheck(struct hf_etcd *etcd, struct hf_task *task,
+                     enum hf_task_recheck recheck);
 
 #endif

@@ -251,16 +251,16 @@ const Hf__KeyValue *hf_etcd_last_read(const Hf__TxnResponse *answer)
     return range && range->n_kvs ? range->kvs[0] : NULL;
 }
 
-static void finish_probe(struct hf_etcd *etcd, struct hf_task *task)
+static void finish_recheck(struct hf_etcd *etcd, struct hf_task *task)
 {
-    enum hf_task_probe probe = task->probe;
+    enum hf_task_recheck recheck = task->recheck;
 
-    task->probe = HF_PROBE_NOT;
+    task->recheck = HF_RECHECK_NOT;
     if (!hf_task_is_expected(etcd, task))
         hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
-    else if (probe == HF_PROBE_AGAIN)
+    else if (recheck == HF_RECHECK_AGAIN)
         hf_task_retry(etcd, task);
-    else if (probe == HF_PROBE_REFUSE)
+    else if (recheck == HF_RECHECK_REFUSE)
         hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
     else
         hf_task_complete(etcd, task);
@@ -335,8 +335,8 @@ static void handle_complete_answer(struct hf_etcd *etcd, struct hf_task *task,
         task->has_outer_failed = true;
         hf_etcd_uses_end(etcd, task, NULL, false);
         hf_task_retry(etcd, task);
-    } else if (task->probe) {
-        finish_probe(etcd, task);
+    } else if (task->recheck) {
+        finish_recheck(etcd, task);
     } else if (task->is_flat && !hf_task_is_expected(etcd, task)) {
         hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
     } else {
@@ -377,7 +377,7 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
                 lease->forbids_reuse = true;
         }
         hf_etcd_uses_end(etcd, task, NULL, false);
-        task->probe = HF_PROBE_REFUSE;
+        task->recheck = HF_RECHECK_REFUSE;
         hf_task_retry(etcd, task);
         return;
     }

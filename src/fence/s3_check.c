@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests whether an S3 store enforces conditional writes; see s3_probe.h. */
-#include "fence/s3_probe.h"
+/* Tests whether an S3 store enforces conditional writes; see s3_check.h. */
+#include "fence/s3_check.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -26,14 +26,14 @@ enum { RACERS = 8, RACE_ROUNDS = 3 };
  */
 enum { SLOW_BYTES = 48 * 1024, HALF_LIMIT_MS = 15000, HEAD_START_MS = 500 };
 
-const struct hf_s3_probe_texts hf_s3_probe_texts[HF_S3_PROBE_COUNT] = {
-#define HF_PROBE(name, word, wanted, meaning)                                  \
-    [HF_S3_PROBE_##name] = {word, wanted, meaning},
-#include "fence/s3_probe.def"
-#undef HF_PROBE
+const struct hf_s3_check_texts hf_s3_check_texts[HF_S3_CHECK_COUNT] = {
+#define HF_S3_CASE(name, word, wanted, meaning)                                \
+    [HF_S3_CHECK_##name] = {word, wanted, meaning},
+#include "fence/s3_check.def"
+#undef HF_S3_CASE
 };
 
-struct prober {
+struct checker {
     struct hf_s3 *s3;
     const struct hf_s3_config *config;
     const char *user_agent;
@@ -42,7 +42,7 @@ struct prober {
     char id[HF_S3_PUT_ID_SIZE];
     char etag[HF_S3_ETAG_SIZE];          /* the current ETag of `object` */
     char previous_etag[HF_S3_ETAG_SIZE]; /* its ETag before the last write */
-    struct hf_s3_probe *probe;
+    struct hf_s3_check *check;
 };
 
 /* ---- one conditional write ---------------------------------------------- */
@@ -61,7 +61,7 @@ struct attempt {
  * answered. After a successful write, `etag` (which may be NULL) gets the new
  * ETag.
  */
-static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
+static enum hf_err try_write(struct checker *checker, struct hf_s3 *s3,
                              const struct attempt *attempt,
                              enum hf_s3_outcome *outcome, char *etag,
                              struct hf_error *error)
@@ -74,7 +74,7 @@ static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
                         {"if-none-match", attempt->etag ? NULL : "*"},
                         {HF_S3_META_TOKEN, attempt->token},
                         {HF_S3_META_SESSION, "lockfence"},
-                        {HF_S3_META_PUT, prober->id}},
+                        {HF_S3_META_PUT, checker->id}},
         .body = &bytes.body,
         .payload_hash = bytes.hash,
         .to_fd = -1,
@@ -106,14 +106,14 @@ static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
  * Set *has if the object contains exactly `text`, or, when `text` is NULL, if
  * the object does not exist.
  */
-static enum hf_err has_text(struct prober *prober,
+static enum hf_err has_text(struct checker *checker,
                             const struct hf_s3_name *name, const char *text,
                             bool *has, struct hf_error *error)
 {
     const struct hf_s3_call call = {.method = "GET", .name = name, .to_fd = -1};
     struct hf_s3_answer answer;
     enum hf_s3_outcome outcome;
-    enum hf_err err = hf_s3_send(prober->s3, &call, &answer, error);
+    enum hf_err err = hf_s3_send(checker->s3, &call, &answer, error);
 
     if (err)
         return err;
@@ -125,16 +125,16 @@ static enum hf_err has_text(struct prober *prober,
     else if (outcome == HF_S3_ABSENT)
         *has = !text;
     else
-        err = hf_s3_explain(prober->s3, name, &answer, error);
+        err = hf_s3_explain(checker->s3, name, &answer, error);
     hf_s3_answer_clear(&answer);
     return err;
 }
 
-static void record_result(struct prober *prober, enum hf_s3_probe_case which,
+static void record_result(struct checker *checker, enum hf_s3_check_case which,
                           bool has_passed)
 {
-    prober->probe->results[which] =
-        has_passed ? HF_S3_PROBE_PASSED : HF_S3_PROBE_FAILED;
+    checker->check->results[which] =
+        has_passed ? HF_S3_CHECK_PASSED : HF_S3_CHECK_FAILED;
 }
 
 /*
@@ -142,8 +142,8 @@ static void record_result(struct prober *prober, enum hf_s3_probe_case which,
  * succeeds exactly when `must_succeed` is set, and the object then contains
  * `expected`.
  */
-static enum hf_err run_write_case(struct prober *prober,
-                                  enum hf_s3_probe_case which,
+static enum hf_err run_write_case(struct checker *checker,
+                                  enum hf_s3_check_case which,
                                   const struct attempt *attempt,
                                   bool must_succeed, const char *expected,
                                   struct hf_error *error)
@@ -152,18 +152,18 @@ static enum hf_err run_write_case(struct prober *prober,
     enum hf_s3_outcome outcome;
     bool has = false;
     enum hf_err err =
-        try_write(prober, prober->s3, attempt, &outcome, etag, error);
+        try_write(checker, checker->s3, attempt, &outcome, etag, error);
 
     if (!err)
-        err = has_text(prober, attempt->name, expected, &has, error);
+        err = has_text(checker, attempt->name, expected, &has, error);
     if (err)
         return err;
-    record_result(prober, which,
+    record_result(checker, which,
                   (outcome == HF_S3_DONE) == must_succeed && has);
     if (must_succeed && outcome == HF_S3_DONE) {
-        memcpy(prober->previous_etag, prober->etag,
-               sizeof(prober->previous_etag));
-        memcpy(prober->etag, etag, sizeof(prober->etag));
+        memcpy(checker->previous_etag, checker->etag,
+               sizeof(checker->previous_etag));
+        memcpy(checker->etag, etag, sizeof(checker->etag));
     }
     return HF_ERR_OK;
 }
@@ -185,15 +185,16 @@ static void wait_for_close(int fd)
  * connect first, then close `ready_fd` and wait until the parent closes the
  * other end of the pipe `start_fd`.
  */
-static int write_in_child(struct prober *prober, const struct attempt *attempt,
-                          int start_fd, int ready_fd)
+static int write_in_child(struct checker *checker,
+                          const struct attempt *attempt, int start_fd,
+                          int ready_fd)
 {
     struct hf_s3_object object;
     struct hf_error ignored;
     enum hf_s3_outcome outcome;
     struct hf_s3 *s3;
 
-    if (hf_s3_new(hf_s3_sys(prober->s3), prober->config, prober->user_agent,
+    if (hf_s3_new(hf_s3_sys(checker->s3), checker->config, checker->user_agent,
                   &s3, NULL))
         return CHILD_FAILED;
     if (start_fd >= 0) {
@@ -201,7 +202,7 @@ static int write_in_child(struct prober *prober, const struct attempt *attempt,
         close(ready_fd);
         wait_for_close(start_fd);
     }
-    if (try_write(prober, s3, attempt, &outcome, NULL, NULL))
+    if (try_write(checker, s3, attempt, &outcome, NULL, NULL))
         return CHILD_FAILED;
     hf_s3_free(s3);
     return outcome == HF_S3_DONE ? CHILD_DONE : CHILD_REFUSED;
@@ -214,14 +215,14 @@ static enum hf_err report_start_failure(int errnum, struct hf_error *error)
 }
 
 /* Read the current ETag, whoever wrote the object. */
-static enum hf_err refresh_etag(struct prober *prober, struct hf_error *error)
+static enum hf_err refresh_etag(struct checker *checker, struct hf_error *error)
 {
     struct hf_s3_object object;
     enum hf_err err =
-        hf_s3_read_mark(prober->s3, &prober->object, &object, error);
+        hf_s3_read_mark(checker->s3, &checker->object, &object, error);
 
     if (!err)
-        memcpy(prober->etag, object.etag, sizeof(prober->etag));
+        memcpy(checker->etag, object.etag, sizeof(checker->etag));
     return err;
 }
 
@@ -230,7 +231,7 @@ static enum hf_err refresh_etag(struct prober *prober, struct hf_error *error)
  * condition. Sets *is_right if at most one writer succeeded, and the object has
  * the data of that writer.
  */
-static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
+static enum hf_err race_once(struct checker *checker, int round, bool *is_right,
                              struct hf_error *error)
 {
     char texts[RACERS][32];
@@ -253,8 +254,8 @@ static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
         return report_start_failure(errnum, error);
     }
     for (; started < RACERS && !err; started += !err) {
-        struct attempt attempt = {&prober->object, prober->etag, texts[started],
-                                  "7", -1};
+        struct attempt attempt = {&checker->object, checker->etag,
+                                  texts[started], "7", -1};
 
         snprintf(texts[started], sizeof(texts[started]), "racer %d of round %d",
                  started, round);
@@ -262,7 +263,7 @@ static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
         if (children[started] == 0) {
             close(ends[1]);
             close(ready[0]);
-            _exit(write_in_child(prober, &attempt, ends[0], ready[1]));
+            _exit(write_in_child(checker, &attempt, ends[0], ready[1]));
         }
         if (children[started] < 0)
             err = report_start_failure(errno, error);
@@ -284,22 +285,22 @@ static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
      * succeed.
      */
     if (!err && count == 1)
-        err = has_text(prober, &prober->object, texts[winner], &has, error);
+        err = has_text(checker, &checker->object, texts[winner], &has, error);
     *is_right = count == 0 || (count == 1 && has);
-    return err ? err : refresh_etag(prober, error);
+    return err ? err : refresh_etag(checker, error);
 }
 
-static enum hf_err race(struct prober *prober, struct hf_error *error)
+static enum hf_err race(struct checker *checker, struct hf_error *error)
 {
     bool is_right = true;
 
     for (int round = 0; round < RACE_ROUNDS && is_right; round++) {
-        enum hf_err err = race_once(prober, round, &is_right, error);
+        enum hf_err err = race_once(checker, round, &is_right, error);
 
         if (err)
             return err;
     }
-    record_result(prober, HF_S3_PROBE_RACE, is_right);
+    record_result(checker, HF_S3_CHECK_RACE, is_right);
     return HF_ERR_OK;
 }
 
@@ -314,10 +315,10 @@ static bool wait_until_half_sent(int fd)
 
 /* Start a write, pause it half way, let another writer overtake it, and let it
  * continue. */
-static enum hf_err overtake(struct prober *prober, const char *slow,
+static enum hf_err overtake(struct checker *checker, const char *slow,
                             struct hf_error *error)
 {
-    struct attempt attempt = {&prober->object, prober->etag,
+    struct attempt attempt = {&checker->object, checker->etag,
                               "the one that overtook", "6", -1};
     enum hf_s3_outcome outcome = HF_S3_MAYBE_DONE;
     bool has = false;
@@ -334,7 +335,7 @@ static enum hf_err overtake(struct prober *prober, const char *slow,
         attempt.token = "5";
         attempt.pause_fd = ends[1];
         close(ends[0]);
-        _exit(write_in_child(prober, &attempt, -1, -1));
+        _exit(write_in_child(checker, &attempt, -1, -1));
     }
     if (child < 0)
         err = report_start_failure(errno, error);
@@ -345,7 +346,7 @@ static enum hf_err overtake(struct prober *prober, const char *slow,
          * checks the condition too early has done so.
          */
         (void)poll(NULL, 0, HEAD_START_MS);
-        err = try_write(prober, prober->s3, &attempt, &outcome, NULL, error);
+        err = try_write(checker, checker->s3, &attempt, &outcome, NULL, error);
     }
     send(ends[0], "", 1, MSG_NOSIGNAL);
     close(ends[0]);
@@ -355,54 +356,55 @@ static enum hf_err overtake(struct prober *prober, const char *slow,
     /* The store may also block the second writer until the first one is done.
      * Exactly one of them must win. */
     err =
-        has_text(prober, &prober->object,
+        has_text(checker, &checker->object,
                  slow_status == CHILD_DONE ? slow : attempt.text, &has, error);
-    record_result(prober, HF_S3_PROBE_OVERTAKEN,
+    record_result(checker, HF_S3_CHECK_OVERTAKEN,
                   (outcome == HF_S3_DONE) != (slow_status == CHILD_DONE) &&
                       has);
-    return err ? err : refresh_etag(prober, error);
+    return err ? err : refresh_etag(checker, error);
 }
 
-/* ---- the probe ---------------------------------------------------------- */
+/* ---- the check ---------------------------------------------------------- */
 
-static enum hf_err check_mark(struct prober *prober, struct hf_error *error)
+static enum hf_err check_mark(struct checker *checker, struct hf_error *error)
 {
     struct hf_s3_object object;
     enum hf_err err =
-        hf_s3_read_mark(prober->s3, &prober->object, &object, error);
+        hf_s3_read_mark(checker->s3, &checker->object, &object, error);
 
     if (err)
         return err;
-    record_result(prober, HF_S3_PROBE_MARK,
+    record_result(checker, HF_S3_CHECK_MARK,
                   object.exists && object.mark.token == INT64_MAX &&
                       !strcmp(object.mark.session, "lockfence") &&
-                      !strcmp(object.put, prober->id) &&
-                      !strcmp(object.etag, prober->etag));
+                      !strcmp(object.put, checker->id) &&
+                      !strcmp(object.etag, checker->etag));
     return HF_ERR_OK;
 }
 
-static enum hf_err check_same_bytes(struct prober *prober,
+static enum hf_err check_same_bytes(struct checker *checker,
                                     struct hf_error *error)
 {
-    struct attempt attempt = {&prober->object, prober->etag, "same", "8", -1};
+    struct attempt attempt = {&checker->object, checker->etag, "same", "8", -1};
     char first[HF_S3_ETAG_SIZE] = "";
     char second[HF_S3_ETAG_SIZE] = "";
     enum hf_s3_outcome outcome;
     enum hf_err err =
-        try_write(prober, prober->s3, &attempt, &outcome, first, error);
+        try_write(checker, checker->s3, &attempt, &outcome, first, error);
 
     attempt.etag = first;
     attempt.token = "9";
     if (!err)
-        err = try_write(prober, prober->s3, &attempt, &outcome, second, error);
-    prober->probe->etag_is_of_bytes_alone = !strcmp(first, second);
+        err =
+            try_write(checker, checker->s3, &attempt, &outcome, second, error);
+    checker->check->etag_is_of_bytes_alone = !strcmp(first, second);
     return err;
 }
 
-static bool has_failed(const struct hf_s3_probe *probe)
+static bool has_failed(const struct hf_s3_check *check)
 {
-    for (int i = 0; i < HF_S3_PROBE_COUNT; i++)
-        if (probe->results[i] == HF_S3_PROBE_FAILED)
+    for (int i = 0; i < HF_S3_CHECK_COUNT; i++)
+        if (check->results[i] == HF_S3_CHECK_FAILED)
             return true;
     return false;
 }
@@ -411,94 +413,96 @@ static bool has_failed(const struct hf_s3_probe *probe)
  * Run the cases in order, and stop at the first that fails, because each case
  * builds on the object that the earlier cases left.
  */
-static enum hf_err run_cases(struct prober *prober, char *slow,
+static enum hf_err run_cases(struct checker *checker, char *slow,
                              struct hf_error *error)
 {
-    const struct hf_s3_name *name = &prober->object;
+    const struct hf_s3_name *name = &checker->object;
     const char *highest_token = "9223372036854775807";
     const struct attempt create = {name, NULL, "first", highest_token, -1};
     const struct attempt again = {name, NULL, "again", "1", -1};
-    const struct attempt match = {name, prober->etag, "second", "2", -1};
-    const struct attempt mismatch = {name, prober->previous_etag, "third", "3",
+    const struct attempt match = {name, checker->etag, "second", "2", -1};
+    const struct attempt mismatch = {name, checker->previous_etag, "third", "3",
                                      -1};
-    const struct attempt missing = {&prober->absent, prober->etag, "fourth",
+    const struct attempt missing = {&checker->absent, checker->etag, "fourth",
                                     "4", -1};
-    enum hf_err err = run_write_case(prober, HF_S3_PROBE_CREATE, &create, true,
+    enum hf_err err = run_write_case(checker, HF_S3_CHECK_CREATE, &create, true,
                                      "first", error);
 
-    if (!err && !has_failed(prober->probe))
-        err = check_mark(prober, error);
-    if (!err && !has_failed(prober->probe))
-        err = run_write_case(prober, HF_S3_PROBE_CREATE_AGAIN, &again, false,
+    if (!err && !has_failed(checker->check))
+        err = check_mark(checker, error);
+    if (!err && !has_failed(checker->check))
+        err = run_write_case(checker, HF_S3_CHECK_CREATE_AGAIN, &again, false,
                              "first", error);
-    if (!err && !has_failed(prober->probe))
-        err = run_write_case(prober, HF_S3_PROBE_MATCH, &match, true, "second",
+    if (!err && !has_failed(checker->check))
+        err = run_write_case(checker, HF_S3_CHECK_MATCH, &match, true, "second",
                              error);
-    if (!err && !has_failed(prober->probe) &&
-        !strcmp(prober->etag, prober->previous_etag))
-        record_result(prober, HF_S3_PROBE_MATCH, false);
-    if (!err && !has_failed(prober->probe))
-        err = run_write_case(prober, HF_S3_PROBE_MISMATCH, &mismatch, false,
+    if (!err && !has_failed(checker->check) &&
+        !strcmp(checker->etag, checker->previous_etag))
+        record_result(checker, HF_S3_CHECK_MATCH, false);
+    if (!err && !has_failed(checker->check))
+        err = run_write_case(checker, HF_S3_CHECK_MISMATCH, &mismatch, false,
                              "second", error);
-    if (!err && !has_failed(prober->probe))
-        err = run_write_case(prober, HF_S3_PROBE_MISSING, &missing, false, NULL,
-                             error);
-    if (!err && !has_failed(prober->probe))
-        err = overtake(prober, slow, error);
-    if (!err && !has_failed(prober->probe))
-        err = race(prober, error);
-    if (!err && !has_failed(prober->probe))
-        err = check_same_bytes(prober, error);
+    if (!err && !has_failed(checker->check))
+        err = run_write_case(checker, HF_S3_CHECK_MISSING, &missing, false,
+                             NULL, error);
+    if (!err && !has_failed(checker->check))
+        err = overtake(checker, slow, error);
+    if (!err && !has_failed(checker->check))
+        err = race(checker, error);
+    if (!err && !has_failed(checker->check))
+        err = check_same_bytes(checker, error);
     return err;
 }
 
-static void delete_object(struct prober *prober, const struct hf_s3_name *name)
+static void delete_object(struct checker *checker,
+                          const struct hf_s3_name *name)
 {
     const struct hf_s3_call call = {
         .method = "DELETE", .name = name, .to_fd = -1};
     struct hf_s3_answer answer;
 
-    if (!hf_s3_send(prober->s3, &call, &answer, NULL))
+    if (!hf_s3_send(checker->s3, &call, &answer, NULL))
         hf_s3_answer_clear(&answer);
 }
 
-static bool name_object(struct prober *prober, const struct hf_s3_name *folder,
-                        const char *end, struct hf_s3_name *name)
+static bool name_object(struct checker *checker,
+                        const struct hf_s3_name *folder, const char *end,
+                        struct hf_s3_name *name)
 {
     int size;
 
     memcpy(name->bucket, folder->bucket, sizeof(name->bucket));
-    size = snprintf(name->key, sizeof(name->key), "%s.lockfence-probe-%s-%s",
-                    folder->key, prober->id, end);
+    size = snprintf(name->key, sizeof(name->key), "%s.lockfence-check-%s-%s",
+                    folder->key, checker->id, end);
     return size < (int)sizeof(name->key);
 }
 
-enum hf_err hf_s3_probe_run(struct hf_s3 *s3, const struct hf_s3_config *config,
+enum hf_err hf_s3_check_run(struct hf_s3 *s3, const struct hf_s3_config *config,
                             const char *user_agent,
                             const struct hf_s3_name *folder,
-                            struct hf_s3_probe *probe, struct hf_error *error)
+                            struct hf_s3_check *check, struct hf_error *error)
 {
-    struct prober prober = {
-        .s3 = s3, .config = config, .user_agent = user_agent, .probe = probe};
-    enum hf_err err = hf_s3_put_id(hf_s3_sys(s3), prober.id, error);
+    struct checker checker = {
+        .s3 = s3, .config = config, .user_agent = user_agent, .check = check};
+    enum hf_err err = hf_s3_put_id(hf_s3_sys(s3), checker.id, error);
     char slow[SLOW_BYTES + 1];
 
-    *probe = (struct hf_s3_probe){.etag_is_of_bytes_alone = false};
+    *check = (struct hf_s3_check){.etag_is_of_bytes_alone = false};
     if (err)
         return err;
-    if (!name_object(&prober, folder, "a", &prober.object) ||
-        !name_object(&prober, folder, "b", &prober.absent))
+    if (!name_object(&checker, folder, "a", &checker.object) ||
+        !name_object(&checker, folder, "b", &checker.absent))
         return hf_error_set(error, HF_ERR_USAGE,
                             "the name of the directory is too long");
     memset(slow, 's', SLOW_BYTES);
     slow[SLOW_BYTES] = '\0';
-    err = run_cases(&prober, slow, error);
-    delete_object(&prober, &prober.object);
-    delete_object(&prober, &prober.absent);
-    for (int i = 0; i < HF_S3_PROBE_COUNT && !err; i++)
-        if (probe->results[i] == HF_S3_PROBE_FAILED)
+    err = run_cases(&checker, slow, error);
+    delete_object(&checker, &checker.object);
+    delete_object(&checker, &checker.absent);
+    for (int i = 0; i < HF_S3_CHECK_COUNT && !err; i++)
+        if (check->results[i] == HF_S3_CHECK_FAILED)
             err = hf_error_set(error, HF_ERR_UNFENCED,
                                "s3://%s cannot be fenced: %s", folder->bucket,
-                               hf_s3_probe_texts[i].meaning);
+                               hf_s3_check_texts[i].meaning);
     return err;
 }
