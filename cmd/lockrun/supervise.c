@@ -525,18 +525,6 @@ static void set_result(struct run *run, struct hf_time granted_at,
     hf_session_set_result(run->session, &result);
 }
 
-/* Is the job `lockctl keeper`, the background process that holds a key for a
- * script after `lockctl acquire`? It exits with 0 even if the script has
- * failed, so its status must not be recorded as a success. */
-static bool runs_keeper(const struct run *run)
-{
-    const char *name = strrchr(run->options->command[0], '/');
-    const char *operand = run->options->command[1];
-
-    return name && strcmp(name, "/lockctl") == 0 && operand &&
-           strcmp(operand, "keeper") == 0;
-}
-
 int run_job(struct run *run)
 {
     struct hf_time granted_at = run->now;
@@ -568,7 +556,7 @@ int run_job(struct run *run)
         run->cause = "max-run";
     else
         run->ended_by = run->job.died_of;
-    if (status || !runs_keeper(run))
+    if (status || !run->options->is_for_keeper)
         set_result(run, granted_at, ending_of(run), status);
     if (run->cause) {
         run_set_reason(run, reason_of(run));

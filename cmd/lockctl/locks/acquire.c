@@ -56,10 +56,11 @@ static int exec_lockrun(const struct lockctl_options *options, const char *key)
         {"--slots", options->slots},
         {"--note", options->note ? options->note : note},
     };
-    const char *words[WORDS_MAX] = {"lockrun", "--output-always"};
+    const char *words[WORDS_MAX] = {"lockrun", "--output-always",
+                                    "--internal-keeper"};
     struct hf_proc_about owner = {.name = ""};
     char self[PATH_MAX] = "";
-    size_t count = 2;
+    size_t count = 3;
 
     if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
         return fail_with_errno("cannot read /proc/self/exe");
