@@ -89,9 +89,8 @@ static void op_free(struct hf_op *op)
                op->kind == &hf_op_epoch_show) {
         hf_value_clear(&op->u.epoch.value);
         free(op->u.epoch.leases);
-    } else if (op->kind == &hf_op_renew) {
-        free(op->u.renew.more);
     }
+    hf_txn_free_extra(&op->txn);
     free(op);
 }
 

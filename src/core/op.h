@@ -76,11 +76,11 @@ enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 enum { HF_HANDOFF_MAX = 6 };
 
 /*
- * The number of holds that one read of a renewal can check. The other three
- * actions of the transaction read the epoch, the session and its revocation.
+ * The number of holds that a renewal checks without extra reads (txn.h). The
+ * other three actions of the transaction read the epoch, the session and its
+ * revocation.
  */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
-struct hf_renew_branches; /* op_renew.c */
 
 /* The state of an ACQUIRE; see core/acquire.h. */
 struct hf_acquire {
@@ -336,9 +336,6 @@ struct hf_op {
             uint64_t digest;
             /* The index of the first hold in the current read. */
             size_t first;
-            /* Allocated room for reading more than HF_RENEW_PAGE holds in one
-             * transaction; NULL if the renewal has no more than that. */
-            struct hf_renew_branches *more;
             char revoked[HF_PATH_SIZE];
             char forced[HF_PATH_SIZE];
             char paths[HF_RENEW_PAGE][HF_PATH_SIZE];

@@ -14,7 +14,6 @@
  * refused. The core remembers such a lease and next time reads first, so that a
  * client that keeps asking does not keep the lease alive.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/force.h"
@@ -28,23 +27,9 @@ enum { START, KEEPALIVE, READ, READ_FIRST };
 enum { RETRIES_MAX = 2 };
 enum { READ_EPOCH, READ_SESSION, READ_HOLDS };
 
-/*
- * One transaction reads many holds in several branches, with HF_RENEW_PAGE
- * holds each. Large transactions save round trips, during which the client's
- * lease runs down. But a transaction must stay within 100 reads, because a
- * larger one would cost a commit on etcd.
- */
-enum {
-    READ_BRANCHES_MAX = 7,
-    READ_HOLDS_MAX = READ_BRANCHES_MAX * HF_RENEW_PAGE
-};
-
-struct hf_renew_branches {
-    struct hf_branch
-        branches[READ_BRANCHES_MAX]; /* [0] copies op->txn.branch */
-    struct hf_action gets[READ_HOLDS_MAX];
-    char paths[READ_HOLDS_MAX][HF_PATH_SIZE];
-};
+/* The most holds that one transaction reads. Large transactions save round
+ * trips, during which the client's lease runs down. */
+enum { READ_HOLDS_MAX = HF_RENEW_PAGE + HF_TXN_EXTRA_MAX };
 
 static void keepalive(struct hf_op *op)
 {
@@ -126,30 +111,16 @@ static bool lists_no_holds(const struct hf_op *op)
     return op->core->options.in_arbiter && !op->request->in.renew.hold_count;
 }
 
-/* Add branches for the holds that do not fit into the first branch of the
- * current read. Returns false if there is no memory. */
-static bool add_branches(struct hf_op *op)
+/* Add the holds from number `first` to the end of the current read as extra
+ * reads. Returns false if there is no memory. */
+static bool add_extra_reads(struct hf_op *op, size_t first)
 {
-    const struct hf_hold_ref *holds =
-        op->request->in.renew.holds + op->u.renew.first;
-    size_t count = page_end(op) - op->u.renew.first;
-    struct hf_store_request *store = &op->txn.send.store;
-    struct hf_renew_branches *more = op->u.renew.more;
+    for (size_t i = first; i < page_end(op); i++) {
+        char path[HF_PATH_SIZE];
 
-    if (!more)
-        more = op->u.renew.more = malloc(sizeof(*more));
-    if (!more)
-        return false;
-    more->branches[0] = op->txn.branch;
-    store->branches = more->branches;
-    for (size_t i = HF_RENEW_PAGE; i < count; i++) {
-        if (i % HF_RENEW_PAGE == 0)
-            more->branches[store->branch_count++] =
-                (struct hf_branch){.then = &more->gets[i]};
-        hf_path_of_hold(more->paths[i], &holds[i]);
-        more->gets[i] = (struct hf_action){.kind = HF_DO_GET,
-                                           .key = hf_bytes_of(more->paths[i])};
-        more->branches[i / HF_RENEW_PAGE].then_count++;
+        hf_path_of_hold(path, &op->request->in.renew.holds[i]);
+        if (!hf_txn_get_extra(&op->txn, path))
+            return false;
     }
     return true;
 }
@@ -157,13 +128,11 @@ static bool add_branches(struct hf_op *op)
 /* The record that the current read has found for hold number `i`, or NULL. */
 static const struct hf_record *record_of_hold(const struct hf_op *op, size_t i)
 {
-    size_t branch = (i - op->u.renew.first) / HF_RENEW_PAGE;
-    const struct hf_action_result *result;
+    size_t index = i - op->u.renew.first;
 
-    if (branch == 0)
-        return hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE);
-    result = &op->u.renew.more->branches[branch].results[i % HF_RENEW_PAGE];
-    return result->record_count ? result->records : NULL;
+    if (index < HF_RENEW_PAGE)
+        return hf_txn_record(&op->txn, READ_HOLDS + index);
+    return hf_txn_extra_record(&op->txn, index - HF_RENEW_PAGE);
 }
 
 static void read_holds(struct hf_op *op, int state)
@@ -179,7 +148,7 @@ static void read_holds(struct hf_op *op, int state)
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.session);
     for (i = op->u.renew.first;
          i < page_end(op) && i < op->u.renew.first + HF_RENEW_PAGE; i++) {
-        char *path = op->u.renew.paths[i % HF_RENEW_PAGE];
+        char *path = op->u.renew.paths[i - op->u.renew.first];
 
         hf_path_of_hold(path, &request->in.renew.holds[i]);
         (void)hf_txn_get(&op->txn, HF_THEN, path);
@@ -192,7 +161,7 @@ static void read_holds(struct hf_op *op, int state)
         hf_path_of(op->u.renew.revoked, "revoked", request->session.id);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.revoked);
     }
-    if (i < page_end(op) && !add_branches(op)) {
+    if (!add_extra_reads(op, i)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory");
         return;
     }
@@ -362,8 +331,6 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
 
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
-        if (op->state != KEEPALIVE && store->branch_count > 1)
-            op->txn.branch = store->branches[0];
         if (op->state == KEEPALIVE) {
             handle_keepalive(op, store);
         } else if (revocation(op)) {

@@ -3,8 +3,22 @@
 #include "core/txn.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "core/record.h"
+
+/*
+ * Extra reads go into further branches. The store needs all branches in one
+ * array, so branches[0] is a copy of txn->branch, and gets its results.
+ */
+struct hf_txn_extra {
+    struct hf_branch
+        branches[1 + howmany(HF_TXN_EXTRA_MAX, HF_STORE_ACTIONS_MAX)];
+    struct hf_action gets[HF_TXN_EXTRA_MAX];
+    char keys[HF_TXN_EXTRA_MAX][HF_PATH_SIZE];
+};
 
 void hf_txn_begin(struct hf_txn *txn)
 {
@@ -17,6 +31,7 @@ void hf_txn_begin(struct hf_txn *txn)
         .then = txn->then,
         .otherwise = txn->otherwise,
     };
+    txn->extra_count = 0;
     store->kind = HF_STORE_TXN;
     store->branches = &txn->branch;
     store->branch_count = 1;
@@ -96,10 +111,13 @@ void hf_txn_list(struct hf_txn *txn, enum hf_side side, const char *prefix,
 const struct hf_action_result *hf_txn_list_of(const struct hf_txn *txn,
                                               size_t index)
 {
+    const struct hf_branch *branch =
+        txn->extra_count ? &txn->extra->branches[0] : &txn->branch;
+
     hf_assert(txn->send.store.outcome == HF_OUTCOME_COMMITTED);
-    hf_assert(index < (txn->branch.held ? txn->branch.then_count
-                                        : txn->branch.otherwise_count));
-    return &txn->branch.results[index];
+    hf_assert(index <
+              (branch->held ? branch->then_count : branch->otherwise_count));
+    return &branch->results[index];
 }
 
 const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t index)
@@ -133,4 +151,52 @@ bool hf_range_goes_on(const struct hf_action_result *range, char *after,
     last = range->records[range->record_count - 1].key;
     snprintf(after, size, "%.*s", (int)last.size, last.data);
     return true;
+}
+
+bool hf_txn_get_extra(struct hf_txn *txn, const char *key)
+{
+    struct hf_store_request *store = &txn->send.store;
+    size_t index = txn->extra_count;
+    struct hf_txn_extra *extra;
+
+    hf_assert(index < HF_TXN_EXTRA_MAX && strlen(key) < HF_PATH_SIZE);
+    hf_assert(txn->branch.condition_count == 0);
+    if (!txn->extra)
+        txn->extra = malloc(sizeof(*txn->extra));
+    extra = txn->extra;
+    if (!extra)
+        return false;
+    if (index == 0) {
+        extra->branches[0] = txn->branch;
+        store->branches = extra->branches;
+    }
+    if (index % HF_STORE_ACTIONS_MAX == 0)
+        extra->branches[store->branch_count++] =
+            (struct hf_branch){.then = &extra->gets[index]};
+    memcpy(extra->keys[index], key, strlen(key) + 1);
+    extra->gets[index] = (struct hf_action){
+        .kind = HF_DO_GET, .key = hf_bytes_of(extra->keys[index])};
+    extra->branches[store->branch_count - 1].then_count++;
+    txn->extra_count++;
+    return true;
+}
+
+const struct hf_record *hf_txn_extra_record(const struct hf_txn *txn,
+                                            size_t index)
+{
+    const struct hf_branch *branch;
+    const struct hf_action_result *result;
+
+    hf_assert(txn->send.store.outcome == HF_OUTCOME_COMMITTED);
+    hf_assert(index < txn->extra_count);
+    branch = &txn->extra->branches[1 + index / HF_STORE_ACTIONS_MAX];
+    result = &branch->results[index % HF_STORE_ACTIONS_MAX];
+    return result->record_count > 0 ? &result->records[0] : NULL;
+}
+
+void hf_txn_free_extra(struct hf_txn *txn)
+{
+    free(txn->extra);
+    txn->extra = NULL;
+    txn->extra_count = 0;
 }

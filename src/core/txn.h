@@ -23,13 +23,18 @@ struct hf_send {
     struct hf_time sent_at;
 };
 
-/* A transaction with one branch. */
+struct hf_txn_extra;
+
+/* A transaction with one branch, and possibly extra reads. Initialize it with
+ * zeros. */
 struct hf_txn {
     struct hf_send send;
     struct hf_branch branch;
     struct hf_condition conditions[HF_STORE_CONDITIONS_MAX];
     struct hf_action then[HF_STORE_ACTIONS_MAX];
     struct hf_action otherwise[HF_STORE_ACTIONS_MAX];
+    struct hf_txn_extra *extra; /* NULL until the first extra read */
+    size_t extra_count;
 };
 
 /*
@@ -93,5 +98,27 @@ bool hf_range_goes_on(const struct hf_action_result *range, char *after,
 const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t index);
 const struct hf_action_result *hf_txn_list_of(const struct hf_txn *txn,
                                               size_t index);
+
+/* ---- extra reads --------------------------------------------------------- */
+
+/* The most extra reads. Together with a full branch they must stay within 100
+ * reads, because a larger transaction would cost a commit on etcd. */
+enum { HF_TXN_EXTRA_MAX = 78 };
+
+/*
+ * Add a read of one key for which the branch has no room. The branch must be
+ * complete, and have no conditions. Unlike other keys, `key` is copied; it must
+ * fit into HF_PATH_SIZE bytes. Returns false if there is no memory.
+ */
+bool hf_txn_get_extra(struct hf_txn *txn, const char *key);
+
+/* Return the record that the extra read `index`, counted from 0, has found, or
+ * NULL. The outcome must be COMMITTED. */
+const struct hf_record *hf_txn_extra_record(const struct hf_txn *txn,
+                                            size_t index);
+
+/* Free the memory for extra reads, if there is any, when `txn` is no longer
+ * needed. */
+void hf_txn_free_extra(struct hf_txn *txn);
 
 #endif
