@@ -122,6 +122,19 @@ static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
 }
 
 /*
+ * Note that we have all changes that our last read of the store's revision has
+ * shown. Any further change happened after that read, which bounds its time
+ * more reliably than the times in earlier records do.
+ */
+static void note_caught_up(struct hf_follow *follow)
+{
+    struct hf_follow_cursor *cursor = &follow->cursor;
+
+    cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
+    cursor->recorded_ms = 0;
+}
+
+/*
  * Adjust the cursor to the store, which may have been replaced or restored, or
  * be too far ahead.
  */
@@ -264,14 +277,8 @@ static void add_change(struct hf_follow *follow,
     struct hf_audit_row row;
 
     hf_audit_row_of(event, wall_ms_of(follow), &row);
-    /*
-     * A change that is newer than our last read of the store's revision
-     * happened after that read.
-     */
-    if (event->revision > store->store_revision) {
-        cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
-        cursor->recorded_ms = 0;
-    }
+    if (event->revision > store->store_revision)
+        note_caught_up(follow);
     if (follow->is_live)
         correct_time(cursor, &row);
     if (event->revision == store->revision && event->kind == HF_EVENT_OUTDATED)
@@ -309,7 +316,7 @@ static void add_answer(struct hf_follow *follow,
     cursor->after = answer->out.watch.revision;
     cursor->skip = 0;
     if (cursor->after >= store->store_revision)
-        cursor->recorded_ms = 0;
+        note_caught_up(follow);
     add_epoch(follow, store);
 }
 
@@ -436,13 +443,10 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
         follow->latest.store.exists = false;
         return error->code;
     }
-    /*
-     * If we have all changes that the last read has shown, the next change is
-     * later than that read. Note this now, so that the bound survives if the
-     * batch is discarded.
-     */
+    /* Note this before the batch, so that the bound on the time survives if the
+     * batch is discarded. */
     if (cursor->after >= store->store_revision)
-        cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
+        note_caught_up(follow);
     start = *cursor;
     before = follow->latest;
     /*
