@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Opens the store and sends requests to it, for all commands of lockctl; see
- * lockctl.h.
+ * call.h.
  */
 #include "cmd/lockctl/call.h"
 

@@ -111,7 +111,7 @@ static void become_lockrun(const struct test *test, int fd)
 }
 
 /*
- * Release the key. The LOCK_* variables in holder->variables are not freed, so
+ * Release the key. holder->variables is not freed, so
  * that a stale writer can still be started with them.
  */
 static void release_key(const struct holder *holder)
@@ -192,7 +192,7 @@ static void set_lock_variables(const struct hf_buf *variables,
 
 /*
  * Start a shell command in a process group of its own, with its output in the
- * file `output`. It gets the LOCK_* variables of `variables`, and its standard
+ * file `output`. It gets `variables` in its environment, and its standard
  * error goes to `output` too. If `variables` is NULL, the command inherits the
  * variables and the standard error of this process.
  */

@@ -236,7 +236,8 @@ BEGIN
 END
 $parse$;
 
--- Prepares a transaction to raise the mark of key k to token t with session id g:
+-- Prepares a transaction to raise the mark of key k to token t with session
+-- id g:
 -- checks the syntax of all three, and takes the advisory lock of the key
 -- exclusively.
 CREATE OR REPLACE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text)
@@ -284,8 +285,9 @@ BEGIN
                     m.accepted_by),
                 HINT = 'A newer holder has the lock: stop this job.';
     ELSIF m.token = t AND m.grant_id <> g THEN
-        RAISE 'holdfast: token % of key % was accepted from lock session "%", but now '
-            'comes from lock session "%"', t, k, m.grant_id, g
+        RAISE 'holdfast: token % of key % was accepted from lock session "%", '
+            'but now comes from lock session "%"',
+            t, k, m.grant_id, g
             USING ERRCODE = 'LK002';
     ELSIF m.token = t THEN
         RAISE 'holdfast: token % of key % has already been used for its one '
@@ -297,7 +299,7 @@ BEGIN
 END
 $refuse$;
 
--- Accepts token t with session id g for key k, and raises the mark if necessary, or
+-- Accepts token t and session id g for key k, raising the mark if necessary, or
 -- else raises an error. This is the common part of holdfast.guard and the
 -- trigger. Both run it as the owner of the marks (SECURITY DEFINER) and with a
 -- safe search path.

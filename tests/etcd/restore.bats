@@ -308,7 +308,7 @@ restore_and_wake() {
     grep 'with epoch 1001' "$D/out"
 }
 
-@test "claiming an epoch needs a majority of the witnesses, and only one of two operators gets the claim" {
+@test "reserving an epoch needs a majority of the witnesses, and only one of two operators gets the reservation" {
     begin
     setting witnesses "[$D/backup, $D/second, $D/third]"
     exits 69 '1 of 3 witnesses work' advance
@@ -320,8 +320,8 @@ restore_and_wake() {
     grep '"epoch":1002' "$D/third/main/epochs/1"
     echo junk >"$D/third/main/epochs/1"
     exits 69 'third does not confirm' lockctl cluster drill
-    # Another operator claims the epoch while this advance waits at its prompt.
-    exits 1 'somebody else has just claimed' \
+    # Another operator reserves the epoch while this advance waits at its prompt.
+    exits 1 'somebody else has just reserved' \
         script -qfec 'lockctl epoch advance --why=test --now' "$D/screen" < <(
             within 60 grep -qs 'To continue' "$D/screen"
             echo '{"epoch":1003}' >"$D/backup/main/epochs/4"
@@ -331,7 +331,7 @@ restore_and_wake() {
     exits 0 'epoch 1004:' advance
 }
 
-@test "S3 keeps snapshots and claims; the drill opens a snapshot with users and holds" {
+@test "S3 keeps snapshots and epochs; the drill opens a snapshot with users and holds" {
     need_s3
     s3_clean
     begin
@@ -361,7 +361,7 @@ restore_and_wake() {
     exits 78 'check ETCDCTL_USER' restore
 }
 
-@test "a move claims its epoch, and one of several clusters can be drilled" {
+@test "a move reserves its epoch, and one of several clusters can be drilled" {
     local main
     begin
     forget

@@ -506,7 +506,7 @@ static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
     return was_cut;
 }
 
-static void a_key_that_was_never_put_is_not_claimed(void **state)
+static void a_key_that_was_never_put_is_not_reclaimed(void **state)
 {
     (void)state;
     walk(repair_after_outage);
@@ -686,7 +686,7 @@ int main(void)
         cmocka_unit_test(
             a_put_that_cannot_be_undone_leaves_no_key_in_the_cache),
         cmocka_unit_test(a_key_whose_delete_cannot_be_undone_stays_safe),
-        cmocka_unit_test(a_key_that_was_never_put_is_not_claimed),
+        cmocka_unit_test(a_key_that_was_never_put_is_not_reclaimed),
         cmocka_unit_test(a_copy_does_not_bring_back_a_revoked_key),
         LAB_TEST(half_a_repair_is_never_taken_for_a_whole_one),
         LAB_TEST(any_allocation_may_fail),

@@ -513,7 +513,7 @@ static void a_store_that_nobody_knows_of_is_simply_new(void **state)
     lab_close(store);
 }
 
-static void nobody_claims_after_the_end_of_the_lease(void **state)
+static void nobody_reclaims_after_the_end_of_the_lease(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
@@ -660,7 +660,7 @@ int main(void)
         LAB_TEST(a_store_wiped_wholly_is_found_in_living_processes),
         LAB_TEST(there_is_no_grace_period_if_nothing_runs),
         LAB_TEST(a_store_that_nobody_knows_of_is_simply_new),
-        LAB_TEST(nobody_claims_after_the_end_of_the_lease),
+        LAB_TEST(nobody_reclaims_after_the_end_of_the_lease),
         LAB_TEST(a_renewal_outlasts_its_session_file),
     };
 

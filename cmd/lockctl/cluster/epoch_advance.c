@@ -215,12 +215,12 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 }
 
 /*
- * Waits for `own_wait_ms`, claims the next epoch at the witnesses, and makes
+ * Waits for `own_wait_ms`, reserves the next epoch at the witnesses, and makes
  * the request ask the arbiter for that epoch. Does nothing if there are no
  * witnesses.
  */
-static enum hf_err claim_next_epoch(struct advancing *advancing,
-                                    struct hf_error *error)
+static enum hf_err reserve_next_epoch(struct advancing *advancing,
+                                      struct hf_error *error)
 {
     struct hf_sys *sys = &advancing->ctl->sys;
     uint32_t next = advancing->show.out.epoch.next;
@@ -233,7 +233,7 @@ static enum hf_err claim_next_epoch(struct advancing *advancing,
            !hf_time_reached(end, sys->steady(sys)))
         (void)poll(NULL, 0, 100);
     advancing->advance.in.advance.above = next - 1;
-    return witnesses_claim(&advancing->witnesses, next, error);
+    return witnesses_reserve(&advancing->witnesses, next, error);
 }
 
 static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
@@ -262,7 +262,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
                      age_print(waits_ms).text);
     end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
     lockctl_close(ctl);
-    if (claim_next_epoch(advancing, error) || lockctl_open(ctl, false, error))
+    if (reserve_next_epoch(advancing, error) || lockctl_open(ctl, false, error))
         return error->code;
     lockctl_address(ctl, request);
     hf_call_begin(&ctl->sys, ctl->transport, request);
@@ -281,7 +281,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         *error = request->error;
         return error->code;
     }
-    /* Record the actual epoch at the witnesses. It is higher than the claimed
+    /* Record the actual epoch at the witnesses. It is higher than the reserved
      * one if an arbiter has sealed the cluster in between. */
     if (witnesses_record(&advancing->witnesses, request->out.epoch.epoch,
                          error))

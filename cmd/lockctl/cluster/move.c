@@ -359,10 +359,10 @@ static uint32_t epoch_of_others(const struct move *move,
     return most;
 }
 
-/* If the cluster has witnesses, claims the next epoch above *above at them, and
- * raises *above to just below the claimed epoch. */
-static enum hf_err claim_epoch(struct move *move, const struct cluster *cluster,
-                               uint32_t *above)
+/* If the cluster has witnesses, reserves the next epoch above *above at them,
+ * and raises *above to just below the reserved epoch. */
+static enum hf_err reserve_epoch(struct move *move,
+                                 const struct cluster *cluster, uint32_t *above)
 {
     struct cluster_config config = {.name = NULL};
     struct witnesses witnesses;
@@ -375,7 +375,7 @@ static enum hf_err claim_epoch(struct move *move, const struct cluster *cluster,
             *above = witnesses.highest;
         if (*above < cluster->epoch.next - 1)
             *above = cluster->epoch.next - 1;
-        err = witnesses_claim(&witnesses, *above + 1, &move->error);
+        err = witnesses_reserve(&witnesses, *above + 1, &move->error);
     }
     cluster_config_clear(&config);
     return err;
@@ -397,7 +397,7 @@ static enum hf_err finish_cluster(struct move *move,
         (!gains_keys(move, cluster) ||
          cluster->epoch.epoch > advance.in.advance.above))
         return write_record(move, cluster, true);
-    if (claim_epoch(move, cluster, &advance.in.advance.above))
+    if (reserve_epoch(move, cluster, &advance.in.advance.above))
         return move->error.code;
     epoch_describe_operator(advance.in.advance.by);
     return send_request(move, cluster, &advance);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and claims epochs at the witnesses of a cluster; see witness.h. */
+/* Reads and reserves epochs at the witnesses of a cluster; see witness.h. */
 #include "cmd/lockctl/cluster/witness.h"
 
 #include <inttypes.h>
@@ -11,14 +11,14 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"
 
-struct claim {
+struct reservation {
     uint32_t epoch;
     char by[HF_HOST_SIZE];
 };
 
 static const struct hf_field fields[] = {
-    HF_FIELD(struct claim, epoch, U32, ALWAYS),
-    HF_FIELD(struct claim, by, TEXT, OPTIONAL), HF_FIELD_IGNORE_OTHERS};
+    HF_FIELD(struct reservation, epoch, U32, ALWAYS),
+    HF_FIELD(struct reservation, by, TEXT, OPTIONAL), HF_FIELD_IGNORE_OTHERS};
 
 static void name_file(const char *cluster, uint32_t number,
                       char to[BLOB_NAME_SIZE])
@@ -36,24 +36,25 @@ static void read_witness(struct witness *witness, const char *cluster)
         uint32_t number =
             absent ? (witness->files + absent) / 2 : 2 * witness->files + 1;
         char name[BLOB_NAME_SIZE];
-        struct claim claim;
+        struct reservation reservation;
         enum hf_err err;
 
         name_file(cluster, number, name);
-        err = blob_read(witness->url, name, fields, &claim, &witness->error);
+        err = blob_read(witness->url, name, fields, &reservation,
+                        &witness->error);
         if (err == HF_ERR_NOT_HELD) {
             absent = number;
             continue;
         }
-        if (!err &&
-            (claim.epoch <= witness->epoch || claim.epoch > HF_EPOCH_MAX))
+        if (!err && (reservation.epoch <= witness->epoch ||
+                     reservation.epoch > HF_EPOCH_MAX))
             err = hf_error_set(&witness->error, HF_ERR_DAMAGED,
                                "%s/%s has an impossible epoch", witness->url,
                                name);
         if (err)
             return;
         witness->files = number;
-        witness->epoch = claim.epoch;
+        witness->epoch = reservation.epoch;
     }
     witness->error.code = HF_ERR_OK;
 }
@@ -129,9 +130,9 @@ enum hf_err witnesses_check(const struct witnesses *witnesses,
 enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
                              struct hf_error *error)
 {
-    struct claim claim = {.epoch = epoch};
+    struct reservation reservation = {.epoch = epoch};
 
-    epoch_describe_operator(claim.by);
+    epoch_describe_operator(reservation.by);
     for (size_t i = 0; i < witnesses->count; i++) {
         struct witness *witness = &witnesses->all[i];
         char name[BLOB_NAME_SIZE];
@@ -140,11 +141,11 @@ enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
         if (witness->error.code || witness->epoch >= epoch)
             continue;
         name_file(witnesses->cluster, witness->files + 1, name);
-        err = blob_write(witness->url, name, fields, &claim, HF_BLOB_CREATE,
-                         &witness->error);
+        err = blob_write(witness->url, name, fields, &reservation,
+                         HF_BLOB_CREATE, &witness->error);
         if (err == HF_ERR_BUSY)
             return hf_error_set(error, HF_ERR_NOT_HELD,
-                                "somebody else has just claimed an epoch at "
+                                "somebody else has just reserved an epoch at "
                                 "%s: check the cluster and run this again",
                                 witness->url);
         warn_if_failed(witness);
@@ -156,8 +157,8 @@ enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
     return witnesses_check(witnesses, error);
 }
 
-enum hf_err witnesses_claim(struct witnesses *witnesses, uint32_t epoch,
-                            struct hf_error *error)
+enum hf_err witnesses_reserve(struct witnesses *witnesses, uint32_t epoch,
+                              struct hf_error *error)
 {
     hf_assert(epoch > witnesses->highest);
     if (epoch > HF_EPOCH_MAX)

@@ -5,9 +5,9 @@
  * an epoch, and so its fencing tokens, a second time.
  *
  * Each witness has the files NAME/epochs/1, 2, 3 and so on, which contain
- * rising epochs. To *claim* an epoch is to create the next file, which only one
- * writer can do. Readers and writers both need more than half of the witnesses,
- * so every reader sees every claim.
+ * rising epochs. To *reserve* an epoch is to create the next file, which only
+ * one writer can do. Readers and writers both need more than half of the
+ * witnesses, so every reader sees every reservation.
  */
 #ifndef LOCKCTL_CLUSTER_WITNESS_H
 #define LOCKCTL_CLUSTER_WITNESS_H
@@ -56,14 +56,14 @@ enum hf_err witnesses_read_config(struct cluster_config *config,
 enum hf_err witnesses_check(const struct witnesses *witnesses,
                             struct hf_error *error);
 /*
- * Claims `epoch`, which must be above `highest`. Call this before the epoch is
- * used. Errors: UNAVAILABLE; NOT_HELD if somebody else has written to a witness
- * since witnesses_read.
+ * Reserves `epoch`, which must be above `highest`. Call this before the epoch
+ * is used. Errors: UNAVAILABLE; NOT_HELD if somebody else has written to a
+ * witness since witnesses_read.
  */
-enum hf_err witnesses_claim(struct witnesses *witnesses, uint32_t epoch,
-                            struct hf_error *error);
+enum hf_err witnesses_reserve(struct witnesses *witnesses, uint32_t epoch,
+                              struct hf_error *error);
 /* Records an epoch that is already in use at the witnesses that do not know it
- * yet. Errors: as for witnesses_claim. */
+ * yet. Errors: as for witnesses_reserve. */
 enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
                              struct hf_error *error);
 

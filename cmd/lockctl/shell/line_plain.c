@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads a line without a line editor; see line.h. */
+/* Reads a line without a line editor; see line_plain.h. */
 #include "cmd/lockctl/shell/line_plain.h"
 
 #include <stdio.h>

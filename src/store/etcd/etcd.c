@@ -55,12 +55,11 @@ static bool start_request(struct hf_etcd *etcd, struct hf_task *task)
 {
     const struct hf_store_request *request = task->request;
 
-    if (task->recheck || !hf_task_is_expected(etcd, task)) {
-        hf_etcd_recheck(etcd, task,
-                        task->recheck ? task->recheck : HF_RECHECK_AGAIN);
+    if (task->peek || !hf_task_is_expected(etcd, task)) {
+        hf_etcd_peek(etcd, task, task->peek ? task->peek : HF_PEEK_AGAIN);
         return true;
     }
-    task->is_reading = false; /* an earlier recheck may have set it */
+    task->is_reading = false; /* an earlier peek may have set it */
     if (hf_etcd_space_refuses(etcd, task))
         return true;
     switch (request->kind) {
@@ -77,7 +76,7 @@ static bool start_request(struct hf_etcd *etcd, struct hf_task *task)
         return true;
     case HF_STORE_LEASE_PHASE:
         /* This store ignores phases: only the TTL ends a lease. */
-        hf_etcd_recheck(etcd, task, HF_RECHECK_COMMIT);
+        hf_etcd_peek(etcd, task, HF_PEEK_COMMIT);
         return true;
     case HF_STORE_WATCH:
         hf_etcd_watch_add(etcd, task);

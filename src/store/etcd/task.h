@@ -87,15 +87,15 @@ struct hf_task {
     bool is_unqueued;
     /* For a queued revocation: the estimated work for etcd, in keys. */
     size_t cost;
-    /* A recheck is a call that only reads the store record and the current
+    /* A peek is a call that only reads the store record and the current
      * revision. This member says what happens to the request after the
-     * recheck. */
-    enum hf_task_recheck {
-        HF_RECHECK_NOT,
-        HF_RECHECK_AGAIN,  /* start the request again */
-        HF_RECHECK_COMMIT, /* answer the request as COMMITTED */
-        HF_RECHECK_REFUSE  /* answer the request with HF_REFUSED_LEASE */
-    } recheck;
+     * peek. */
+    enum hf_task_peek {
+        HF_PEEK_NOT,
+        HF_PEEK_AGAIN,  /* start the request again */
+        HF_PEEK_COMMIT, /* answer the request as COMMITTED */
+        HF_PEEK_REFUSE  /* answer the request with HF_REFUSED_LEASE */
+    } peek;
     size_t branch_count;
     struct hf_etcd_use *uses; /* what the transaction does to leases */
     size_t use_count;

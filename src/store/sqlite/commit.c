@@ -107,7 +107,7 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
          change = change->next) {
         for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
             if (own->id == change->old_lease || own->id == change->new_lease)
-                own->may_claim = own->has_keys = own->cache.size != 0;
+                own->may_reclaim = own->has_keys = own->cache.size != 0;
         }
         /* Handle each ended lease only once, at its last key. The keys of one
          * lease are adjacent in the list. */

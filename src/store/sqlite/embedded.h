@@ -15,8 +15,8 @@
  * - key cache: the keys of a lease, as its holder last saw them (key_cache.h).
  * - liveness lock: a kernel lock by which a running holder shows which revision
  *   it relies on (liveness_lock.h).
- * - to claim: to write the keys of a lease back to the database after a loss of
- *   data.
+ * - to reclaim: to write the keys of a lease back to the database after a loss
+ * of data.
  *
  * Errors are sticky, as db.h describes. Unless a comment says otherwise, a
  * result of false means an error, and the caller must hold the store lock.
@@ -100,7 +100,7 @@ struct hf_sqlite_lease {
     bool has_keys;
     /* The keys in `cache` were certainly committed, so they may be written back
      * after a loss of data. */
-    bool may_claim;
+    bool may_reclaim;
     struct hf_buf cache;
     enum hf_lease_phase phase;
     struct hf_lease_left left; /* as reported with the phase */
@@ -175,8 +175,9 @@ struct hf_sqlite {
     /* What this handle remembers between requests. */
     /* `recovery` in the commit record when we last read it */
     uint64_t recovery;
-    uint64_t reclaimed;  /* the last recovery after which we claimed our keys */
-    uint64_t seen;       /* the highest revision in any of our answers */
+    uint64_t
+        reclaimed; /* the last recovery after which we reclaimed our keys */
+    uint64_t seen; /* the highest revision in any of our answers */
     uint64_t seen_epoch; /* the highest epoch_min in any of our answers */
     struct hf_sqlite_lease *leases;
     /* The key caches of `leases` are current up to this revision. 0 if they

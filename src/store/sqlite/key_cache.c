@@ -206,7 +206,8 @@ bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
  * may have been granted locks that conflict with its keys. If two leases write
  * back the same key, the record with the later revision wins.
  */
-void hf_sqlite_claim(struct hf_sqlite *sq, const struct hf_sqlite_lease *lease)
+void hf_sqlite_reclaim_keys(struct hf_sqlite *sq,
+                            const struct hf_sqlite_lease *lease)
 {
     struct hf_db *db = &sq->db;
     struct hf_record record;

@@ -66,6 +66,7 @@ bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
  * Write the cached keys of `lease` back to the database, with their old
  * revisions. Does nothing if the lease has expired.
  */
-void hf_sqlite_claim(struct hf_sqlite *sq, const struct hf_sqlite_lease *lease);
+void hf_sqlite_reclaim_keys(struct hf_sqlite *sq,
+                            const struct hf_sqlite_lease *lease);
 
 #endif

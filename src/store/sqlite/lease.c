@@ -248,7 +248,7 @@ static void restore_own_lease(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
 
     if (!hf_db_ok(&sq->db))
         return;
-    own->may_claim = own->has_keys = has_keys;
+    own->may_reclaim = own->has_keys = has_keys;
     if (!hf_sqlite_session_is_intact(sq, own, &session)) {
         /* Without the file we may have missed announcements of changes. */
         sq->cached = 0;
@@ -387,7 +387,7 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
     hf_buf_reset(&sq->unleased);
     sq->liveness_is_old = true;
     for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
-        bool claims = own->may_claim;
+        bool reclaims = own->may_reclaim;
 
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
@@ -395,9 +395,9 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
          * write them in any case, because the keys in the database may come
          * from an outdated session file. */
         if (hf_db_stored_ttl_ms(db, own->id))
-            claims = db->meta.grace_until > db->now.ns;
-        if (claims)
-            hf_sqlite_claim(sq, own);
+            reclaims = db->meta.grace_until > db->now.ns;
+        if (reclaims)
+            hf_sqlite_reclaim_keys(sq, own);
         restore_own_lease(sq, own);
     }
     db->skips_history = false;

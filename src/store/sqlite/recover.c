@@ -64,7 +64,7 @@ struct plan {
     uint64_t files;  /* the sum of the lease ids of session files with keys */
     uint64_t living; /* the same sum without leases that are proved dead */
     /* how many of those leases have got their keys back */
-    unsigned int claimed;
+    unsigned int reclaimed;
 };
 
 #define HOUR (UINT64_C(3600) << 14)
@@ -354,8 +354,8 @@ static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
  * as the holder would itself. A unit with PrivateTmp needs this: it shares the
  * session files with other jobs, but they cannot reach its database.
  */
-static void claim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
-                             void *argument)
+static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
+                               void *argument)
 {
     int fd = hf_sqlite_session_open(sq, id, HF_SQLITE_IF_THERE);
     struct hf_sqlite_lease lease = {.id = id};
@@ -371,12 +371,12 @@ static void claim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
         plan->files += id;
         if (found.proof != HF_PROOF_DEAD) {
             plan->living += id;
-            hf_sqlite_claim(sq, &lease);
+            hf_sqlite_reclaim_keys(sq, &lease);
         }
         if (hf_time_reached(lease.expires, sq->db.now))
             (void)hf_sqlite_session_stop(sq, &found);
         if (hf_db_stored_ttl_ms(&sq->db, id))
-            plan->claimed++;
+            plan->reclaimed++;
         else
             /* Mark the file as ended. Otherwise the next recovery would find
              * that the lease ids of the files do not add up, and conclude that
@@ -489,7 +489,7 @@ static void update_database(struct hf_sqlite *sq, struct plan *plan)
          * them all, and restore the living ones from their session files. */
         db->skips_history = true;
         remove_leases(db, true);
-        hf_sqlite_sessions(sq, claim_for_holder, plan);
+        hf_sqlite_sessions(sq, reclaim_for_holder, plan);
         hf_db_recover(db, plan->floor, find_grace_ms(sq, plan));
     } else if (hf_sqlite_was_rebooted(sq)) {
         remove_leases(db, false);
@@ -530,8 +530,8 @@ static void report_recovery(struct hf_sqlite *sq, const struct plan *plan)
                      plan->db_ok ? "was replaced by an older copy"
                                  : "had been deleted and was created again");
     if (is_loss || sq->has_quarantined)
-        hf_db_notify(db, "recovered %u running session%s", plan->claimed,
-                     plan->claimed == 1 ? "" : "s");
+        hf_db_notify(db, "recovered %u running session%s", plan->reclaimed,
+                     plan->reclaimed == 1 ? "" : "s");
     if (plan->raises_epoch)
         hf_db_notify(db, "%s%s; raised the epoch to %u", db->path,
                      plan->is_epoch_outdated

@@ -524,7 +524,7 @@ static Hf__TxnRequest *build_flat(struct plan *plan)
 {
     const struct hf_store_request *request = plan->task->request;
     struct hf_build *build = plan->build;
-    size_t count = plan->task->recheck ? 0 : request->branch_count;
+    size_t count = plan->task->peek ? 0 : request->branch_count;
     Hf__TxnRequest *txn =
         hf_build_txn(build, HF_STORE_CONDITIONS_MAX, HF_ETCD_PAGE_OPS_MAX + 1,
                      HF_STORE_ACTIONS_MAX + 1);
@@ -599,10 +599,10 @@ bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task)
     return true;
 }
 
-void hf_etcd_recheck(struct hf_etcd *etcd, struct hf_task *task,
-                     enum hf_task_recheck recheck)
+void hf_etcd_peek(struct hf_etcd *etcd, struct hf_task *task,
+                  enum hf_task_peek peek)
 {
     task->is_reading = task->is_flat = true;
-    task->recheck = recheck;
+    task->peek = peek;
     send_txn(etcd, task);
 }

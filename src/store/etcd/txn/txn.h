@@ -15,10 +15,10 @@
  */
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Send a recheck for the task: a call that only reads the store record and the
- * current revision. `recheck` says what then happens to the request.
+ * Send a peek for the task: a call that only reads the store record and the
+ * current revision. `peek` says what then happens to the request.
  */
-void hf_etcd_recheck(struct hf_etcd *etcd, struct hf_task *task,
-                     enum hf_task_recheck recheck);
+void hf_etcd_peek(struct hf_etcd *etcd, struct hf_task *task,
+                  enum hf_task_peek peek);
 
 #endif

@@ -251,16 +251,16 @@ const Hf__KeyValue *hf_etcd_last_read(const Hf__TxnResponse *answer)
     return range && range->n_kvs ? range->kvs[0] : NULL;
 }
 
-static void finish_recheck(struct hf_etcd *etcd, struct hf_task *task)
+static void finish_peek(struct hf_etcd *etcd, struct hf_task *task)
 {
-    enum hf_task_recheck recheck = task->recheck;
+    enum hf_task_peek peek = task->peek;
 
-    task->recheck = HF_RECHECK_NOT;
+    task->peek = HF_PEEK_NOT;
     if (!hf_task_is_expected(etcd, task))
         hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
-    else if (recheck == HF_RECHECK_AGAIN)
+    else if (peek == HF_PEEK_AGAIN)
         hf_task_retry(etcd, task);
-    else if (recheck == HF_RECHECK_REFUSE)
+    else if (peek == HF_PEEK_REFUSE)
         hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
     else
         hf_task_complete(etcd, task);
@@ -335,8 +335,8 @@ static void handle_complete_answer(struct hf_etcd *etcd, struct hf_task *task,
         task->has_outer_failed = true;
         hf_etcd_uses_end(etcd, task, NULL, false);
         hf_task_retry(etcd, task);
-    } else if (task->recheck) {
-        finish_recheck(etcd, task);
+    } else if (task->peek) {
+        finish_peek(etcd, task);
     } else if (task->is_flat && !hf_task_is_expected(etcd, task)) {
         hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
     } else {
@@ -377,7 +377,7 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
                 lease->forbids_reuse = true;
         }
         hf_etcd_uses_end(etcd, task, NULL, false);
-        task->recheck = HF_RECHECK_REFUSE;
+        task->peek = HF_PEEK_REFUSE;
         hf_task_retry(etcd, task);
         return;
     }
