@@ -237,8 +237,7 @@ END
 $parse$;
 
 -- Prepares a transaction to raise the mark of key k to token t with session
--- id g:
--- checks the syntax of all three, and takes the advisory lock of the key
+-- id g: checks the syntax of all three, and takes the advisory lock of the key
 -- exclusively.
 CREATE OR REPLACE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text)
 RETURNS void LANGUAGE plpgsql VOLATILE
