@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The tables of lockctl's commands and their options. */
-#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/options.h"
 
 #include <stddef.h>
 
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 
 #define OPT(member, kind, ...)                                                 \
@@ -188,7 +189,7 @@ static const struct hf_opt advance_options[] = {
                 "you know has been used; the epoch of a token is the token "
                 "divided by 2^48.")
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Open a restored cluster although no witness remembers its "
+        .help = "Open a restored cluster although no arbiter or witness remembers its "
                 "last epoch, or too few witnesses answer. Tokens can then "
                 "repeat, if the epoch was advanced after the snapshot was "
                 "taken.")

@@ -3,6 +3,8 @@
  * The second part of a run: starts the job, and supervises the job and its
  * lease until both have ended.
  */
+#include "cmd/lockrun/supervise.h"
+
 #include <string.h>
 #include <unistd.h>
 
@@ -273,14 +275,14 @@ static void stop_for_lease(struct run *run)
     job_terminate(&run->job, left, run->now);
 }
 
-static void handle_session_event(struct run *run, enum hf_session_event news)
+static void handle_session_event(struct run *run, enum hf_session_event event)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
     struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
     struct hf_time later = hf_time_add(run->now, GIVE_UP_AFTER);
     const char *why = hf_session_error(run->session)->text;
 
-    switch (news) {
+    switch (event) {
     case HF_SESSION_DOUBT:
         say_step(&run->say, "could not renew the lease (%s); retrying", why);
         run_event_reason(run, EVENT_DOUBT, why);
@@ -317,20 +319,20 @@ static void handle_session_event(struct run *run, enum hf_session_event news)
 
 static void handle_session_events(struct run *run)
 {
-    enum hf_session_event news = run_next_session_event(run);
+    enum hf_session_event event = run_next_session_event(run);
     struct guardian_limits limits;
 
-    while (news != HF_SESSION_NO_EVENT) {
+    while (event != HF_SESSION_NO_EVENT) {
         if (!run->is_unlocked &&
-            (news == HF_SESSION_TERM || news == HF_SESSION_KILL)) {
+            (event == HF_SESSION_TERM || event == HF_SESSION_KILL)) {
             if (unlocked_may_continue(run))
                 unlocked_begin(run);
             else
                 run->is_stopping = true;
         }
         if (!run->is_unlocked)
-            handle_session_event(run, news);
-        news = run_next_session_event(run);
+            handle_session_event(run, event);
+        event = run_next_session_event(run);
     }
     limits = limits_of(run);
     /* Once the job is being stopped because of its lease, the guardian's
@@ -523,18 +525,6 @@ static void set_result(struct run *run, struct hf_time granted_at,
     hf_session_set_result(run->session, &result);
 }
 
-/* Is the job `lockctl keeper`, the background process that holds a key for a
- * script after `lockctl acquire`? It exits with 0 even if the script has
- * failed, so its status must not be recorded as a success. */
-static bool runs_keeper(const struct run *run)
-{
-    const char *name = strrchr(run->options->command[0], '/');
-    const char *operand = run->options->command[1];
-
-    return name && strcmp(name, "/lockctl") == 0 && operand &&
-           strcmp(operand, "keeper") == 0;
-}
-
 int run_job(struct run *run)
 {
     struct hf_time granted_at = run->now;
@@ -566,7 +556,7 @@ int run_job(struct run *run)
         run->cause = "max-run";
     else
         run->ended_by = run->job.died_of;
-    if (status || !runs_keeper(run))
+    if (status || !run->options->is_for_keeper)
         set_result(run, granted_at, ending_of(run), status);
     if (run->cause) {
         run_set_reason(run, reason_of(run));

@@ -7,6 +7,8 @@
  */
 #include "api/fields.h"
 
+#include <string.h>
+
 #include "api/run.h"
 
 static const char *const kind_names[] = {"hold", "share", "waiter", "floor",
@@ -493,8 +495,8 @@ static const struct hf_field EPOCH_SHOW_out[] = {
     MEMBER("longest_lease_ms", out.epoch.longest_lease_ms, I64, OPTIONAL),
     MEMBER("next_epoch", out.epoch.next, U32, OPTIONAL),
     MEMBER("failed_check", out.epoch.checks.failed, TEXT, OPTIONAL),
-    MEMBER("witness_here", out.epoch.checks.witness_here, U32, OPTIONAL),
-    MEMBER("witness_sealer", out.epoch.checks.witness_sealer, U32, OPTIONAL),
+    MEMBER("witness_here", out.epoch.checks.last_seen_here, U32, OPTIONAL),
+    MEMBER("witness_sealer", out.epoch.checks.last_seen_sealer, U32, OPTIONAL),
     MEMBER("arbiters_unheard", out.epoch.checks.unheard, U32, OPTIONAL),
     MEMBER("members", out.epoch.checks.members, U32, OPTIONAL),
     MEMBER("members_agree", out.epoch.checks.members_agree, U32, OPTIONAL),
@@ -655,3 +657,9 @@ const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT] = {
 #include "api/request.def"
 #undef HF_REQUEST
 };
+
+bool hf_wire_has_query(const struct hf_wire_row *row)
+{
+    return strcmp(row->method, "GET") == 0 ||
+           strcmp(row->method, "DELETE") == 0;
+}

@@ -17,6 +17,7 @@
 #include "core/policy.h"
 #include "core/quota.h"
 #include "core/seal.h"
+#include "core/trace.h"
 #include "core/wait.h"
 #include "core/wait_queues.h"
 
@@ -88,9 +89,8 @@ static void op_free(struct hf_op *op)
                op->kind == &hf_op_epoch_show) {
         hf_value_clear(&op->u.epoch.value);
         free(op->u.epoch.leases);
-    } else if (op->kind == &hf_op_renew) {
-        free(op->u.renew.more);
     }
+    hf_txn_free_extra(&op->txn);
     free(op);
 }
 

@@ -3,7 +3,7 @@
  * Operations, and the state of the core that they share. An operation is a
  * small state machine that handles one request. Each kind of operation has a
  * table of handlers in a file op_*.c. core.c implements the functions declared
- * here, except hf_trace (trace.c). Private to the core.
+ * here. Private to the core.
  *
  * To "fail the operation" is to answer FAILED with an error and to end the
  * operation, as hf_op_fail does. An operation that has ended must not send
@@ -76,11 +76,11 @@ enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 enum { HF_HANDOFF_MAX = 6 };
 
 /*
- * The number of holds that one read of a renewal can check. The other three
- * actions of the transaction read the epoch, the session and its revocation.
+ * The number of holds that a renewal checks without extra reads (txn.h). The
+ * other three actions of the transaction read the epoch, the session and its
+ * revocation.
  */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
-struct hf_renew_branches; /* op_renew.c */
 
 /* The state of an ACQUIRE; see core/acquire.h. */
 struct hf_acquire {
@@ -336,9 +336,6 @@ struct hf_op {
             uint64_t digest;
             /* The index of the first hold in the current read. */
             size_t first;
-            /* Allocated room for reading more than HF_RENEW_PAGE holds in one
-             * transaction; NULL if the renewal has no more than that. */
-            struct hf_renew_branches *more;
             char revoked[HF_PATH_SIZE];
             char forced[HF_PATH_SIZE];
             char paths[HF_RENEW_PAGE][HF_PATH_SIZE];
@@ -480,13 +477,6 @@ void hf_op_reply(struct hf_op *op, enum hf_answer answer);
 void hf_op_fail(struct hf_op *op, enum hf_err code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void hf_op_fail_with(struct hf_op *op, const struct hf_error *error);
-
-/*
- * Add a line to the trace (hf_core_trace) that says what was decided, and why.
- * Returns at once if tracing is off.
- */
-void hf_trace(struct hf_op *op, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 
 /*
  * Guess from the store's cache whether this path exists, or a path with this

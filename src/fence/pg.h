@@ -31,11 +31,12 @@ enum hf_err hf_pg_open(struct hf_pg **pg, const char *dsn,
 /* Close the connection and free `pg`, which may be NULL. */
 void hf_pg_close(struct hf_pg *pg);
 
+typedef void (*hf_pg_notice_fn)(const char *text);
+
 /*
  * From now on, call `on_notice` with each notice and warning of the server. The
  * text is as psql prints it: one or more lines, not escaped.
  */
-typedef void (*hf_pg_notice_fn)(const char *text);
 void hf_pg_forward_notices(struct hf_pg *pg, hf_pg_notice_fn on_notice);
 
 /*
@@ -50,7 +51,7 @@ bool hf_pg_is_broken(const struct hf_pg *pg);
 /*
  * Run statements and ignore their results. This function and those below return
  * these errors:
- * - STALE, OTHER_GRANT, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED, DENIED: as
+ * - STALE, OTHER_SESSION, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED, DENIED: as
  *   reported by the guard (pg_guard.sql). UNFENCED also means that the guard is
  *   not installed, and DENIED that a permission is missing.
  * - BUSY: SQLSTATE 40001 or 40P01; run the transaction again.

@@ -5,6 +5,8 @@
  * the number of the current epoch. `lockctl cluster init NAME` uses the same
  * code to advance an empty cluster to its first epoch.
  */
+#include "cmd/lockctl/cluster/epoch_advance.h"
+
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -12,11 +14,14 @@
 #include <unistd.h>
 
 #include "client/call.h"
-#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cluster/epoch_show.h"
 #include "cmd/lockctl/cluster/move.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/main.h"
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_span_ms(5000)
@@ -40,17 +45,17 @@ struct advancing {
 };
 
 /*
- * Whether the arbiter will refuse the advance because no witness knows which
- * epochs were used. The arbiter makes that decision; we only predict it for the
- * plan.
+ * Whether the arbiter will refuse the advance because no arbiter or witness
+ * knows which epochs were used. The arbiter makes that decision; we only
+ * predict it for the plan.
  */
-static bool lacks_witness(const struct advancing *advancing)
+static bool is_last_epoch_unknown(const struct advancing *advancing)
 {
     const struct hf_store_checks *checks = &advancing->show.out.epoch.checks;
     const struct lockctl_options *options = &advancing->ctl->options;
 
-    return checks->failed[0] && !checks->witness_here &&
-           !checks->witness_sealer && !advancing->witnesses.highest &&
+    return checks->failed[0] && !checks->last_seen_here &&
+           !checks->last_seen_sealer && !advancing->witnesses.highest &&
            !options->above.number && !options->is_unwitnessed;
 }
 
@@ -104,10 +109,10 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     print_min_holds(list, to);
     if (info->checks.members || advancing->ctl->options.above.number)
         (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
-    if (lacks_witness(advancing))
-        (void)hf_buf_add_str(to,
-                             "No witness knows whether that epoch was used "
-                             "before: it needs --above or --unwitnessed.\n");
+    if (is_last_epoch_unknown(advancing))
+        (void)hf_buf_add_str(
+            to, "No arbiter or witness knows whether that epoch was used "
+                "before: it needs --above or --unwitnessed.\n");
     if (info->checks.unheard)
         (void)hf_buf_printf(
             to,
@@ -210,25 +215,25 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 }
 
 /*
- * Waits for `own_wait_ms`, claims the next epoch at the witnesses, and makes
+ * Waits for `own_wait_ms`, reserves the next epoch at the witnesses, and makes
  * the request ask the arbiter for that epoch. Does nothing if there are no
  * witnesses.
  */
-static enum hf_err claim_next_epoch(struct advancing *advancing,
-                                    struct hf_error *error)
+static enum hf_err reserve_next_epoch(struct advancing *advancing,
+                                      struct hf_error *error)
 {
     struct hf_sys *sys = &advancing->ctl->sys;
     uint32_t next = advancing->show.out.epoch.next;
     struct hf_time end =
         hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
 
-    if (!advancing->witnesses.count || lacks_witness(advancing))
+    if (!advancing->witnesses.count || is_last_epoch_unknown(advancing))
         return HF_ERR_OK;
     while (!advancing->ctl->options.is_now &&
            !hf_time_reached(end, sys->steady(sys)))
         (void)poll(NULL, 0, 100);
     advancing->advance.in.advance.above = next - 1;
-    return witnesses_claim(&advancing->witnesses, next, error);
+    return witnesses_reserve(&advancing->witnesses, next, error);
 }
 
 static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
@@ -257,7 +262,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
                      age_print(waits_ms).text);
     end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
     lockctl_close(ctl);
-    if (claim_next_epoch(advancing, error) || lockctl_open(ctl, false, error))
+    if (reserve_next_epoch(advancing, error) || lockctl_open(ctl, false, error))
         return error->code;
     lockctl_address(ctl, request);
     hf_call_begin(&ctl->sys, ctl->transport, request);
@@ -276,7 +281,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         *error = request->error;
         return error->code;
     }
-    /* Record the actual epoch at the witnesses. It is higher than the claimed
+    /* Record the actual epoch at the witnesses. It is higher than the reserved
      * one if an arbiter has sealed the cluster in between. */
     if (witnesses_record(&advancing->witnesses, request->out.epoch.epoch,
                          error))
@@ -390,8 +395,8 @@ static int check_and_advance(struct advancing *advancing)
     if (ctl->options.is_dry_run) {
         if (ctl->options.is_json)
             print_json(advancing,
-                       lacks_witness(advancing) ? "needs-witness"
-                                                : "would-advance",
+                       is_last_epoch_unknown(advancing) ? "needs-witness"
+                                                        : "would-advance",
                        &advancing->show.out.epoch);
         else
             print_plan(advancing, &ctl->out);
