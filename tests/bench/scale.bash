@@ -84,7 +84,9 @@ overload() {
     generate old hold -sessions "$1" -connections "$1" -holds 1 "$socket"
     is_ready old
     kill -USR1 "${load_pid[relay]}"
-    generate new hold -sessions 1000000 -holds 1 -prefix new "$socket"
+    # The arbiter refuses nobody unless it gets 100 requests in two seconds. Each client waits
+    # for its grant, which can take that long here, so there must be well over 100 clients.
+    generate new hold -clients 256 -sessions 1000000 -holds 1 -prefix new "$socket"
     within 60 eval '[[ $(ask GET /readyz) == *"overloaded (renewals are slow)"* ]]'
     answers 200 GET /renewz >/dev/null
     within 60 logged 'refusing requests'

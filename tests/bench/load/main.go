@@ -28,6 +28,7 @@ import (
 var (
 	connections = flag.Int("connections", 900, "to each arbiter; a request waits for a free one")
 	sessions    = flag.Int("sessions", 1000, "how many sessions")
+	clients     = flag.Int("clients", 64, "how many sessions are opened at the same time")
 	holds       = flag.Int("holds", 6, "keys of each")
 	ttl         = flag.Duration("ttl", 15*time.Second, "each is renewed three times in it")
 	prefix      = flag.String("prefix", "load", "the first segment of all keys")
@@ -92,7 +93,7 @@ func sustain(open func(int), job func()) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGTERM)
 	go func() {
-		each(64, *sessions, open)
+		each(*clients, *sessions, open)
 		fmt.Println("ready")
 		for range time.Tick(50 * time.Millisecond) {
 			job()
