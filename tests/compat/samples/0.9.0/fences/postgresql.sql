@@ -608,7 +608,7 @@ BEGIN
         RAISE 'holdfast: holdfast.token was SET in this session'
             USING ERRCODE = 'LK007',
                 DETAIL = 'A pooled connection would keep it for the next job.',
-                HINT = 'Call holdfast.guard(key, token, grant) first in the '
+                HINT = 'Call holdfast.guard(key, token, grant_id) first in the '
                     'transaction, or connect with lockfence pg run.';
     ELSIF t = '' THEN
         RAISE 'holdfast: this transaction has no fencing token'
@@ -684,7 +684,7 @@ CREATE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text) RETURNS void
 BEGIN
     PERFORM holdfast.check_key(k), holdfast.parse_token(t::text);
     IF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
-        RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
+        RAISE 'holdfast: "%" is not a valid session id', left(g, 80)
             USING ERRCODE = 'LK005';
     END IF;
     -- Announce key and token to other sessions, for holdfast.blockers. Before
@@ -848,7 +848,7 @@ DECLARE
     -- Until the transaction ends, the setting holdfast.passed records that its
     -- token was accepted. It holds the transaction id, the key, "first" or
     -- "again" (whether this is the grant's first transaction), the token and
-    -- the grant id.
+    -- the session id.
     xact CONSTANT text := concat(pg_current_xact_id(), ' ', k, ' ');
     raised boolean := false;
     shared boolean;
@@ -884,7 +884,7 @@ BEGIN
     END IF;
 
     IF NOT raised THEN
-        -- The mark was not raised, so token and grant id must equal those of
+        -- The mark was not raised, so token and session id must equal those of
         -- the mark.
         IF current_setting('transaction_isolation') = 'read committed' THEN
             SELECT mark.token = t AND mark.grant_id = g AND NOT strict
@@ -966,8 +966,9 @@ BEGIN
                     m.accepted_by),
                 HINT = 'A newer holder has the lock: stop this job.';
     ELSIF m.token = t AND m.grant_id <> g THEN
-        RAISE 'holdfast: token % of key % was accepted from grant "%", but now '
-            'comes from grant "%"', t, k, m.grant_id, g
+        RAISE 'holdfast: token % of key % was accepted from lock session "%", '
+            'but now comes from lock session "%"',
+            t, k, m.grant_id, g
             USING ERRCODE = 'LK002';
     ELSIF m.token = t THEN
         RAISE 'holdfast: token % of key % has already been used for its one '
@@ -1454,7 +1455,7 @@ public.orders	shop/db/main
 --
 
 COPY holdfast.mark (key, token, grant_id, accepted_at, accepted_by, is_unused) FROM stdin;
-shop/db/main	7	first	2026-12-29 06:59:17.827392+00	postgres	t
+shop/db/main	7	first	2026-12-29 08:14:07.527083+00	postgres	t
 \.
 
 
