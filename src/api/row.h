@@ -38,7 +38,8 @@ struct hf_audit_row {
      * - "missed": changes before this row are lost.
      * - "epoch": a new epoch has ended all earlier holds of this store.
      * - "checkpoint": nothing has happened since the previous row.
-     * - "clock": the wall clock has jumped between earliest_ms and time_ms. */
+     * - "clock": the wall clock has jumped between earliest_ms and time_ms, or
+     *   the times that other arbiters recorded for that period are in doubt. */
     char change[32];
     /* Why a hold or a wait ended: "released", "expired", "handed-on", "forced",
      * "epoch" or "taken-back". For "missed", why changes are lost: "compacted",

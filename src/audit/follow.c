@@ -31,6 +31,16 @@ _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
  */
 #define CHECKPOINT_EVERY hf_span_ms(120000)
 
+enum {
+    /* A change is read late if its bounds are further apart than this. */
+    LATE_MS = 3 * HF_AUDIT_SKEW_MS,
+    /* A clock is taken to be wrong for this long before and after a record has
+     * shown it to be wrong. */
+    DOUBT_MS = 60000,
+    /* The longest plausible time from making a record to its commit. */
+    WRITE_DELAY_MAX_MS = 60000
+};
+
 static struct hf_time now_of(const struct hf_follow *follow)
 {
     return follow->sys->steady(follow->sys);
@@ -105,6 +115,7 @@ static enum hf_err load_cursor(struct hf_follow *follow, const char *lineage,
     memcpy(cursor->last.lineage, lineage, sizeof(cursor->last.lineage));
     cursor->epoch = cursor->last.epoch;
     cursor->earliest_ms = cursor->last.epoch ? follow->resumed_ms : 0;
+    cursor->caught_up_ms = cursor->earliest_ms;
     cursor->after = resume_after(&cursor->last);
     if (cursor->after < cursor->last.revision)
         cursor->skip = cursor->last.index + 1;
@@ -131,6 +142,7 @@ static void note_caught_up(struct hf_follow *follow)
     struct hf_follow_cursor *cursor = &follow->cursor;
 
     cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
+    cursor->caught_up_ms = follow->latest.ms;
     cursor->recorded_ms = 0;
 }
 
@@ -250,6 +262,20 @@ static uint32_t first_epoch(const struct hf_follow *follow,
 }
 
 /*
+ * Note that the time in a record was used for a change that we saw at
+ * `seen_ms`. If we were behind then, our own clock cannot confirm that time.
+ */
+static void note_time_used(struct hf_follow_cursor *cursor, int64_t seen_ms)
+{
+    if (seen_ms - cursor->caught_up_ms <= LATE_MS)
+        return;
+    if (!cursor->late_until_ms ||
+        cursor->caught_up_ms > cursor->late_until_ms + LATE_MS)
+        cursor->late_since_ms = MAX(cursor->caught_up_ms, 1);
+    cursor->late_until_ms = seen_ms;
+}
+
+/*
  * Set the time of a change in an arbiter's trail. The time in its record comes
  * from whichever arbiter wrote it, so it is used only if nothing contradicts
  * it: neither our own bounds, nor the record of an earlier change.
@@ -257,11 +283,18 @@ static uint32_t first_epoch(const struct hf_follow *follow,
 static void correct_time(struct hf_follow_cursor *cursor,
                          struct hf_audit_row *row)
 {
+    /* A time that is only a little too early proves nothing about the writer's
+     * clock, because its transaction may have been delayed. */
+    if (row->time_ms > row->seen_ms + HF_AUDIT_SKEW_MS ||
+        row->time_ms < cursor->earliest_ms - WRITE_DELAY_MAX_MS)
+        cursor->contradicted_ms = row->seen_ms;
     if (row->time_ms < cursor->recorded_ms - HF_AUDIT_SKEW_MS)
         row->time_ms = row->seen_ms;
     else if (row->time_ms != row->seen_ms)
         cursor->recorded_ms = MAX(cursor->recorded_ms, row->time_ms);
     hf_audit_row_narrow(&cursor->earliest_ms, row);
+    if (row->time_ms != row->seen_ms)
+        note_time_used(cursor, row->seen_ms);
 }
 
 static void add_change(struct hf_follow *follow,
@@ -321,8 +354,20 @@ static void add_answer(struct hf_follow *follow,
 }
 
 /*
- * In an arbiter, add a "clock" row if the wall clock has stepped, or else a
- * "checkpoint" row if nothing has happened for a long time.
+ * Has a record shown a wrong time in or near the period that we read late? Then
+ * the times that we took on trust may come from the same wrong clock.
+ */
+static bool is_late_period_in_doubt(const struct hf_follow_cursor *cursor)
+{
+    return cursor->late_until_ms && cursor->contradicted_ms &&
+           cursor->contradicted_ms >= cursor->late_since_ms - DOUBT_MS &&
+           cursor->contradicted_ms <= cursor->late_until_ms + DOUBT_MS;
+}
+
+/*
+ * In an arbiter, add a "clock" row if the wall clock has stepped or if the
+ * times of a period are in doubt, or else a "checkpoint" row if nothing has
+ * happened for a long time.
  */
 static void add_times(struct hf_follow *follow,
                       const struct hf_follow_store_state *before)
@@ -351,6 +396,12 @@ static void add_times(struct hf_follow *follow,
         now->ms += ms - due_ms;
         if (cursor->earliest_ms)
             cursor->earliest_ms += ms - due_ms;
+        if (cursor->caught_up_ms)
+            cursor->caught_up_ms += ms - due_ms;
+    } else if (is_late_period_in_doubt(cursor)) {
+        add_fact(follow, "clock", "", cursor->after, cursor->late_until_ms);
+        follow->rows[follow->count - 1].earliest_ms = cursor->late_since_ms;
+        cursor->late_since_ms = cursor->late_until_ms = 0;
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
                hf_time_reached(cursor->checkpoint_at, now->at)) {

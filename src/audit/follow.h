@@ -27,6 +27,14 @@ struct hf_follow_cursor {
     /* The latest time that a record has given since we last caught up with the
      * store, or 0. Unlike earliest_ms, it may lie in our future. */
     int64_t recorded_ms;
+    /* Like earliest_ms, but it rests only on our own clock. */
+    int64_t caught_up_ms;
+    /* The latest period whose changes we read so late that we had to take their
+     * times on trust. Both members are 0 if there is no such period. */
+    int64_t late_since_ms;
+    int64_t late_until_ms;
+    /* When we last read a record with a time that cannot be right, or 0. */
+    int64_t contradicted_ms;
     /* The earliest time for the next "checkpoint" row, which records that
      * nothing has happened. */
     struct hf_time checkpoint_at;

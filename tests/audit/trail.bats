@@ -137,6 +137,24 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 1 nobody lockaudit who t/n/k --at "$before"
 }
 
+@test "an arbiter that was down distrusts that time if another arbiter's clock proves wrong" {
+    local during
+    begin
+    cycle t/n/other
+    settle
+    arbiter_stop
+    mkdir "$D/other"
+    socket=$D/second LD_PRELOAD=$shim SHIM_AHEAD=4 serve --etcd-state="$D/other"
+    socket=$D/second take t/n/k
+    during=$(now)
+    socket=$D/second release t/n/k
+    sleep 5 # until the times in those two records have passed, and so look possible
+    serve
+    settle
+    socket=$D/second cycle t/n/other
+    exits 2 'a clock has jumped' lockaudit who t/n/k --at "$during"
+}
+
 # hand_over KEY N: start N jobs that wait for KEY, release the key, and wait for the jobs.
 hand_over() {
     local jobs=()
