@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -69,10 +70,18 @@ static int choose_key(struct run *run)
     return run_capture_signals(run);
 }
 
+/* Returns how long the next request may wait for the key. A run that waits
+ * keeps at least 1 ms, because a request that does not wait follows other
+ * rules. */
 static int64_t wait_ms(const struct run *run)
 {
-    return requested_wait_ms(run) < 0 ? run->rules.wait_default_ms
-                                      : requested_wait_ms(run);
+    int64_t total_ms = requested_wait_ms(run);
+
+    if (total_ms < 0)
+        total_ms = run->rules.wait_default_ms;
+    if (total_ms == 0)
+        return 0;
+    return MAX(total_ms - run->spent_wait_ms, 1);
 }
 
 static int begin_slots(struct run *run)
@@ -98,7 +107,7 @@ static int request_key(struct run *run)
     if (run->options->expect_every.is_given)
         run_expect(run, false);
     memcpy(want.key, run->key, sizeof(want.key));
-    want.wait_ms = requested_wait_ms(run);
+    want.wait_ms = run->spent_wait_ms ? wait_ms(run) : requested_wait_ms(run);
     want.digest = run->rules.digest;
     run->asked_at = run->now;
     if (limits_slots(run->options, &run->rules))
@@ -337,10 +346,12 @@ static bool has_outdated_rules(const struct run *run)
     return hf_session_error(run->session)->code == HF_ERR_OUTDATED;
 }
 
-/* Gives up the search for a slot, so that the next session begins a new search
- * by the rules that it reads. */
-static void reset_slots(struct run *run)
+/* Prepares to ask again by the new rules of the class, for the rest of the time
+ * to wait. A search for a slot begins anew. */
+static void drop_outdated_request(struct run *run)
 {
+    run->spent_wait_ms +=
+        hf_span_to_ms_up(hf_time_since(run->now, run->asked_at));
     slots_end_turns(run);
     run->slots = (struct slots){.count = 0};
 }
@@ -358,6 +369,7 @@ int run_get_key(struct run *run, bool *is_held)
 {
     int status = 0;
 
+    run->spent_wait_ms = 0;
     while (!status && !*is_held) {
         switch (run_next_session_event(run)) {
         case HF_SESSION_READY:
@@ -390,7 +402,7 @@ int run_get_key(struct run *run, bool *is_held)
             break;
         case HF_SESSION_FAILED:
             if (has_outdated_rules(run))
-                reset_slots(run);
+                drop_outdated_request(run);
             else if (!slots_may_retry(run))
                 return fail_or_run_unlocked(run, is_held);
             status = run_open_session(run);

@@ -60,6 +60,9 @@ struct run {
     struct job job;
     struct output output;
     struct hf_time asked_at; /* when the key was requested */
+    /* How much of the time to wait was used by requests that had to be repeated
+     * because the class had changed. */
+    int64_t spent_wait_ms;
     /* Why the run was refused or failed; "" if the exit status is all that we
      * know. */
     char reason[HF_ERROR_TEXT_MAX];

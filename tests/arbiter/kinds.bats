@@ -39,6 +39,22 @@ teardown() { lockrun_teardown; }
     gets b 1
 }
 
+@test "a change of its class does not prolong the wait for a slot" {
+    echo 'quorum_loss: open' >classes/pool.yaml
+    reload_classes
+    wants a one --class pool --slots 1
+    gets a 1
+    local began=$SECONDS status=0
+    "${L[@]}" --class pool --slots 1 -w 8s --verbose -- true 2>b.err 3>&- &
+    local waiter=$!
+    within 60 grep -q 'waiting for a slot' b.err
+    echo 'quorum_loss: closed' >classes/pool.yaml
+    reload_classes
+    wait "$waiter" || status=$?
+    [ "$status" = 75 ]
+    ((SECONDS - began < 16))
+}
+
 @test "--cluster-cron refuses what would run the job on every host" {
     exits 78 'needs an arbiter' "${L[@]}" --cluster-cron --store "$D/store/db" true
     exits 64 'needs --key' lockrun --cluster-cron true
