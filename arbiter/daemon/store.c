@@ -20,6 +20,7 @@
 
 #include "arbiter/config/paths.h"
 #include "arbiter/log/log.h"
+#include "base/file.h"
 #include "base/fnv.h"
 #include "service/secret.h"
 #include "store/batch/batch.h"
@@ -92,15 +93,15 @@ static enum hf_err check_state_files(const struct arbiter_options *options,
         former);
 }
 
-/* Write the path of the symbolic link by which the state directory remembers
- * the arbiter's own database. Returns false if there is no state directory. */
-static bool database_link(const struct arbiter_options *options,
-                          char to[PATH_MAX])
+/* Write the path of the state file that names the arbiter's own database.
+ * Returns false if there is no state directory. */
+static bool database_state_file(const struct arbiter_options *options,
+                                char to[PATH_MAX])
 {
     const char *folder = options->etcd_state;
 
     return folder && *folder &&
-           snprintf(to, PATH_MAX, "%s/database", folder) < PATH_MAX;
+           snprintf(to, PATH_MAX, "%s/database.path", folder) < PATH_MAX;
 }
 
 static bool is_same_file(const char *a, const char *b)
@@ -112,28 +113,26 @@ static bool is_same_file(const char *a, const char *b)
 }
 
 /* Fail if the state directory remembers another database than `database`. */
-static enum hf_err check_database_link(const struct arbiter_options *options,
+static enum hf_err check_same_database(const struct arbiter_options *options,
                                        const char *database,
                                        struct hf_error *error)
 {
-    char link[PATH_MAX];
-    char former[PATH_MAX];
-    ssize_t size;
+    struct hf_buf former = HF_BUF_INIT(PATH_MAX);
+    enum hf_err err = HF_ERR_OK;
+    char file[PATH_MAX];
 
-    if (!database_link(options, link))
-        return HF_ERR_OK;
-    size = readlink(link, former, sizeof(former) - 1);
-    if (size < 0)
-        return HF_ERR_OK;
-    former[size] = '\0';
-    if (strcmp(former, database) == 0 || is_same_file(former, database))
-        return HF_ERR_OK;
-    return hf_error_set(
-        error, HF_ERR_CONFIG,
-        "store: this arbiter has served the database %s, but its settings now "
-        "name another, so two jobs could hold one key. Correct the settings; "
-        "or, if the change is intended, remove %s",
-        former, link);
+    if (database_state_file(options, file) &&
+        hf_file_read(AT_FDCWD, file, &former) == 0 && former.size &&
+        strcmp(former.data, database) != 0 &&
+        !is_same_file(former.data, database))
+        err = hf_error_set(
+            error, HF_ERR_CONFIG,
+            "store: this arbiter has served the database %s, but its settings "
+            "now name another, so two jobs could hold one key. Correct the "
+            "settings; or, if the change is intended, remove %s",
+            former.data, file);
+    hf_buf_clear(&former);
+    return err;
 }
 
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
@@ -147,7 +146,7 @@ enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
     if (arbiter_cluster(options))
         return HF_ERR_OK;
     if (arbiter_database(options, database, error) ||
-        check_database_link(options, database, error))
+        check_same_database(options, database, error))
         return error->code;
     /* The settings name a SQLite database. Also search its folder for state
      * files of etcd clusters: if the etcd settings were removed by mistake, the
@@ -262,16 +261,39 @@ static void marker_path(const char *database, const char *folder,
              folder, name);
 }
 
-static bool was_used(const char *database)
+static bool was_used(const struct arbiter_options *options,
+                     const char *database)
 {
     char path[MARKER_SIZE];
 
+    /* The state file survives if the database's volume is not mounted. */
+    if (database_state_file(options, path) && access(path, F_OK) == 0)
+        return true;
     for (size_t i = 0; marker_folders[i]; i++) {
         marker_path(database, marker_folders[i], path);
         if (access(path, F_OK) == 0)
             return true;
     }
     return false;
+}
+
+static void remember_database(const struct arbiter_options *options,
+                              const char *database)
+{
+    struct hf_buf text = HF_BUF_INIT(PATH_MAX);
+    char file[PATH_MAX];
+    int errnum;
+
+    if (!database_state_file(options, file))
+        return;
+    (void)hf_buf_add_str(&text, database);
+    errnum = hf_file_write(AT_FDCWD, file, &text, 0600, HF_FILE_DURABLE);
+    hf_buf_clear(&text);
+    if (errnum)
+        arbiter_log(ARBITER_WARNING,
+                    "cannot write %s: %s; a change of the setting \"store\" "
+                    "may go unnoticed",
+                    file, strerror(errnum));
 }
 
 void arbiter_store_mark_used(const struct arbiter_options *options)
@@ -282,12 +304,7 @@ void arbiter_store_mark_used(const struct arbiter_options *options)
 
     if (arbiter_database(options, database, &error))
         return;
-    if (database_link(options, path) && symlink(database, path) != 0 &&
-        errno != EEXIST)
-        arbiter_log(ARBITER_WARNING,
-                    "cannot create %s: %s; a change of the setting \"store\" "
-                    "may go unnoticed",
-                    path, strerror(errno));
+    remember_database(options, database);
     for (size_t i = 0; marker_folders[i]; i++) {
         int fd;
 
@@ -317,7 +334,7 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
     err = arbiter_database(options, path, error);
     if (err)
         return err;
-    owner.was_used = was_used(path);
+    owner.was_used = was_used(options, path);
     err = hf_owner_open(sys, &owner, store, error);
     if (!err)
         arbiter_store_notice(false, "", *store);

@@ -43,14 +43,26 @@ refuses() {
     export STATE_DIRECTORY=$D/state
     arbiter_start --store="sqlite:$D/state/lock.db"
     arbiter_stop
-    refuses "remove $D/state/database" --store="sqlite:$D/other.db"
+    refuses "remove $D/state/database.path" --store="sqlite:$D/other.db"
     [ ! -e other.db ]
     arbiter_start --store=sqlite:./state/lock.db
     arbiter_stop
-    rm state/database
+    rm state/database.path
     arbiter_start --store="sqlite:$D/other.db"
     arbiter_stop
     refuses "has served the database $D/other.db" --store="sqlite:$D/state/lock.db"
+}
+
+@test "an arbiter grants nothing at first if the volume of its database comes up empty" {
+    export STATE_DIRECTORY=$D/state
+    mkdir volume
+    arbiter_start --store="sqlite:$D/volume/lock.db"
+    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
+    arbiter_stop
+    mv volume unmounted
+    mkdir volume
+    arbiter_start --store="sqlite:$D/volume/lock.db"
+    answers 503 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
 }
 
 @test "an arbiter does not start with clusters of which it remembers none" {
