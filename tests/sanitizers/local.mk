@@ -17,7 +17,7 @@ suite_prebuild = tests/sanitizers/build
 RELEASE_SUITES += sanitizers_all
 jobs_sanitizers_all = 1
 suite_sanitizers_all = tests/sanitizers/release/asan tests/sanitizers/release/tsan
-needs_sanitizers_all = $(needs_sanitizers)
+needs_sanitizers_all = $(needs_sanitizers) tests/etcd/model/compare
 
 # The arbiter with the faults of planted.c, for the builds of tests/sanitizers/build.
 tests/sanitizers/planted/arbiter: obj/tests/sanitizers/planted.o sbin/arbiter
