@@ -19,6 +19,7 @@ static enum hf_err submit_and_wait(struct hf_follow *follow,
     request->caller =
         (struct hf_caller){.identity = "arbiter", .sees_all = true};
     writer->wanted = request;
+    writer->made.offset_ms = follow->offset_ms;
     if (!writer->worker->ops->park(writer->worker))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the arbiter is stopping");

@@ -47,6 +47,7 @@ struct trail {
     struct hf_request_queue queries;
     /* The query that the reader is working on, or NULL. */
     struct hf_request *reading;
+    int64_t reading_offset_ms; /* seen.offset_ms when the reader began */
     struct hf_request_queue answered;
 };
 
@@ -156,6 +157,19 @@ static void complete_query(struct trail *trail, struct hf_request *query,
     hf_request_push(&trail->answered, query);
 }
 
+/*
+ * Return the present time by the clock of the rows that the reader has read.
+ * That is not the wall clock if the wall clock has stepped and the writer has
+ * not yet recorded the step, which it cannot do while the store is unreachable
+ * or the disk is full. The client compares this time with its own clock, to
+ * learn whether it can trust the times of the rows.
+ */
+static int64_t now_of_rows_ms(const struct trail *trail)
+{
+    return hf_follow_time_ms(trail->reading_offset_ms, trail->context->now,
+                             trail->context->wall);
+}
+
 static void serve_reader(struct trail *trail)
 {
     struct hf_request *page = &trail->reader.page;
@@ -163,7 +177,7 @@ static void serve_reader(struct trail *trail)
 
     if (queued) {
         queued->out.trail = page->out.trail;
-        queued->out.trail.now_ms = trail->context->wall.ns / 1000000;
+        queued->out.trail.now_ms = now_of_rows_ms(trail);
         memset(&page->out, 0, sizeof(page->out));
         complete_query(trail, queued,
                        page->error.code ? page->error.text : NULL);
@@ -177,6 +191,7 @@ static void serve_reader(struct trail *trail)
     if (!queued)
         return;
     trail->reading = queued;
+    trail->reading_offset_ms = trail->seen.offset_ms;
     *page = *queued;
     page->out.trail.is_current = is_current(trail, queued);
     page->out.trail.whole_ms = trail->seen.whole_ms;

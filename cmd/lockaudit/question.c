@@ -181,20 +181,23 @@ struct phrase words_of_end(const struct hf_audit_span *span)
     return words_of("%s", end);
 }
 
-/*
- * Describe the reason of a gap: "clock", "begin" or "unseen" (audit/spans.h).
- */
+/* Describe the reason of a gap; audit/spans.h lists the reasons. */
 static const char *describe_reason(const char *reason)
 {
     if (strcmp(reason, "clock") == 0)
         return "a clock has jumped";
     if (strcmp(reason, "begin") == 0)
         return "a hold began";
+    if (strcmp(reason, "late") == 0)
+        return "the arbiter could not check the times of the changes";
     return "an older hold would not show";
 }
 
 struct phrase words_of_gap(const struct hf_audit_span *gap)
 {
+    if (gap->end[0] && !gap->since_ms)
+        return words_of("%s before %s", describe_reason(gap->end),
+                        hf_local_time_print(gap->until_ms).text);
     if (gap->end[0])
         return words_of("%s between %s and %s", describe_reason(gap->end),
                         hf_local_time_print(gap->since_ms).text,

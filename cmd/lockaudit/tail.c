@@ -239,6 +239,10 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
         hf_request_clear(&page);
         err =
             hf_call(batch->sys, other ? other : tail->transport, &page, error);
+        /* Leave such a page to the next batch, which will look for an arbiter
+         * that has read these changes in time. */
+        if (!err && batch->count && hf_trail_has_unconfirmed(&page.out.trail))
+            break;
     }
     if (!err && *is_done && !page.out.trail.is_current) {
         *is_done = false;

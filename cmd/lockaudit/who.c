@@ -30,7 +30,7 @@ static void add_span(const struct question *question,
                      const struct hf_audit_span *span, struct hf_buf *out)
 {
     const char *verb = span->who.mode == HF_SHARED ? "shared by" : "held by";
-    bool is_uncertain = hf_who_may_be_over(&question->spans, span);
+    bool is_uncertain = hf_who_is_uncertain(&question->spans, span);
 
     if (span->kind == HF_SPAN_WAIT)
         verb = "waiting:";

@@ -175,11 +175,33 @@ bool hf_audit_row_is_late(const struct hf_audit_row *row)
     return row->time_ms == row->seen_ms || strcmp(row->cause, "expired") == 0;
 }
 
+/* Does the row report a change of the store, and not a fact about the trail? */
+static bool is_change_of_store(const struct hf_audit_row *row)
+{
+    return row->key[0] || row->who.identity[0] ||
+           strcmp(row->change, "epoch") == 0;
+}
+
+bool hf_audit_row_is_unconfirmed(const struct hf_audit_row *row)
+{
+    return is_change_of_store(row) && row->earliest_ms &&
+           row->seen_ms - row->earliest_ms > HF_AUDIT_CONFIRM_MS;
+}
+
+int64_t hf_audit_row_latest_ms(const struct hf_audit_row *row)
+{
+    return hf_audit_row_is_unconfirmed(row) ? row->seen_ms : row->time_ms;
+}
+
 int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row)
 {
-    return (row->key[0] || row->who.identity[0]) && row->time_ms == row->seen_ms
-               ? row->earliest_ms
-               : row->time_ms;
+    bool has_only_bounds =
+        hf_audit_row_is_unconfirmed(row) ||
+        (is_change_of_store(row) && row->time_ms == row->seen_ms);
+
+    if (!has_only_bounds)
+        return row->time_ms;
+    return row->earliest_ms == HF_AUDIT_UNBOUNDED_MS ? 0 : row->earliest_ms;
 }
 
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,

@@ -20,6 +20,18 @@ enum { HF_AUDIT_LINE_MAX = 16384 };
 enum { HF_AUDIT_SKEW_MS = 1000 };
 
 /*
+ * An arbiter's own clock confirms the time of a change only if the bounds that
+ * it gives for the change are at most this far apart.
+ */
+enum { HF_AUDIT_CONFIRM_MS = 3 * HF_AUDIT_SKEW_MS };
+
+/* The `earliest_ms` of an unconfirmed change for which no bound is known. */
+enum { HF_AUDIT_UNBOUNDED_MS = 1 };
+
+/* The first epoch of a new store, in an arbiter's SQLite file and on etcd. */
+enum { HF_AUDIT_FIRST_EPOCH_SQLITE = 100, HF_AUDIT_FIRST_EPOCH_ETCD = 1000 };
+
+/*
  * A row about the trail itself has at least this index, so that it sorts after
  * all changes of its revision.
  */
@@ -38,8 +50,7 @@ struct hf_audit_row {
      * - "missed": changes before this row are lost.
      * - "epoch": a new epoch has ended all earlier holds of this store.
      * - "checkpoint": nothing has happened since the previous row.
-     * - "clock": the wall clock has jumped between earliest_ms and time_ms, or
-     *   the times that other arbiters recorded for that period are in doubt. */
+     * - "clock": the wall clock has jumped between earliest_ms and time_ms. */
     char change[32];
     /* Why a hold or a wait ended: "released", "expired", "handed-on", "forced",
      * "epoch" or "taken-back". For "missed", why changes are lost: "compacted",
@@ -51,8 +62,8 @@ struct hf_audit_row {
      * seen_ms. */
     int64_t time_ms;
     int64_t seen_ms;
-    /* If time_ms may be later than the change: the earliest time at which the
-     * change can have happened. 0 if that is not known. */
+    /* If time_ms is not known or not confirmed (hf_audit_row_is_unconfirmed):
+     * the earliest time at which the change can have happened. Otherwise 0. */
     int64_t earliest_ms;
     /* For "clock": how far the clock was set ahead; negative if it was set
      * back. */
@@ -99,6 +110,17 @@ bool hf_audit_row_begins(const struct hf_audit_row *row);
  * have happened earlier.
  */
 bool hf_audit_row_is_late(const struct hf_audit_row *row);
+
+/*
+ * Return whether the arbiter read the change so late that its own clock says
+ * only that it happened between earliest_ms and seen_ms. time_ms is then the
+ * time in the change's record, if that has one. It comes from the clock of
+ * whichever arbiter wrote the record, so it may be shown, but proves nothing.
+ */
+bool hf_audit_row_is_unconfirmed(const struct hf_audit_row *row);
+
+/* Return an upper bound for the time at which the store made this change. */
+int64_t hf_audit_row_latest_ms(const struct hf_audit_row *row);
 
 /*
  * Return a lower bound for the time at which the store made this change, or 0

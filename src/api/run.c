@@ -111,6 +111,13 @@ void hf_run_derive(struct hf_run *run)
     }
 }
 
+bool hf_run_is_unconfirmed(const struct hf_run *run, enum hf_run_step step)
+{
+    struct hf_audit_row row;
+
+    return hf_run_change(run, step, &row) && hf_audit_row_is_unconfirmed(&row);
+}
+
 struct hf_audit_position hf_run_position(const struct hf_run *run,
                                          enum hf_run_step step)
 {

@@ -82,6 +82,12 @@ void hf_run_derive(struct hf_run *run);
 bool hf_run_is_anonymous(const struct hf_run *run);
 
 /*
+ * Return whether the time of this step is unconfirmed, in the sense of
+ * hf_audit_row_is_unconfirmed.
+ */
+bool hf_run_is_unconfirmed(const struct hf_run *run, enum hf_run_step step);
+
+/*
  * Return the position of a step in the trail. Its epoch is 0 if the history has
  * not seen the step.
  */

@@ -14,6 +14,7 @@
  */
 struct hf_covered_store {
     char lineage[HF_AUDIT_LINEAGE_SIZE];
+    struct hf_audit_position began_at; /* of its first row */
     int64_t began_ms;
     int64_t reached_ms; /* covered up to here; INT64_MAX for the present */
     int64_t resumed_ms; /* the end of the last gap */
@@ -77,7 +78,8 @@ static struct hf_covered_store *store_of(struct hf_coverage *coverage,
     /* Coverage begins at the first row of any kind. That is normally the
      * "watching" row with which a history starts, but somebody may have deleted
      * old rows. */
-    *store = (struct hf_covered_store){.began_ms = row->time_ms,
+    *store = (struct hf_covered_store){.began_at = row->at,
+                                       .began_ms = row->time_ms,
                                        .resumed_ms = row->time_ms};
     memcpy(store->lineage, row->at.lineage, sizeof(store->lineage));
     return store;
@@ -287,6 +289,22 @@ int64_t hf_coverage_limit(const struct hf_coverage *coverage,
 
     *sure_ms = store ? store->reached_ms : 0;
     return store ? neighbours_of(coverage, store).last_ms : INT64_MAX;
+}
+
+bool hf_coverage_gap_of(const struct hf_coverage *coverage,
+                        const struct hf_audit_position *at,
+                        struct hf_time_range *gap)
+{
+    const struct hf_covered_store *store = find_store(coverage, at->lineage);
+    const struct hf_coverage_break *later = gap_after(coverage, at);
+
+    if (store && hf_audit_position_compare(at, &store->began_at) < 0) {
+        *gap = (struct hf_time_range){0, store->began_ms};
+        return true;
+    }
+    if (later)
+        *gap = (struct hf_time_range){later->since_ms, later->until_ms};
+    return later != NULL;
 }
 
 static bool is_step_of_same_clock(const struct hf_coverage_break *item,

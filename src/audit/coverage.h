@@ -59,6 +59,14 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);
 /*
+ * Find the gap that has swallowed the change at this position, and set *gap to
+ * its times. For a change before the first row of its store, `first_ms` is 0.
+ * Returns false if the position lies after all gaps.
+ */
+bool hf_coverage_gap_of(const struct hf_coverage *coverage,
+                        const struct hf_audit_position *at,
+                        struct hf_time_range *gap);
+/*
  * Return by how many ms the recorded times in this window may be wrong, or 0 if
  * by no more than a second. A step of a clock does not show whether the old or
  * the new setting was right. This function assumes that the newest setting is

@@ -31,34 +31,25 @@ _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
  */
 #define CHECKPOINT_EVERY hf_span_ms(120000)
 
-enum {
-    /* A change is read late if its bounds are further apart than this. */
-    LATE_MS = 3 * HF_AUDIT_SKEW_MS,
-    /* A clock is taken to be wrong for this long before and after a record has
-     * shown it to be wrong. */
-    DOUBT_MS = 60000,
-    /* The longest plausible time from making a record to its commit. */
-    WRITE_DELAY_MAX_MS = 60000
-};
-
 static struct hf_time now_of(const struct hf_follow *follow)
 {
     return follow->sys->steady(follow->sys);
 }
 
-/*
- * Return the wall time for rows. After the clock has stepped, this returns the
- * time that the clock would show without the step, until add_times has recorded
- * the step in a row.
- */
+int64_t hf_follow_time_ms(int64_t offset_ms, struct hf_time now,
+                          struct hf_wall wall)
+{
+    int64_t ms = wall.ns / 1000000;
+    int64_t due_ms = now.ns / 1000000 + offset_ms;
+
+    return offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS ? due_ms : ms;
+}
+
 static int64_t wall_ms_of(const struct hf_follow *follow)
 {
-    int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
-    int64_t due_ms = now_of(follow).ns / 1000000 + follow->offset_ms;
+    struct hf_wall wall = follow->sys->wall(follow->sys);
 
-    if (follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS)
-        return due_ms;
-    return ms;
+    return hf_follow_time_ms(follow->offset_ms, now_of(follow), wall);
 }
 
 /* Return the revision after which to watch, in order to continue after this
@@ -89,6 +80,10 @@ static enum hf_err read_store_state(struct hf_follow *follow,
     latest->store.exists = false;
     if (follow->ask(follow, &request, error))
         return error->code;
+    if (request.out.epoch.sealed || !request.out.epoch.exists) {
+        follow->sealed_ms = latest->ms;
+        follow->sealed_epoch = request.out.epoch.epoch;
+    }
     if (request.out.epoch.sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "the store is sealed until its epoch is advanced");
@@ -143,7 +138,6 @@ static void note_caught_up(struct hf_follow *follow)
 
     cursor->earliest_ms = MAX(cursor->earliest_ms, follow->latest.ms);
     cursor->caught_up_ms = follow->latest.ms;
-    cursor->recorded_ms = 0;
 }
 
 /*
@@ -182,6 +176,42 @@ static enum hf_err align_cursor(struct hf_follow *follow,
     return HF_ERR_OK;
 }
 
+/* ---- times --------------------------------------------------------------- */
+
+/*
+ * Set the time of a change in an arbiter's trail. Our own clock gives two
+ * bounds: the change happened after we had last caught up with the store, and
+ * before we saw it. The time in its record comes from whichever arbiter wrote
+ * the record, and is kept only if it lies between these bounds. If the bounds
+ * are far apart, even such a time may come from a wrong clock. The row then
+ * keeps the bounds as well, which marks its time as unconfirmed.
+ */
+static void correct_time(struct hf_follow *follow,
+                         const struct hf_epoch_info *store,
+                         struct hf_audit_row *row)
+{
+    struct hf_follow_cursor *cursor = &follow->cursor;
+    int64_t bound_ms = cursor->caught_up_ms;
+
+    if (store->epoch > follow->sealed_epoch &&
+        row->at.revision >= store->revision)
+        bound_ms = MAX(bound_ms, follow->sealed_ms);
+    /* The bound is useless if our clock was set back during a reboot. */
+    if (!bound_ms || bound_ms > row->seen_ms)
+        bound_ms = HF_AUDIT_UNBOUNDED_MS;
+    /* In an arbiter's own database, all records have the times of our clock. */
+    if (!follow->is_on_etcd || row->seen_ms - bound_ms <= HF_AUDIT_CONFIRM_MS) {
+        if (bound_ms != HF_AUDIT_UNBOUNDED_MS)
+            cursor->earliest_ms = MAX(cursor->earliest_ms, bound_ms);
+        hf_audit_row_narrow(&cursor->earliest_ms, row);
+    } else {
+        int64_t unused_ms = bound_ms;
+
+        hf_audit_row_narrow(&unused_ms, row);
+        row->earliest_ms = bound_ms;
+    }
+}
+
 /* ---- rows ---------------------------------------------------------------- */
 
 static void add_row(struct hf_follow *follow, struct hf_audit_row *row)
@@ -196,10 +226,11 @@ static void add_row(struct hf_follow *follow, struct hf_audit_row *row)
 
 /*
  * Add a row about the trail itself, such as a gap or a checkpoint. It sorts
- * after all changes of its revision.
+ * after all changes of its revision. Returns the row, in the batch.
  */
-static void add_fact(struct hf_follow *follow, const char *change,
-                     const char *cause, uint64_t revision, int64_t time_ms)
+static struct hf_audit_row *add_fact(struct hf_follow *follow,
+                                     const char *change, const char *cause,
+                                     uint64_t revision, int64_t time_ms)
 {
     const struct hf_audit_position *last = &follow->cursor.last;
     struct hf_audit_row row = {.at.revision = revision,
@@ -213,6 +244,7 @@ static void add_fact(struct hf_follow *follow, const char *change,
     snprintf(row.change, sizeof(row.change), "%s", change);
     snprintf(row.cause, sizeof(row.cause), "%s", cause);
     add_row(follow, &row);
+    return &follow->rows[follow->count - 1];
 }
 
 /*
@@ -239,62 +271,49 @@ static void add_start(struct hf_follow *follow, uint32_t epoch, int64_t time_ms)
 static void add_epoch(struct hf_follow *follow,
                       const struct hf_epoch_info *store)
 {
+    struct hf_audit_row *row;
+
     if (store->epoch <= follow->cursor.epoch ||
         store->revision > follow->cursor.after)
         return;
     follow->cursor.epoch = store->epoch;
-    add_fact(follow, "epoch", "", store->revision, store->at_wall_ms);
+    row = add_fact(follow, "epoch", "", store->revision, store->at_wall_ms);
+    if (follow->is_live)
+        correct_time(follow, store, row);
 }
 
 /*
  * Choose the epoch for a trail whose first change is an operator's action,
  * which records no epoch. All arbiters must choose the same epoch, whenever
  * they read that change. So a trail that starts at revision 0 uses the first
- * epoch of any new store: 1000 on etcd, and 100 on SQLite.
+ * epoch of any new store.
  */
 static uint32_t first_epoch(const struct hf_follow *follow,
                             const struct hf_epoch_info *store)
 {
-    uint32_t lowest = follow->is_on_etcd ? 1000 : 100;
+    uint32_t lowest = follow->is_on_etcd ? HF_AUDIT_FIRST_EPOCH_ETCD
+                                         : HF_AUDIT_FIRST_EPOCH_SQLITE;
 
     return follow->cursor.after || store->epoch < lowest ? store->epoch
                                                          : lowest;
 }
 
 /*
- * Note that the time in a record was used for a change that we saw at
- * `seen_ms`. If we were behind then, our own clock cannot confirm that time.
+ * Return the time from which on a trail is complete, if it begins or resumes
+ * with this change.
  */
-static void note_time_used(struct hf_follow_cursor *cursor, int64_t seen_ms)
+static int64_t complete_since_ms(const struct hf_follow *follow,
+                                 const struct hf_audit_row *row)
 {
-    if (seen_ms - cursor->caught_up_ms <= LATE_MS)
-        return;
-    if (!cursor->late_until_ms ||
-        cursor->caught_up_ms > cursor->late_until_ms + LATE_MS)
-        cursor->late_since_ms = MAX(cursor->caught_up_ms, 1);
-    cursor->late_until_ms = seen_ms;
-}
+    const struct hf_follow_cursor *cursor = &follow->cursor;
 
-/*
- * Set the time of a change in an arbiter's trail. The time in its record comes
- * from whichever arbiter wrote it, so it is used only if nothing contradicts
- * it: neither our own bounds, nor the record of an earlier change.
- */
-static void correct_time(struct hf_follow_cursor *cursor,
-                         struct hf_audit_row *row)
-{
-    /* A time that is only a little too early proves nothing about the writer's
-     * clock, because its transaction may have been delayed. */
-    if (row->time_ms > row->seen_ms + HF_AUDIT_SKEW_MS ||
-        row->time_ms < cursor->earliest_ms - WRITE_DELAY_MAX_MS)
-        cursor->contradicted_ms = row->seen_ms;
-    if (row->time_ms < cursor->recorded_ms - HF_AUDIT_SKEW_MS)
-        row->time_ms = row->seen_ms;
-    else if (row->time_ms != row->seen_ms)
-        cursor->recorded_ms = MAX(cursor->recorded_ms, row->time_ms);
-    hf_audit_row_narrow(&cursor->earliest_ms, row);
-    if (row->time_ms != row->seen_ms)
-        note_time_used(cursor, row->seen_ms);
+    if (cursor->last.epoch)
+        return hf_audit_row_latest_ms(row);
+    /* A new trail that cannot read the store's first changes has no bound for
+     * the time of the oldest change that is left. */
+    if (follow->is_live && cursor->after)
+        return row->seen_ms;
+    return row->time_ms;
 }
 
 static void add_change(struct hf_follow *follow,
@@ -303,21 +322,17 @@ static void add_change(struct hf_follow *follow,
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
     uint32_t epoch = event->info.who.epoch;
-    /* A new trail that cannot read the store's first changes has no bound for
-     * the time of the oldest change that is left. So that time cannot show from
-     * when on the trail is complete. */
-    bool lacks_start = follow->is_live && !cursor->last.epoch && cursor->after;
     struct hf_audit_row row;
 
     hf_audit_row_of(event, wall_ms_of(follow), &row);
+    if (event->revision == store->revision && event->kind == HF_EVENT_OUTDATED)
+        row.time_ms = store->at_wall_ms;
     if (event->revision > store->store_revision)
         note_caught_up(follow);
     if (follow->is_live)
-        correct_time(cursor, &row);
-    if (event->revision == store->revision && event->kind == HF_EVENT_OUTDATED)
-        row.time_ms = store->at_wall_ms;
+        correct_time(follow, store, &row);
     add_start(follow, epoch ? epoch : first_epoch(follow, store),
-              lacks_start ? row.seen_ms : row.time_ms);
+              complete_since_ms(follow, &row));
     if (event->revision != cursor->after + 1)
         cursor->skip = 0;
     cursor->after = event->revision - 1;
@@ -326,8 +341,12 @@ static void add_change(struct hf_follow *follow,
      * start of an earlier epoch only when a change carries a higher epoch than
      * the changes before it. */
     if (epoch > cursor->epoch && epoch <= store->epoch && !cursor->skip) {
+        struct hf_audit_row *start;
+
         cursor->epoch = epoch;
-        add_fact(follow, "epoch", "", cursor->after, row.time_ms);
+        start = add_fact(follow, "epoch", "", cursor->after, row.time_ms);
+        start->seen_ms = row.seen_ms;
+        start->earliest_ms = row.earliest_ms;
     }
     row.at.index = cursor->skip++;
     add_row(follow, &row);
@@ -354,20 +373,8 @@ static void add_answer(struct hf_follow *follow,
 }
 
 /*
- * Has a record shown a wrong time in or near the period that we read late? Then
- * the times that we took on trust may come from the same wrong clock.
- */
-static bool is_late_period_in_doubt(const struct hf_follow_cursor *cursor)
-{
-    return cursor->late_until_ms && cursor->contradicted_ms &&
-           cursor->contradicted_ms >= cursor->late_since_ms - DOUBT_MS &&
-           cursor->contradicted_ms <= cursor->late_until_ms + DOUBT_MS;
-}
-
-/*
- * In an arbiter, add a "clock" row if the wall clock has stepped or if the
- * times of a period are in doubt, or else a "checkpoint" row if nothing has
- * happened for a long time.
+ * In an arbiter, add a "clock" row if the wall clock has stepped, or else a
+ * "checkpoint" row if nothing has happened for a long time.
  */
 static void add_times(struct hf_follow *follow,
                       const struct hf_follow_store_state *before)
@@ -389,19 +396,17 @@ static void add_times(struct hf_follow *follow,
         return;
     follow->offset_ms = ms - at.ns / 1000000;
     if (has_stepped) {
-        add_fact(follow, "clock", "", cursor->after, MAX(ms, due_ms));
-        follow->rows[follow->count - 1].earliest_ms =
-            MIN(ms, due_ms) - (due_ms - before->ms);
-        follow->rows[follow->count - 1].step_ms = ms - due_ms;
+        struct hf_audit_row *step =
+            add_fact(follow, "clock", "", cursor->after, MAX(ms, due_ms));
+
+        step->earliest_ms = MIN(ms, due_ms) - (due_ms - before->ms);
+        step->step_ms = ms - due_ms;
+        follow->sealed_ms = 0;
         now->ms += ms - due_ms;
         if (cursor->earliest_ms)
             cursor->earliest_ms += ms - due_ms;
         if (cursor->caught_up_ms)
             cursor->caught_up_ms += ms - due_ms;
-    } else if (is_late_period_in_doubt(cursor)) {
-        add_fact(follow, "clock", "", cursor->after, cursor->late_until_ms);
-        follow->rows[follow->count - 1].earliest_ms = cursor->late_since_ms;
-        cursor->late_since_ms = cursor->late_until_ms = 0;
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
                hf_time_reached(cursor->checkpoint_at, now->at)) {
@@ -478,6 +483,7 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
     struct hf_follow_cursor *cursor = &follow->cursor;
     struct hf_follow_cursor start;
     struct hf_follow_store_state before;
+    int64_t old_offset_ms;
     enum hf_err err = HF_ERR_OK;
 
     *is_done = false;
@@ -514,9 +520,14 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
         follow->latest.store.exists = false;
         return err;
     }
+    old_offset_ms = follow->offset_ms;
     add_times(follow, &before);
-    if (follow->count && store_rows(follow, error))
+    if (follow->count && store_rows(follow, error)) {
+        /* If the batch had a "clock" row, a later batch must add it again. */
+        follow->offset_ms = old_offset_ms;
+        follow->latest.store.exists = false;
         return error->code;
+    }
     *is_done = !cursor->gap && cursor->last.epoch &&
                cursor->after >= before.store.store_revision;
     if (*is_done) {

@@ -24,17 +24,9 @@ struct hf_follow_cursor {
     const char *gap;
     /* A lower bound for the time of the next change, or 0. */
     int64_t earliest_ms;
-    /* The latest time that a record has given since we last caught up with the
-     * store, or 0. Unlike earliest_ms, it may lie in our future. */
-    int64_t recorded_ms;
-    /* Like earliest_ms, but it rests only on our own clock. */
+    /* Like earliest_ms, but it rests on our own clock alone, and not on the
+     * times in the records of earlier changes. */
     int64_t caught_up_ms;
-    /* The latest period whose changes we read so late that we had to take their
-     * times on trust. Both members are 0 if there is no such period. */
-    int64_t late_since_ms;
-    int64_t late_until_ms;
-    /* When we last read a record with a time that cannot be right, or 0. */
-    int64_t contradicted_ms;
     /* The earliest time for the next "checkpoint" row, which records that
      * nothing has happened. */
     struct hf_time checkpoint_at;
@@ -80,6 +72,10 @@ struct hf_follow {
     /* The sink has all changes up to this state of the store. */
     struct hf_follow_store_state whole;
     struct hf_follow_store_state latest; /* the state that was read last */
+    /* When the store was last found sealed or unused, or 0, and its epoch at
+     * that time. Every higher epoch has begun later. */
+    int64_t sealed_ms;
+    uint32_t sealed_epoch;
     struct hf_follow_cursor cursor;
     /*
      * The wall clock that the rows use, minus the monotonic clock; 0 if not
@@ -96,6 +92,14 @@ struct hf_follow {
  */
 enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                            struct hf_error *error);
+/*
+ * Return the time, in ms since 1970, that rows get at this moment, given the
+ * `offset_ms` of a struct hf_follow. That is `wall`, unless the wall clock has
+ * stepped and the step has no row yet. Then it is the time that the clock would
+ * show without the step.
+ */
+int64_t hf_follow_time_ms(int64_t offset_ms, struct hf_time now,
+                          struct hf_wall wall);
 /* Close the sink, if there is one, and reset the cursor. */
 void hf_follow_close_sink(struct hf_follow *follow);
 

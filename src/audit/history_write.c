@@ -156,7 +156,7 @@ static bool begins_after(const struct hf_history *history,
 /* ---- changes of one key -------------------------------------------------- */
 
 /*
- * The change `row` begins a hold at `at_ms`. End the older holds of its key
+ * The change `row` begins a hold by `at_ms`. End the older holds of its key
  * that have the given mode, because they cannot coexist with it. Returns true
  * if one of them had no end yet.
  */
@@ -170,6 +170,7 @@ static bool end_conflicting_holds(struct hf_history *history,
                    "AND lineage = ?",
         "ttit", row->key, hf_mode_names[mode], (int64_t)row->token,
         row->at.lineage);
+    int64_t handed_ms = row->earliest_ms ? row->earliest_ms : at_ms;
     bool was_held = false;
 
     while (hf_history_next(history, select)) {
@@ -184,7 +185,7 @@ static bool end_conflicting_holds(struct hf_history *history,
         }
         was_held |= !run->ended_by[0];
         if (!run->ended_by[0] && is_change(row, "handed-over"))
-            set_end(run, "handed-on", at_ms, at_ms, row);
+            set_end(run, "handed-on", handed_ms, at_ms, row);
         else if (!run->ended_by[0])
             set_end(run, "unknown", 0, at_ms, row);
         else if (at_ms < run->until_ms && at_ms >= run->sure_ms)
@@ -268,7 +269,7 @@ static void begin_hold(struct hf_history *history,
     int64_t id =
         is_old ? find_any(history, row->key, row->token, row->who.grant) : 0;
     struct stored_run stored;
-    int64_t since_ms;
+    int64_t since_ms; /* the hold had begun by then */
 
     if (!id || !load_run(history, id, row, &stored)) {
         (void)load_unfinished_run(history, row, 0, &stored);
@@ -276,7 +277,8 @@ static void begin_hold(struct hf_history *history,
     }
     stored.run.steps[HF_RUN_GRANTED] = stamp_of(row);
     stored.run.was_handed_over = is_change(row, "handed-over");
-    since_ms = stored.run.who.since_wall_ms;
+    since_ms = hf_audit_row_is_unconfirmed(row) ? row->seen_ms
+                                                : stored.run.who.since_wall_ms;
     if (!end_all_conflicting_holds(history, row, since_ms) &&
         stored.run.was_handed_over && row->who.mode == HF_EXCLUSIVE)
         add_anonymous_holder(history, row, since_ms);
@@ -286,8 +288,8 @@ static void begin_hold(struct hf_history *history,
 static void set_reported_end(struct hf_run *run, const char *cause,
                              const struct hf_audit_row *row)
 {
-    int64_t sure_ms =
-        hf_audit_row_is_late(row) ? row->earliest_ms : row->time_ms;
+    int64_t sure_ms = hf_audit_row_is_late(row) ? row->earliest_ms
+                                                : hf_audit_row_reached_ms(row);
 
     /*
      * If we never saw the grant, a restore may have brought back the record of
@@ -296,7 +298,7 @@ static void set_reported_end(struct hf_run *run, const char *cause,
     if (is_change(row, "outdated") && row->token &&
         !run->steps[HF_RUN_GRANTED].epoch)
         sure_ms = 0;
-    set_end(run, cause, sure_ms, row->time_ms, row);
+    set_end(run, cause, sure_ms, hf_audit_row_latest_ms(row), row);
     run->result = row->result;
     if (row->force.approved_by[0])
         run->force = row->force;
@@ -397,7 +399,7 @@ static void interrupt_runs(struct hf_history *history,
             begins_after(history, &stored.run, row))
             continue;
         set_end(&stored.run, is_change(row, "epoch") ? "epoch" : "unknown",
-                sure_ms, row->time_ms, row);
+                sure_ms, hf_audit_row_latest_ms(row), row);
         /*
          * A run's positions must all be in its own store, so use that store's
          * last change as the position of the end.

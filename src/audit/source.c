@@ -120,10 +120,8 @@ static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
     if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
                                  error))
         return error->code;
-    for (size_t i = 0; i < count; i++) {
-        if (next[i].time_ms < gap->time_ms)
-            gap->time_ms = next[i].time_ms;
-    }
+    for (size_t i = 0; i < count; i++)
+        gap->time_ms = MIN(gap->time_ms, hf_audit_row_latest_ms(&next[i]));
     return HF_ERR_OK;
 }
 
@@ -137,6 +135,7 @@ static enum hf_err emit_sink_row(struct reading *reading,
         hf_audit_position_compare(&row->at, &reading->seam) > 0)
         return HF_ERR_OK;
     if ((strcmp(row->at.lineage, last->at.lineage) != 0 ||
+         row->earliest_ms == HF_AUDIT_UNBOUNDED_MS ||
          (!row->key[0] && strcmp(row->change, "checkpoint") != 0)) &&
         prove_coverage(reading, last, &row->at, error))
         return error->code;
@@ -196,11 +195,25 @@ static enum hf_err call_trail(struct hf_sys *sys,
     return HF_ERR_OK;
 }
 
+bool hf_trail_has_unconfirmed(const struct hf_trail_out *page)
+{
+    for (size_t i = 0; i < page->row_count; i++) {
+        if (hf_audit_row_is_unconfirmed(&page->rows[i]))
+            return true;
+    }
+    for (size_t i = 0; i < page->run_count; i++) {
+        if (hf_run_is_unconfirmed(&page->runs[i], HF_RUN_GRANTED) ||
+            hf_run_is_unconfirmed(&page->runs[i], HF_RUN_ENDED))
+            return true;
+    }
+    return false;
+}
+
 /*
  * Rate how incomplete a trail's answer is, roughly in ms of missing time; 0
- * means complete. For a query about runs or summaries, the rating also includes
- * the number of steps of the arbiter's clock, and the ms by which that clock
- * differs from ours.
+ * means complete. Unconfirmed times count as the smallest defect. For a query
+ * about runs or summaries, the rating also includes the number of steps of the
+ * arbiter's clock, and the ms by which that clock differs from ours.
  */
 static int64_t rate_incompleteness(const struct hf_request *page,
                                    int64_t clock_offset_ms)
@@ -209,6 +222,8 @@ static int64_t rate_incompleteness(const struct hf_request *page,
     int64_t skew_ms = llabs(clock_offset_ms);
     int64_t lack_ms = out->missing_ms;
 
+    if (hf_trail_has_unconfirmed(out))
+        lack_ms++;
     if (!out->is_current)
         lack_ms = hf_sum_ns(lack_ms + 1, MAX(out->now_ms - out->whole_ms, 0));
     if (skew_ms <= HF_AUDIT_SKEW_MS)

@@ -29,6 +29,10 @@ enum hf_err hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
     bounded = *row;
     if (!row->key[0] && !row->earliest_ms)
         bounded.earliest_ms = reached_ms;
+    /* A new trail has no bound for its first changes, but a sink that has the
+     * earlier changes does. */
+    if (row->earliest_ms == HF_AUDIT_UNBOUNDED_MS && reached_ms < row->seen_ms)
+        bounded.earliest_ms = MAX(reached_ms, row->earliest_ms);
     return hf_history_append(spans->history, &bounded, 1, error);
 }
 
@@ -66,20 +70,57 @@ static void add_gap_span(void *spans, const char *why, int64_t since_ms,
     add_span(spans, &gap);
 }
 
+static void finish_late_gap(struct hf_spans *spans)
+{
+    const struct hf_time_range *late = &spans->late;
+
+    if (late->last_ms)
+        add_gap_span(spans, "late",
+                     late->first_ms == HF_AUDIT_UNBOUNDED_MS ? 0
+                                                             : late->first_ms,
+                     late->last_ms);
+}
+
+/*
+ * Add a gap between the bounds of a step whose time is unconfirmed. All changes
+ * that an arbiter has read after one outage have nearly the same bounds, so
+ * gaps that overlap are joined.
+ */
+static void add_late_gap(struct hf_spans *spans,
+                         const struct hf_run_stamp *stamp)
+{
+    struct hf_time_range *late = &spans->late;
+
+    if (stamp->earliest_ms <= late->last_ms &&
+        stamp->seen_ms >= late->first_ms) {
+        late->first_ms = MIN(late->first_ms, stamp->earliest_ms);
+        late->last_ms = MAX(late->last_ms, stamp->seen_ms);
+        return;
+    }
+    finish_late_gap(spans);
+    *late = (struct hf_time_range){stamp->earliest_ms, stamp->seen_ms};
+}
+
 /*
  * Add gaps for the times at which a hold may have existed outside of its span:
- * before a grant whose exact time is not known, and around a hold that seems to
- * have ended before it began, because a clock has jumped.
+ * before a grant whose exact time is not known, around a grant or an end whose
+ * time is unconfirmed, and around a hold that seems to have ended before it
+ * began, because a clock has jumped.
  */
 static void add_uncertain_times(struct hf_spans *spans,
                                 const struct hf_run *run)
 {
     const struct hf_run_stamp *granted = &run->steps[HF_RUN_GRANTED];
-    int64_t ended_ms = run->steps[HF_RUN_ENDED].time_ms;
+    const struct hf_run_stamp *ended = &run->steps[HF_RUN_ENDED];
+    int64_t ended_ms = ended->time_ms;
     int64_t ran_ms = MAX(run->result.ran_ms, 0);
 
-    if (granted->earliest_ms)
+    if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED))
+        add_late_gap(spans, granted);
+    else if (granted->earliest_ms)
         add_gap_span(spans, "begin", granted->earliest_ms, granted->time_ms);
+    if (hf_run_is_unconfirmed(run, HF_RUN_ENDED) && ended_ms != ended->seen_ms)
+        add_late_gap(spans, ended);
     if (run->is_end_reported &&
         hf_sum_ns(ended_ms, HF_AUDIT_SKEW_MS) < run->who.since_wall_ms)
         add_gap_span(spans, "clock", hf_sum_ns(ended_ms, -ran_ms),
@@ -116,15 +157,42 @@ static void bound_open_run(const struct hf_spans *spans,
     snprintf(span->end, sizeof(span->end), "unknown");
 }
 
+/*
+ * Set the time by which a hold had certainly begun. If the history lacks the
+ * grant, the start of the hold is taken from its record. On etcd, the arbiter
+ * that wrote the record may have had a wrong clock, so only the limits of the
+ * gap are certain.
+ */
+static void bound_start(const struct hf_spans *spans, const struct hf_run *run,
+                        struct hf_audit_span *span)
+{
+    struct hf_audit_position granted_at = {.epoch = hf_token_epoch(run->token),
+                                           .revision =
+                                               hf_token_revision(run->token)};
+    struct hf_time_range gap;
+
+    memcpy(granted_at.lineage, run->lineage, sizeof(granted_at.lineage));
+    if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED)) {
+        span->sure_since_ms = run->steps[HF_RUN_GRANTED].seen_ms;
+    } else if (!run->steps[HF_RUN_GRANTED].epoch &&
+               granted_at.epoch >= HF_AUDIT_FIRST_EPOCH_ETCD &&
+               hf_coverage_gap_of(&spans->coverage, &granted_at, &gap)) {
+        span->since_ms = MIN(MAX(span->since_ms, gap.first_ms), gap.last_ms);
+        span->sure_since_ms = gap.last_ms;
+    }
+}
+
 static void add_spans_of_run(void *context, const struct hf_run *run)
 {
+    const struct hf_run_stamp *ended = &run->steps[HF_RUN_ENDED];
     struct hf_spans *spans = context;
     struct hf_audit_span span = {.kind = HF_SPAN_WAIT,
                                  .since_ms = run->who.since_wall_ms,
                                  .until_ms = run->until_ms,
                                  .sure_ms = run->sure_ms,
-                                 .epoch = run->steps[HF_RUN_ENDED].epoch,
-                                 .revision = run->steps[HF_RUN_ENDED].revision,
+                                 .sure_since_ms = run->who.since_wall_ms,
+                                 .epoch = ended->epoch,
+                                 .revision = ended->revision,
                                  .token = run->token,
                                  .who = run->who,
                                  .force = run->force,
@@ -135,10 +203,18 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
     if (!span.end[0])
         bound_open_run(spans, run, &span);
     span.is_bound = span.end[0] && span.sure_ms < span.until_ms;
+    /* Show the recorded time of an unconfirmed end, which is nearly always
+     * right. A gap covers the other times at which the hold can have ended. */
+    if (hf_run_is_unconfirmed(run, HF_RUN_ENDED) &&
+        ended->time_ms != ended->seen_ms) {
+        span.until_ms = MAX(ended->time_ms, span.since_ms);
+        span.is_bound = false;
+    }
     if (run->token || hf_run_is_anonymous(run)) {
         span.kind = HF_SPAN_HOLD;
         span.queued_ms = run->steps[HF_RUN_QUEUED].time_ms;
         spans->was_ever_held = true;
+        bound_start(spans, run, &span);
         add_uncertain_times(spans, run);
     } else if (strcmp(span.end, "not-started") == 0) {
         span.kind = HF_SPAN_NOT_STARTED;
@@ -168,6 +244,7 @@ enum hf_err hf_spans_finish(struct hf_spans *spans, struct hf_error *error)
     if (spans->history &&
         hf_history_each_run(spans->history, add_spans_of_run, spans, error))
         return error->code;
+    finish_late_gap(spans);
     if (spans->failed == HF_ERR_USAGE)
         return hf_error_set(error, HF_ERR_USAGE,
                             "more than %d holds and waits; ask for fewer keys "

@@ -30,12 +30,16 @@ struct hf_audit_span {
     /* The exact end is not known: it lies between `sure_ms` and `until_ms`. */
     bool is_bound;
     int64_t sure_ms; /* the span certainly lasted until this time */
+    /* The span had certainly begun by this time. That is later than `since_ms`
+     * if only the clock of another arbiter says when a hold began. */
+    int64_t sure_since_ms;
     /*
      * For a hold or wait, why it ended: the `ended_by` of its run, "granted"
      * for a wait that got the key, or "" if it has not ended.
      *
      * For a gap, its reason: "" (rows are missing), "clock" (the clock has
-     * jumped), "begin" (a hold began at an unknown time within the gap) or
+     * jumped), "begin" (a hold began at an unknown time within the gap),
+     * "late" (a hold began or ended at an unconfirmed time within the gap) or
      * "unseen" (an older hold could have lasted through the gap without leaving
      * a row).
      */
@@ -71,6 +75,7 @@ struct hf_spans {
     struct hf_coverage coverage;
     /* private */
     struct hf_history *history;
+    struct hf_time_range late; /* a gap "late" that is not in `found` yet */
     enum hf_err failed;
 };
 

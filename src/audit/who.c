@@ -15,14 +15,15 @@ static bool covers_window(const struct hf_source *source,
 
     return hold->token && hold->who.mode == HF_EXCLUSIVE &&
            strcmp(hold->key, source->key) == 0 &&
-           hold->since_ms <= window->first_ms &&
+           hold->sure_since_ms <= window->first_ms &&
            hold->sure_ms >= window->last_ms;
 }
 
-bool hf_who_may_be_over(const struct hf_spans *spans,
-                        const struct hf_audit_span *span)
+bool hf_who_is_uncertain(const struct hf_spans *spans,
+                         const struct hf_audit_span *span)
 {
-    return span->sure_ms < spans->window.first_ms;
+    return span->sure_ms < spans->window.first_ms ||
+           span->sure_since_ms > spans->window.last_ms;
 }
 
 enum hf_who_answer hf_who_decide(const struct hf_source *source)
@@ -49,7 +50,7 @@ enum hf_who_answer hf_who_decide(const struct hf_source *source)
             has_gap = true;
         else if (!span->token || verdict == HF_WHO_HELD)
             continue;
-        else if (hf_who_may_be_over(spans, span) || is_widened)
+        else if (hf_who_is_uncertain(spans, span) || is_widened)
             verdict = HF_WHO_UNKNOWN;
         else
             verdict = HF_WHO_HELD;

@@ -16,8 +16,8 @@ enum hf_who_answer { HF_WHO_HELD, HF_WHO_FREE, HF_WHO_UNKNOWN };
  * spans, with `needs_certainty` set.
  */
 enum hf_who_answer hf_who_decide(const struct hf_source *source);
-/* May this span have ended before the time in question? */
-bool hf_who_may_be_over(const struct hf_spans *spans,
-                        const struct hf_audit_span *span);
+/* May this span have ended before the time in question, or begun after it? */
+bool hf_who_is_uncertain(const struct hf_spans *spans,
+                         const struct hf_audit_span *span);
 
 #endif

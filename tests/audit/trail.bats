@@ -137,10 +137,11 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 1 nobody lockaudit who t/n/k --at "$before"
 }
 
-@test "an arbiter that was down distrusts that time if another arbiter's clock proves wrong" {
-    local during
+@test "an arbiter that was down shows the times of other arbiters, but does not vouch for them" {
+    local during steady
     begin
-    cycle t/n/other
+    take t/n/steady
+    steady=$token
     settle
     arbiter_stop
     mkdir "$D/other"
@@ -148,11 +149,83 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     socket=$D/second take t/n/k
     during=$(now)
     socket=$D/second release t/n/k
-    sleep 5 # until the times in those two records have passed, and so look possible
+    socket=$D/second take t/n/later
+    sleep 5 # until the times in those records have passed, and so look possible
     serve
     settle
-    socket=$D/second cycle t/n/other
-    exits 2 'a clock has jumped' lockaudit who t/n/k --at "$during"
+    exits 2 'could not check the times' lockaudit who t/n/k --at "$during"
+    exits 2 'perhaps held by' lockaudit who t/n/later --at "@$((${during:1:10} + 4))"
+    # Keys that did not change in that time are still known, and so is the present.
+    exits 0 "token  $steady" lockaudit who t/n/steady --at "$during"
+    exits 1 nobody lockaudit who t/n/unused --at "$during"
+    exits 0 "token  $token" lockaudit who t/n/later
+}
+
+@test "who and a sink get the times of an outage from an arbiter that was running" {
+    local during
+    make_certificate
+    cluster c
+    socket=$D/second on_https b
+    socket=$D/second HOLDFAST_STORE=unix:$D/second first_epoch
+    on_https a
+    # More changes than fit on a page, so that the sink's first page is in order.
+    cycles 8 400
+    settle
+    arbiter_stop
+    socket=$D/second take t/n/k
+    during=$(now)
+    socket=$D/second answers 204 DELETE "/v1/locks/t/n/k?token=$token&outcome=exit"
+    sleep 4 # until the changes are too old for the restarted arbiter to confirm their times
+    addresses=${addresses#*,}
+    on_https a
+    exits 2 'could not check the times' lockaudit who t/n/k --at "$during"
+    exits 0 "token  $token" from_afar lockaudit who t/n/k --at "$during"
+    from_afar lockaudit tail --once --sink="$D/sink"
+    exits 0 "token  $token" lockaudit who t/n/k --at "$during" --sink="$D/sink"
+}
+
+@test "a hold that began in a gap is not dated by the clock of the arbiter that granted it" {
+    local before
+    begin
+    cycle t/n/k
+    settle
+    before=$(now)
+    cycle t/n/other
+    settle
+    arbiter_stop
+    mkdir "$D/other"
+    LD_PRELOAD=$shim SHIM_AHEAD=-5000 serve --etcd-state="$D/other"
+    take t/n/k
+    while_away true
+    exits 0 "token  $token" lockaudit who t/n/k
+    exits 1 nobody lockaudit who t/n/k --at "$before"
+}
+
+@test "who notices a step of the clock that the trail cannot record, because etcd is unreachable" {
+    local during
+    cluster c
+    touch "$D/ahead"
+    LD_PRELOAD=$shim SHIM_AHEAD=-50 SHIM_WHILE=$D/ahead serve
+    first_epoch
+    take t/n/k
+    during=$(now)
+    release t/n/k
+    settle
+    etcd_kill c 0
+    rm "$D/ahead"
+    exits 2 'clocks of this machine and the arbiter differ' lockaudit who t/n/k --at "$during"
+}
+
+@test "a step of the clock while the disk is full is recorded afterwards" {
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=50 SHIM_WHILE=$D/ahead SHIM_FULL=$trail serve
+    first_epoch
+    cycle t/n/k
+    settle
+    touch "$trail.full" "$D/ahead"
+    within 60 prints 'trying again' cat "$D/log"
+    rm "$trail.full"
+    within 60 prints '"clock"' ask GET /v1/trail
 }
 
 # hand_over KEY N: start N jobs that wait for KEY, release the key, and wait for the jobs.
