@@ -937,8 +937,8 @@ enum hf_err policy_require(const struct policy *policy, struct hf_error *error)
     else
         (void)hf_error_set(
             error, HF_ERR_SEALED,
-            "sealed: the store has no epoch record or no policy; "
-            "if it is new, run lockctl cluster init, otherwise "
-            "lockctl policy apply");
+            "sealed: the store has no epoch record or no "
+            "policy; " HF_EMPTY_CLUSTER_ADVICE
+            "NAME; if only the policy is missing, run lockctl policy apply");
     return error->code;
 }

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "api/request.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/setup/bootstrap.h"
 #include "base/file.h"
@@ -628,8 +629,9 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
         err = hf_error_wrap(error, "not finished; fix this, and join again");
     if (!err && !is_dry_run)
         printf(
-            "%s has joined%s. When all servers of a new cluster have, run on "
-            "one: lockctl cluster init %s\n",
+            "%s has joined%s. If the cluster is empty, wait until all servers "
+            "have joined. Then, on one of them: " HF_EMPTY_CLUSTER_ADVICE
+            "%s\n",
             join.plan.server,
             join.is_founder ? "; no majority of the others answers yet" : "",
             join.plan.cluster);

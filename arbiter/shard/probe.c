@@ -241,9 +241,10 @@ enum hf_err probe_check(const struct probe *probe, bool for_grants,
         (void)hf_error_set(why, HF_ERR_SEALED, "sealed: failed check %s",
                            probe->report.checks.failed);
     else if (probe->report.is_sealed && !probe->report.epoch)
-        (void)hf_error_set(why, HF_ERR_SEALED,
-                           "sealed: the store has no epoch record; "
-                           "if it is new, run lockctl cluster init");
+        (void)hf_error_set(
+            why, HF_ERR_SEALED,
+            "sealed: the store has no epoch record; " HF_EMPTY_CLUSTER_ADVICE
+            "NAME");
     else if (probe->report.is_sealed)
         (void)hf_error_set(why, HF_ERR_SEALED,
                            "the store is sealed until its epoch is advanced");

@@ -431,6 +431,15 @@ struct hf_event {
     bool is_taken_back;
 };
 
+/*
+ * The advice in every message about an empty etcd cluster. It names both
+ * commands, because a new cluster looks the same as one that has lost all its
+ * data. Append the name of the cluster, or "NAME".
+ */
+#define HF_EMPTY_CLUSTER_ADVICE                                                \
+    "after a loss of data, run lockctl cluster restore; only if the cluster "  \
+    "is new or has no snapshot, run lockctl cluster init "
+
 struct hf_epoch_info {
     bool exists;
     uint32_t epoch;

@@ -132,8 +132,8 @@ static void check_record(struct hf_op *op, const struct hf_record *found)
             write_record(op, identity->epoch_min, 0, "first use");
         else
             cache_epoch(op, NULL, 0, HF_ERR_SEALED,
-                        "sealed: the store has no epoch record; "
-                        "if it is new, run lockctl cluster init");
+                        "sealed: the store has no epoch "
+                        "record; " HF_EMPTY_CLUSTER_ADVICE "NAME");
         return;
     }
     if (hf_record_decode_epoch(found->value, &record, &error) ||

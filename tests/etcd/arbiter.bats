@@ -29,6 +29,25 @@ another() {
     within 15 grep -q ready "$D/$1.log"
 }
 
+empty_advice='after a loss of data, run lockctl cluster restore; only if the cluster is new or'
+empty_advice+=' has no snapshot, run lockctl cluster init NAME'
+
+@test "the messages about an empty cluster say when to restore it and when to initialize it" {
+    advises() {
+        run "$@"
+        echo "$*: $output"
+        [[ $output == *"$empty_advice"* ]]
+    }
+    etcd_cluster one 1
+    serve
+    within 10 advises answers 503 GET /readyz
+    advises lockrun --key=t/n/k -- true
+    advises lockctl doctor
+    advises lockctl jobs --check
+    advises lockctl epoch show
+    advises lockctl epoch advance --dry-run
+}
+
 @test "a new cluster grants nothing until an operator has started the first epoch" {
     etcd_cluster one 1
     serve
@@ -36,7 +55,7 @@ another() {
     [ "$status" = 69 ]
     [[ $output == *'no epoch record'* ]]
     run lockctl epoch show
-    [ "${lines[1]}" = 'epoch     none: nothing is granted until lockctl cluster init starts the first one' ]
+    [ "${lines[1]}" = "epoch     none: nothing is granted; $empty_advice" ]
     within 10 answers 503 GET /readyz
     run first_epoch
     [ "$output" = 'cluster test is ready, with epoch 1000' ]

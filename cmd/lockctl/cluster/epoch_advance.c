@@ -353,8 +353,8 @@ static enum hf_err read_state(struct advancing *advancing,
         epoch->next = (uint32_t)ctl->options.above.number + 1;
     if (!advancing->name && !epoch->exists && epoch->sealed)
         return hf_error_set(error, HF_ERR_SEALED,
-                            "%s: the cluster is empty; restore it, or start it "
-                            "with lockctl cluster init NAME",
+                            "%s: the cluster is empty; " HF_EMPTY_CLUSTER_ADVICE
+                            "NAME",
                             ctl->transport->name);
     if (is_initialized(advancing))
         return HF_ERR_OK;

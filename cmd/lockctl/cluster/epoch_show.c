@@ -75,9 +75,10 @@ void epoch_text(struct hf_buf *to, const char *store_name,
     line_add(to, "store", "%s", store_name);
     if (!info->exists) {
         line_add(to, "epoch", "%s",
-                 info->sealed ? "none: nothing is granted until lockctl "
-                                "cluster init starts the first one"
-                              : "none: nothing has been locked here");
+                 info->sealed
+                     ? "none: nothing is granted; " HF_EMPTY_CLUSTER_ADVICE
+                       "NAME"
+                     : "none: nothing has been locked here");
         if (info->checks.failed[0])
             add_checks(to, &info->checks);
         return;

@@ -184,10 +184,10 @@ static enum hf_err check_epoch(struct move *move, const struct cluster *cluster)
                        strcmp(epoch->why, WHY) == 0;
 
     if (!epoch->exists)
-        return hf_error_set(
-            &move->error, HF_ERR_SEALED,
-            "cluster %s is empty; run lockctl cluster init %s first",
-            cluster->name, cluster->name);
+        return hf_error_set(&move->error, HF_ERR_SEALED,
+                            "cluster %s is empty; " HF_EMPTY_CLUSTER_ADVICE
+                            "%s",
+                            cluster->name, cluster->name);
     if (epoch->sealed && !is_our_seal)
         return hf_error_set(
             &move->error, HF_ERR_SEALED,

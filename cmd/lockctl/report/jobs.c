@@ -400,7 +400,7 @@ static int fail_no_job(struct lockctl *ctl, const struct history *history)
     const char *advice = "is that the right store?";
 
     if (history->more && !history->first_ms)
-        advice = "a new cluster needs lockctl cluster init";
+        advice = HF_EMPTY_CLUSTER_ADVICE "NAME";
     else if (*history->key)
         advice = "lockctl jobs lists them";
     lockctl_note("no job is known%s%s in %s; %s", *history->key ? " as " : "",
