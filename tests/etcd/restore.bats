@@ -135,6 +135,17 @@ killed() {
     is_clean
 }
 
+@test "the dry run of a restore says how long the restore will wait" {
+    begin
+    lockctl cluster snapshot
+    all stop
+    setting longest_ttl 100s
+    exits 0 'It waits at least 1m41s ' lockctl cluster restore --dry-run
+    exits 0 '"waits_at_least_ms":101000' lockctl cluster restore --dry-run --json
+    exits 0 'Without --now it would wait at least 1m41s ' restore --dry-run
+    exits 0 '"waits_at_least_ms":0' restore --dry-run --json
+}
+
 @test "a live cluster, a damaged snapshot and a wrong answer change nothing" {
     local older
     begin

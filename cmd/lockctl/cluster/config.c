@@ -261,6 +261,13 @@ enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
     return read_entry(config, entry, error);
 }
 
+int64_t cluster_config_lease_wait_ms(const struct cluster_config *config)
+{
+    int64_t ttl_ms = config->longest_ttl.ns / 1000000;
+
+    return ttl_ms + ttl_ms / 100;
+}
+
 void cluster_config_clear(struct cluster_config *config)
 {
     hf_yaml_clear(&config->yaml);

@@ -295,7 +295,6 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     struct hf_epoch_info *info = &advancing->show.out.epoch;
     const struct hf_store_checks *checks = &info->checks;
     struct witnesses *witnesses = &advancing->witnesses;
-    int64_t ttl_ms;
 
     if (!advancing->config) {
         advancing->config = &advancing->own_config;
@@ -311,9 +310,9 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     witnesses->must_remember = checks->failed[0] != '\0';
     /* After a loss of data, always wait for the longest TTL. Even an arbiter
      * that knows the last epoch may have missed its last leases. */
-    ttl_ms = advancing->config->longest_ttl.ns / 1000000;
     if (checks->failed[0] || (advancing->name && witnesses->highest))
-        advancing->own_wait_ms = ttl_ms + ttl_ms / 100;
+        advancing->own_wait_ms =
+            cluster_config_lease_wait_ms(advancing->config);
     if (info->longest_lease_ms < advancing->own_wait_ms)
         info->longest_lease_ms = advancing->own_wait_ms;
     return witnesses_check(witnesses, error);

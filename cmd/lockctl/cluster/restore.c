@@ -16,6 +16,7 @@
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/main.h"
 
 /*
@@ -358,6 +359,29 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
     return witnesses_check(&command->witnesses, error);
 }
 
+/* Appends how long the restore waits. We know only the lower bound, because the
+ * arbiters cannot be asked for their leases while the cluster is down. */
+static void print_wait(const struct command *command, struct hf_buf *to)
+{
+    struct phrase wait =
+        age_print(cluster_config_lease_wait_ms(&command->config));
+
+    if (command->restore.ctl->options.is_now)
+        (void)hf_buf_printf(
+            to,
+            "Without --now it would wait at least %s for leases to expire. "
+            "With --now, the jobs of former holders may keep writing.\n",
+            wait.text);
+    else
+        (void)hf_buf_printf(
+            to,
+            "It waits at least %s (longest_ttl) for leases to expire, before "
+            "locks are granted again.\nIt waits longer if an arbiter remembers "
+            "a longer lease. If an arbiter is down or has lost its disk, it "
+            "waits for the longest TTL that any class allows.\n",
+            wait.text);
+}
+
 static void print_plan(const struct command *command, struct hf_buf *to)
 {
     const struct cluster_config *config = &command->config;
@@ -382,6 +406,7 @@ static void print_plan(const struct command *command, struct hf_buf *to)
             : "The snapshot replaces the data of each member, which is kept as "
               "holdfast-old-*.",
         command->restore.revision, config->start);
+    print_wait(command, to);
 }
 
 static enum hf_err confirm(const struct command *command,
@@ -463,10 +488,15 @@ static void print(const struct command *command, struct lockctl *ctl)
         snapshot_json(&command->snapshot, &json);
         hf_json_bool(&json, "resumed", command->is_resumed);
         hf_json_decimal(&json, "revision", command->restore.revision);
-        if (is_dry_run)
+        if (is_dry_run) {
             witnesses_json(&command->witnesses, &json);
-        else
+            hf_json_i64(&json, "waits_at_least_ms",
+                        ctl->options.is_now
+                            ? 0
+                            : cluster_config_lease_wait_ms(&command->config));
+        } else {
             hf_json_u64(&json, "epoch", command->epoch.epoch);
+        }
         hf_json_end_line(&json);
     } else if (is_dry_run) {
         print_plan(command, &ctl->out);
