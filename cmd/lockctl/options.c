@@ -107,7 +107,7 @@ static const struct hf_opt force_options[] = {
 static const struct hf_opt approve_options[] = {
     OPT(key, TEXT, .names = "key", .argument = "KEY",
         .summary = "Confirm the key without a prompt.",
-        .help = "Confirm the full key here, instead of typing it at the "
+        .help = "Confirm the key here, instead of typing it at the "
                 "prompt.")
     OPT(digits, TEXT, .names = "digits", .argument = "DIGITS",
         .summary = "Confirm the token's last six digits likewise.",

@@ -57,6 +57,30 @@ teardown() {
     exits 64 'only an arbiter' lockctl --store="$D/local" force-release k --token "$token" --reason x
 }
 
+@test "approve accepts a short key, as an option and at the prompt" {
+    key=ledger
+    stuck fenced
+    alice_asks
+    key=other exits 64 'is for the key local/default/ledger' approves games
+    exits 0 'could approve' approves games --dry-run
+    terminal bob games lockctl shell
+    types bob "approve $id" 'type the key:'
+    types bob ledger 'six digits of the token:'
+    types bob "${token: -6}" 'forced by alice and bob'
+}
+
+@test "approve accepts the path of a command, as force-release does" {
+    echo 'operators: [unix:daemon, unix:games]' >"$D/classes/default.yaml"
+    arbiter_stop
+    arbiter_start --config="$D/arbiter.yaml"
+    key=/usr/bin/printenv
+    token=$(as games lockrun --hold-min=1h -- $key LOCK_TOKEN)
+    id=$(as games lockctl --json force-release $key --token "$token" --reason x --dry-run | member key)
+    key=$id alice_asks
+    key=/usr/bin/env exits 64 'is for the key' approves games
+    exits 0 'the hold has ended' approves games
+}
+
 @test "a force request survives a restart, and renamed people or changed rules do not weaken it" {
     stuck advisory
     alice_asks
@@ -101,6 +125,16 @@ teardown() {
     as daemon curl -sSf --unix-socket "$socket" -d "{\"token\":\"$other\",\"reason\":\"x\"}" \
         $(printf 'http://localhost/v1/force/t/n/k %.0s' {1..256}) >/dev/null
     exits 1 'name its key with --key' as games lockctl approve "$id" --dry-run
+    approves games
+}
+
+@test "a short key finds a request that later ones have pushed off the list" {
+    key=ledger
+    stuck fenced
+    alice_asks
+    local other=$(answers 201 POST /v1/locks/t/n/k '{"class":"fenced","ttl_ms":600000}' | member token)
+    as daemon curl -sSf --unix-socket "$socket" -d "{\"token\":\"$other\",\"reason\":\"x\"}" \
+        $(printf 'http://localhost/v1/force/t/n/k %.0s' {1..256}) >/dev/null
     approves games
 }
 

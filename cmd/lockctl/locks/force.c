@@ -164,6 +164,18 @@ int lockctl_force_release(struct lockctl *ctl)
 
 /* ---- approve ------------------------------------------------------------- */
 
+/* Converts the key that the approver has given to a full key, as force-release
+ * does with its operand. The store is reopened, because operand_key needs it
+ * closed. */
+static enum hf_err complete_key(struct lockctl *ctl, const char *given,
+                                char key[HF_KEY_SIZE], struct hf_error *error)
+{
+    lockctl_close(ctl);
+    if (operand_key(ctl, given, key, error) || lockctl_open(ctl, true, error))
+        return error->code;
+    return list_find_command_line(ctl, given, key, error);
+}
+
 /*
  * Looks for the force-release whose id is the operand, among those for keys
  * with this prefix. Copies its key and id into the APPROVE `request`. If the
@@ -177,6 +189,7 @@ static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
                               .in.force.all = true};
     const char *id = ctl->opts.operands[0];
     const char *key = ctl->options.key;
+    char full[HF_KEY_SIZE];
     bool is_cut_off;
     enum hf_err err;
 
@@ -193,8 +206,10 @@ static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
     }
     is_cut_off = !err && !request->key[0] && list.out.forces.more;
     hf_request_clear(&list);
-    if (is_cut_off && key && strcmp(key, prefix) != 0)
-        return find_request(ctl, key, request, error);
+    if (is_cut_off && key && !*prefix)
+        return complete_key(ctl, key, full, error)
+                   ? error->code
+                   : find_request(ctl, full, request, error);
     if (is_cut_off && !key)
         return hf_error_set(
             error, HF_ERR_NOT_HELD,
@@ -221,7 +236,9 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
     const char *key = ctl->options.key;
     const char *digits = ctl->options.digits;
     char typed[2 * HF_KEY_SIZE];
+    char full[HF_KEY_SIZE];
     struct hf_buf plan = HF_BUF_INIT(1 << 20);
+    enum hf_err err;
 
     if ((!key || !digits) && !isatty(STDIN_FILENO))
         return hf_error_set(
@@ -237,7 +254,10 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
     if (!key)
         key = lockctl_ask(ctl, "To approve, type the key: ", typed,
                           sizeof(typed));
-    if (strcmp(key, request->key) != 0)
+    err = complete_key(ctl, key, full, error);
+    if (err && err != HF_ERR_USAGE)
+        return err;
+    if (err || strcmp(full, request->key) != 0)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "the request is for the key %s: nothing was changed", request->key);
