@@ -5,6 +5,7 @@
 # of the manual. Only ssh and systemctl are imitated. HF_RESTORE_KILLS=all kills a restore
 # at each of its steps.
 load ../arbiter/arbiter
+load ../arbiter/force
 load ../cli/cron
 load ../fence/s3
 load etcd
@@ -92,13 +93,6 @@ job() {
 advance() { lockctl epoch advance --why=test --yes --now "$@"; }
 restore() { lockctl cluster restore --yes --now "$@"; }
 is_clean() { [ -z "$(ls "$D/tmp")" ] && ! pgrep -f "$D/tmp/"; }
-
-# exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
-exits() {
-    run "${@:3}"
-    echo "$status: $output"
-    [[ $status == "$1" && $output == *"$2"* ]]
-}
 
 # killed CALL:N COMMAND...: run COMMAND, and kill it at its Nth system call CALL. Fails if
 # it ends earlier.
@@ -237,6 +231,27 @@ restore_and_wake() {
     exits 0 '"waits_ms":60600,' lockctl cluster init main --dry-run --json
     setting longest_ttl 100ms
     exits 0 'epoch 1503' first_epoch main
+}
+
+@test "history says that a run was revoked, although the trail was lost with the disks" {
+    force_setup
+    begin
+    arbiter_stop
+    serve --config="$D/arbiter.yaml"
+    lockctl policy apply
+    touch "$D/may-stop"
+    stuck advisory --ttl=6s --grace=2s
+    alice_asks
+    approves games
+    within 40 gone "$job"
+    lockctl cluster snapshot
+    all stop
+    forget
+    serve --config="$D/arbiter.yaml"
+    restore
+    exits 0 ' revoked ' lockctl history $key
+    [[ $output == *'alice and bob: hangs on NFS'* ]]
+    exits 0 '"state":"revoked"' lockctl history $key --json
 }
 
 @test "a snapshot removes old ones, and notices wrong members and a replaced cluster" {

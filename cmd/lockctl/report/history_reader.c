@@ -197,11 +197,63 @@ static void add_current(struct history *history,
             continue;
         run.queued_ms = known->queued_ms;
         run.force = known->force;
+        if (run.has_ended && run.force.approved_by[0])
+            run.end = HF_EVENT_REVOKED;
         if (!known->has_ended || known->is_end_unknown)
             *known = run;
         return;
     }
     history_add(history, &run);
+}
+
+/* Whether the run has lost its lock, and we know of no force-release that
+ * explains it. */
+static bool is_loss_unexplained(const struct history_run *run)
+{
+    return run->info.result.ending == HF_ENDING_LOST &&
+           !run->force.approved_by[0];
+}
+
+/*
+ * Finds out which of the runs that have lost their lock were revoked. The
+ * record of a run says only that the lock was lost. The revocation is in the
+ * trail, unless the trail was lost or has a gap; but the store keeps every
+ * approval too.
+ */
+static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
+                                   struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
+                              .in.force.all = true};
+    bool is_needed = false;
+    enum hf_err err;
+
+    for (size_t i = 0; i < history->runs.count; i++)
+        is_needed |= is_loss_unexplained(&history->runs.list[i]);
+    if (!is_needed || !hf_supports(ctl->transport, HF_FEATURE_PERSONS))
+        return HF_ERR_OK;
+    memcpy(list.key, history->key, strlen(history->key) + 1);
+    err = lockctl_call(ctl, &list, error);
+    for (size_t i = 0; !err && i < history->runs.count; i++) {
+        struct history_run *run = &history->runs.list[i];
+
+        for (size_t j = 0;
+             is_loss_unexplained(run) && j < list.out.forces.count; j++) {
+            const struct hf_force *force = &list.out.forces.items[j];
+
+            if (!force->words.approved_by[0] ||
+                force->hold.kind == HF_MIN_HOLD ||
+                force->hold.token != run->info.token ||
+                strcmp(force->hold.key, run->info.key) != 0 ||
+                memcmp(force->hold.who.grant, run->info.who.grant,
+                       sizeof(run->info.who.grant)) != 0)
+                continue;
+            run->force = force->words;
+            run->end = force->fenced ? HF_EVENT_FORCED : HF_EVENT_REVOKED;
+        }
+    }
+    hf_request_clear(&list);
+    return err;
 }
 
 static enum hf_err sort_runs(struct history *history, struct hf_error *error)
@@ -244,6 +296,8 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
         add_current(history, &list.out.records.infos[i]);
     history->more = list.out.records.more;
     hf_request_clear(&list);
+    if (!err)
+        err = add_revocations(ctl, history, error);
     return err ? err : sort_runs(history, error);
 }
 
