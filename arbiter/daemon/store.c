@@ -112,7 +112,8 @@ static bool is_same_file(const char *a, const char *b)
            of_a.st_dev == of_b.st_dev && of_a.st_ino == of_b.st_ino;
 }
 
-/* Fail if the state directory remembers another database than `database`. */
+/* Fail if the state directory remembers another database than `database`, or
+ * if we cannot read which one it remembers. */
 static enum hf_err check_same_database(const struct arbiter_options *options,
                                        const char *database,
                                        struct hf_error *error)
@@ -120,11 +121,20 @@ static enum hf_err check_same_database(const struct arbiter_options *options,
     struct hf_buf former = HF_BUF_INIT(PATH_MAX);
     enum hf_err err = HF_ERR_OK;
     char file[PATH_MAX];
+    int errnum;
 
-    if (database_state_file(options, file) &&
-        hf_file_read(AT_FDCWD, file, &former) == 0 && former.size &&
-        strcmp(former.data, database) != 0 &&
-        !is_same_file(former.data, database))
+    if (!database_state_file(options, file))
+        return HF_ERR_OK;
+    errnum = hf_file_read(AT_FDCWD, file, &former);
+    if (errnum && errnum != ENOENT)
+        err = hf_error_set(
+            error, HF_ERR_CONFIG,
+            "store: cannot read %s: %s. It names the database that this "
+            "arbiter has served. Make it readable; or, if you are sure that "
+            "the settings name that database, remove it",
+            file, strerror(errnum));
+    else if (!errnum && former.size && strcmp(former.data, database) != 0 &&
+             !is_same_file(former.data, database))
         err = hf_error_set(
             error, HF_ERR_CONFIG,
             "store: this arbiter has served the database %s, but its settings "
@@ -277,6 +287,16 @@ static bool was_used(const struct arbiter_options *options,
     return false;
 }
 
+static bool file_has_text(const char *file, const char *text)
+{
+    struct hf_buf content = HF_BUF_INIT(PATH_MAX);
+    bool has_text = hf_file_read(AT_FDCWD, file, &content) == 0 &&
+                    content.size && strcmp(content.data, text) == 0;
+
+    hf_buf_clear(&content);
+    return has_text;
+}
+
 static void remember_database(const struct arbiter_options *options,
                               const char *database)
 {
@@ -284,7 +304,7 @@ static void remember_database(const struct arbiter_options *options,
     char file[PATH_MAX];
     int errnum;
 
-    if (!database_state_file(options, file))
+    if (!database_state_file(options, file) || file_has_text(file, database))
         return;
     (void)hf_buf_add_str(&text, database);
     errnum = hf_file_write(AT_FDCWD, file, &text, 0600, HF_FILE_DURABLE);

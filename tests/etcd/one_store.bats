@@ -53,6 +53,29 @@ refuses() {
     refuses "has served the database $D/other.db" --store="sqlite:$D/state/lock.db"
 }
 
+@test "an arbiter does not start if it cannot read which database it has served" {
+    export STATE_DIRECTORY=$D/state
+    ln -s database.path state/database.path
+    refuses "cannot read $D/state/database.path: " --store="sqlite:$D/other.db"
+    [ "${#lines[@]}" = 1 ]
+    [ ! -e other.db ]
+}
+
+@test "an arbiter writes the path of its database only if that has changed" {
+    export STATE_DIRECTORY=$D/state
+    arbiter_start --store="sqlite:$D/state/lock.db"
+    arbiter_stop
+    ln state/database.path first
+    arbiter_start --store="sqlite:$D/state/lock.db"
+    arbiter_stop
+    [ state/database.path -ef first ]
+    ln -s state alias
+    printf %s "$D/alias/lock.db" >state/database.path
+    arbiter_start --store="sqlite:$D/state/lock.db"
+    arbiter_stop
+    [ "$(<state/database.path)" = "$D/state/lock.db" ]
+}
+
 @test "an arbiter grants nothing at first if the volume of its database comes up empty" {
     export STATE_DIRECTORY=$D/state
     mkdir volume
