@@ -64,9 +64,10 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
 /*
  * Finds the options whose long name begins with `word`. Returns how many there
  * are, and puts the first two into `matches`. `is_shown` selects either the
- * documented options or the hidden and refused ones. The caller tries the
- * documented options first, so that the others never make an abbreviation of a
- * documented option ambiguous.
+ * documented options or the refused ones. The caller tries the documented
+ * options first, so that the others never make an abbreviation of a documented
+ * option ambiguous. Hidden options are never found, so that no message names
+ * them and nobody gives one by accident.
  */
 static int find_by_prefix(const struct parser *parser, struct hf_opt_name word,
                           bool is_shown, struct hf_opt_match matches[2])
@@ -80,7 +81,7 @@ static int find_by_prefix(const struct parser *parser, struct hf_opt_name word,
             const char *rest = hf_opt_is_option(row) ? row->names : NULL;
             struct hf_opt_name name;
 
-            if (hf_opt_is_shown(row) != is_shown)
+            if (row->is_hidden || hf_opt_is_shown(row) != is_shown)
                 continue;
             while (hf_opt_next_name(&rest, &name)) {
                 if (name.size < word.size ||

@@ -135,7 +135,8 @@ struct hf_opt {
     /* Advice that is appended to errors about the value, or NULL. */
     const char *hint;
     enum hf_opt_offer offer; /* TEXT: completions of the value */
-    /* Leaves the option out of the help, the manual and the completions. */
+    /* Leaves the option out of the help, the manual and the completions. It
+     * cannot be abbreviated. */
     bool is_hidden;
 };
 

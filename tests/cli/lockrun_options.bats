@@ -99,6 +99,13 @@ refused() {
     refused '-w forever' --wait touch ran
 }
 
+@test "a hidden option cannot be abbreviated, and no message names it" {
+    refused '--idempotent: an option of the older lockrun' --i -- true
+    refused '--internal: no such option' --internal -- true
+    [[ $output != *keeper* ]]
+    refused '--dum: no such option' --dum=mdoc
+}
+
 @test "flock's ways to lock something else are refused, and the message names alternatives" {
     refused 'lockctl release' -u -- touch ran
     refused 'last process has exited' -o -- touch ran
