@@ -46,6 +46,8 @@ struct progress {
     uint64_t gaps;
     struct hf_time at;      /* when the next batch is due */
     enum hf_err last_error; /* the error that was last logged, or OK */
+    bool
+        is_skewed; /* a difference of the clocks was logged, and still exists */
 };
 
 struct tail {
@@ -210,6 +212,27 @@ static bool take_page(struct hf_follow *batch, struct progress *progress,
 }
 
 /*
+ * If the arbiter's clock differs from ours, we cannot tell which one is right.
+ * Whoever reads the sink later cannot compare the two clocks any more, so put
+ * the doubt into the rows of the batch.
+ */
+static void allow_for_skew(struct hf_follow *batch, struct progress *progress,
+                           int64_t skew_ms)
+{
+    bool is_skewed = skew_ms > HF_AUDIT_SKEW_MS;
+
+    if (is_skewed && !progress->is_skewed)
+        fprintf(stderr,
+                "lockaudit: the clocks of this machine and the arbiter differ "
+                "by %" PRId64 " s, so the copied times are marked as "
+                "uncertain; set both clocks right\n",
+                (skew_ms + 500) / 1000);
+    progress->is_skewed = is_skewed;
+    for (size_t i = 0; is_skewed && i < batch->count; i++)
+        hf_audit_row_widen(&batch->rows[i], skew_ms + HF_AUDIT_SKEW_MS);
+}
+
+/*
  * Fill the batch with the trail's rows after progress->last. The arbiter first
  * waits until its trail has reached the revision in `store`.
  */
@@ -223,7 +246,7 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
                                            .epoch = store->epoch,
                                            .revision = store->store_revision}};
     struct hf_transport *other;
-    int64_t clock_offset_ms; /* not needed to copy rows */
+    int64_t clock_offset_ms;
     enum hf_err err;
 
     memcpy(page.cluster, progress->cluster, sizeof(page.cluster));
@@ -241,7 +264,7 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
             hf_call(batch->sys, other ? other : tail->transport, &page, error);
         /* Leave such a page to the next batch, which will look for an arbiter
          * that has read these changes in time. */
-        if (!err && batch->count && hf_trail_has_unconfirmed(&page.out.trail))
+        if (!err && batch->count && hf_trail_count_unconfirmed(&page))
             break;
     }
     if (!err && *is_done && !page.out.trail.is_current) {
@@ -252,6 +275,8 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
     }
     if (!err && *is_done)
         record_caught_up(tail, progress, store, page.out.trail.whole_ms);
+    if (!err)
+        allow_for_skew(batch, progress, llabs(clock_offset_ms));
     hf_request_clear(&page);
     if (other)
         other->ops->close(other);

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/utc.h"
 
@@ -202,6 +203,27 @@ int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row)
     if (!has_only_bounds)
         return row->time_ms;
     return row->earliest_ms == HF_AUDIT_UNBOUNDED_MS ? 0 : row->earliest_ms;
+}
+
+void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms)
+{
+    int64_t earliest_ms = hf_audit_row_reached_ms(row) - error_ms;
+    int64_t latest_ms = hf_audit_row_latest_ms(row) + error_ms;
+
+    if (strcmp(row->change, "checkpoint") == 0) {
+        row->time_ms = MAX(earliest_ms, 1);
+    } else if (strcmp(row->change, "missed") == 0 ||
+               strcmp(row->change, "watching") == 0) {
+        row->time_ms = row->seen_ms = latest_ms;
+        if (row->earliest_ms)
+            row->earliest_ms = MAX(row->earliest_ms - error_ms, 1);
+    } else if (is_change_of_store(row)) {
+        /* Equal times must stay equal: they say that no time was recorded. */
+        if (row->time_ms == row->seen_ms)
+            row->time_ms = latest_ms;
+        row->seen_ms = latest_ms;
+        row->earliest_ms = MAX(earliest_ms, HF_AUDIT_UNBOUNDED_MS);
+    }
 }
 
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,

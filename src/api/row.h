@@ -129,6 +129,13 @@ int64_t hf_audit_row_latest_ms(const struct hf_audit_row *row);
 int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row);
 
 /*
+ * Allow for an error of up to `error_ms`, in either direction, in all times of
+ * the row. A change becomes unconfirmed, a gap becomes longer, and a checkpoint
+ * proves less. `error_ms` must be more than half of HF_AUDIT_CONFIRM_MS.
+ */
+void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms);
+
+/*
  * Append the row as one line of JSON, with its newline. Errors: those of
  * hf_field_encode.
  */

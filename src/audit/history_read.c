@@ -641,11 +641,14 @@ static void describe_coverage(struct page *page)
     const struct hf_trail_in *in = page->in;
     struct hf_trail_out *out = page->out;
     struct hf_audit_position start = {.epoch = 0};
-    sqlite3_stmt *select =
-        hf_history_query(history,
-                         "SELECT count(*), min(earliest_ms) " FACTS
-                         " AND change = 'clock' AND time_ms >= ?",
-                         "i", in->from_ms);
+    /* A request for changes is not about those that the client already has. */
+    const struct hf_audit_position *after =
+        in->wants_runs || in->last ? &start : &in->after;
+    sqlite3_stmt *select = hf_history_query(
+        history,
+        "SELECT count(*), min(earliest_ms) " FACTS " AND change = 'clock' AND "
+        "(" POSITION("at") ") > (?1, ?2, ?3, ?4) AND time_ms >= ?5",
+        "pi", after, in->from_ms);
 
     /*
      * If the clock has stepped, rows from the requested period may carry times
@@ -662,14 +665,13 @@ static void describe_coverage(struct page *page)
                         "SELECT time_ms " FACTS " AND change = 'watching' "
                         "ORDER BY rowid LIMIT 1",
                         "");
-    out->missing_ms =
-        SQL(history,
-            "SELECT total(max(min(time_ms, ?6) - max(earliest_ms, ?5), 0) + "
-            "1) " FACTS " AND " IS_GAP
-            " AND (" POSITION("at") ") > (?1, ?2, ?3, ?4) "
-                                    "AND time_ms >= ?5 AND earliest_ms <= ?6",
-            "pii", in->wants_runs || in->last ? &start : &in->after,
-            out->from_ms, in->until_ms ? in->until_ms : INT64_MAX);
+    out->missing_ms = SQL(
+        history,
+        "SELECT total(max(min(time_ms, ?6) - max(earliest_ms, ?5), 0) + "
+        "1) " FACTS " AND " IS_GAP
+        " AND (" POSITION("at") ") > (?1, ?2, ?3, ?4) "
+                                "AND time_ms >= ?5 AND earliest_ms <= ?6",
+        "pii", after, out->from_ms, in->until_ms ? in->until_ms : INT64_MAX);
     select = hf_history_query(
         history, "SELECT at_epoch, at_revision, time_ms " FACTS " AND " IS_GAP,
         "");

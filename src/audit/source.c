@@ -195,42 +195,61 @@ static enum hf_err call_trail(struct hf_sys *sys,
     return HF_ERR_OK;
 }
 
-bool hf_trail_has_unconfirmed(const struct hf_trail_out *page)
+/* Is the change unconfirmed, and may it lie in the requested period? */
+static bool is_unconfirmed_in(const struct hf_audit_row *row,
+                              const struct hf_trail_in *in)
 {
-    for (size_t i = 0; i < page->row_count; i++) {
-        if (hf_audit_row_is_unconfirmed(&page->rows[i]))
-            return true;
-    }
-    for (size_t i = 0; i < page->run_count; i++) {
-        if (hf_run_is_unconfirmed(&page->runs[i], HF_RUN_GRANTED) ||
-            hf_run_is_unconfirmed(&page->runs[i], HF_RUN_ENDED))
-            return true;
-    }
-    return false;
+    return hf_audit_row_is_unconfirmed(row) && row->seen_ms >= in->from_ms &&
+           (!in->until_ms || row->earliest_ms <= in->until_ms);
 }
 
-/*
- * Rate how incomplete a trail's answer is, roughly in ms of missing time; 0
- * means complete. Unconfirmed times count as the smallest defect. For a query
- * about runs or summaries, the rating also includes the number of steps of the
- * arbiter's clock, and the ms by which that clock differs from ours.
- */
-static int64_t rate_incompleteness(const struct hf_request *page,
-                                   int64_t clock_offset_ms)
+size_t hf_trail_count_unconfirmed(const struct hf_request *page)
+{
+    const struct hf_trail_out *out = &page->out.trail;
+    size_t count = 0;
+
+    for (size_t i = 0; i < out->row_count; i++)
+        count += is_unconfirmed_in(&out->rows[i], &page->in.trail);
+    for (size_t i = 0; i < out->run_count; i++) {
+        for (enum hf_run_step step = 0; step < HF_RUN_STEPS; step++) {
+            struct hf_audit_row row;
+
+            count += hf_run_change(&out->runs[i], step, &row) &&
+                     is_unconfirmed_in(&row, &page->in.trail);
+        }
+    }
+    return count;
+}
+
+/* What is wrong with the answer of a trail. All zero if nothing is. */
+struct defects {
+    /* Roughly how much time is missing. The number of steps of the arbiter's
+     * clock is added, and so is the difference between that clock and ours. */
+    int64_t lack_ms;
+    size_t unconfirmed; /* how many changes have unconfirmed times */
+};
+
+static struct defects defects_of(const struct hf_request *page,
+                                 int64_t clock_offset_ms)
 {
     const struct hf_trail_out *out = &page->out.trail;
     int64_t skew_ms = llabs(clock_offset_ms);
     int64_t lack_ms = out->missing_ms;
 
-    if (hf_trail_has_unconfirmed(out))
-        lack_ms++;
     if (!out->is_current)
         lack_ms = hf_sum_ns(lack_ms + 1, MAX(out->now_ms - out->whole_ms, 0));
     if (skew_ms <= HF_AUDIT_SKEW_MS)
         skew_ms = 0;
-    if (page->in.trail.wants_runs || page->in.trail.last)
-        lack_ms = hf_sum_ns(lack_ms, out->clock_steps + skew_ms);
-    return lack_ms;
+    return (struct defects){hf_sum_ns(lack_ms, out->clock_steps + skew_ms),
+                            hf_trail_count_unconfirmed(page)};
+}
+
+/* A missing change is worse than any number of unconfirmed changes. */
+static bool is_better(struct defects a, struct defects b)
+{
+    if (a.lack_ms != b.lack_ms)
+        return a.lack_ms < b.lack_ms;
+    return a.unconfirmed < b.unconfirmed;
 }
 
 enum hf_err
@@ -240,10 +259,11 @@ hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
 {
     size_t count = hf_arbiters_count(transport);
     enum hf_err err = call_trail(sys, transport, page, clock_offset_ms, error);
-    int64_t lack_ms = err ? 0 : rate_incompleteness(page, *clock_offset_ms);
+    const struct defects none = {0, 0};
+    struct defects best = err ? none : defects_of(page, *clock_offset_ms);
 
     *other = NULL;
-    for (size_t i = 0; lack_ms > 0 && count > 1 && i < count; i++) {
+    for (size_t i = 0; is_better(none, best) && count > 1 && i < count; i++) {
         struct hf_request candidate = *page;
         struct hf_transport *candidate_transport;
         struct hf_error ignored;
@@ -254,13 +274,13 @@ hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,
             continue;
         if (!call_trail(sys, candidate_transport, &candidate, &offset_ms,
                         &ignored) &&
-            rate_incompleteness(&candidate, offset_ms) < lack_ms) {
+            is_better(defects_of(&candidate, offset_ms), best)) {
             struct hf_transport *worse = *other;
             struct hf_request swapped = *page;
 
             *page = candidate;
             *clock_offset_ms = offset_ms;
-            lack_ms = rate_incompleteness(page, offset_ms);
+            best = defects_of(page, offset_ms);
             candidate = swapped;
             *other = candidate_transport;
             candidate_transport = worse;

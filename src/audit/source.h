@@ -100,16 +100,19 @@ struct hf_source {
  */
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
-/* Does the page have a change whose time the arbiter could not confirm? */
-bool hf_trail_has_unconfirmed(const struct hf_trail_out *page);
+/*
+ * Count the changes in the answer of a TRAIL request that may lie in the
+ * requested period, and whose times the arbiter could not confirm.
+ */
+size_t hf_trail_count_unconfirmed(const struct hf_request *page);
 
 /*
  * Like hf_call, for the first page of a TRAIL request. If the answering
- * arbiter's trail has gaps or unconfirmed times, or is behind, or (for runs and
- * summaries) its clock has stepped or differs from ours, the arbiters are asked
- * in turn until an answer has no such defect, and the best answer is used. If
- * *other is not NULL afterwards, it is the transport to the arbiter that gave
- * this answer: ask it for the next pages, and then close it.
+ * arbiter's trail has gaps or unconfirmed times or is behind, or if its clock
+ * has stepped or differs from ours, the arbiters are asked in turn until an
+ * answer has no such defect, and the best answer is used. If *other is not NULL
+ * afterwards, it is the transport to the arbiter that gave this answer: ask it
+ * for the next pages, and then close it.
  *
  * *clock_offset_ms is set to how far that arbiter's clock is at least ahead of
  * ours. It is negative if the arbiter's clock is behind.

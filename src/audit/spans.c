@@ -121,7 +121,8 @@ static void add_uncertain_times(struct hf_spans *spans,
         add_gap_span(spans, "begin", granted->earliest_ms, granted->time_ms);
     if (hf_run_is_unconfirmed(run, HF_RUN_ENDED) && ended_ms != ended->seen_ms)
         add_late_gap(spans, ended);
-    if (run->is_end_reported &&
+    if (run->is_end_reported && !hf_run_is_unconfirmed(run, HF_RUN_GRANTED) &&
+        !hf_run_is_unconfirmed(run, HF_RUN_ENDED) &&
         hf_sum_ns(ended_ms, HF_AUDIT_SKEW_MS) < run->who.since_wall_ms)
         add_gap_span(spans, "clock", hf_sum_ns(ended_ms, -ran_ms),
                      hf_sum_ns(run->who.since_wall_ms, ran_ms));
@@ -189,6 +190,7 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
     struct hf_audit_span span = {.kind = HF_SPAN_WAIT,
                                  .since_ms = run->who.since_wall_ms,
                                  .until_ms = run->until_ms,
+                                 .latest_ms = run->until_ms,
                                  .sure_ms = run->sure_ms,
                                  .sure_since_ms = run->who.since_wall_ms,
                                  .epoch = ended->epoch,

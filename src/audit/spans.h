@@ -33,6 +33,9 @@ struct hf_audit_span {
     /* The span had certainly begun by this time. That is later than `since_ms`
      * if only the clock of another arbiter says when a hold began. */
     int64_t sure_since_ms;
+    /* A hold had certainly ended by this time. That is later than `until_ms` if
+     * only the clock of another arbiter says when the hold ended. */
+    int64_t latest_ms;
     /*
      * For a hold or wait, why it ended: the `ended_by` of its run, "granted"
      * for a wait that got the key, or "" if it has not ended.

@@ -6,7 +6,9 @@
 
 /*
  * Is this an exclusive hold of the key that certainly lasted for the whole
- * window? Then the key was held, even if the history has gaps in the window.
+ * window? Then the key was held, even if the history has gaps in the window. A
+ * hold whose certain part has no length may not have existed at that time at
+ * all: its start can be merely the time at which the arbiter read the grant.
  */
 static bool covers_window(const struct hf_source *source,
                           const struct hf_audit_span *hold)
@@ -15,6 +17,7 @@ static bool covers_window(const struct hf_source *source,
 
     return hold->token && hold->who.mode == HF_EXCLUSIVE &&
            strcmp(hold->key, source->key) == 0 &&
+           hold->sure_since_ms < hold->sure_ms &&
            hold->sure_since_ms <= window->first_ms &&
            hold->sure_ms >= window->last_ms;
 }

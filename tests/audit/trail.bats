@@ -228,6 +228,46 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     within 60 prints '"clock"' ask GET /v1/trail
 }
 
+@test "a sink gives no definite answer for times that it got from an arbiter with a wrong clock" {
+    local during
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=-20 serve
+    first_epoch
+    take t/n/k
+    during=$(now)
+    answers 204 DELETE "/v1/locks/t/n/k?token=$token&outcome=exit"
+    exits 0 'clocks of this machine and the arbiter differ by 20 s' \
+        lockaudit tail --once --sink="$D/sink"
+    arbiter_stop
+    serve --etcd-state="$(mktemp -d -p "$D")"
+    cycle t/n/k
+    lockaudit tail --once --sink="$D/sink"
+    exits 2 'could not check the times' lockaudit who t/n/k --at "$during" --sink="$D/sink"
+}
+
+@test "the wrong clock of an arbiter does not hide an overdue job" {
+    begin
+    mkdir "$D/fast" "$D/slow"
+    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=50 serve --etcd-state="$D/fast"
+    socket=$D/slow/socket LD_PRELOAD=$shim SHIM_AHEAD=-50 serve --etcd-state="$D/slow"
+    lockrun --store="unix:$D/fast/socket" --key=t/n/a --expect-every=1s -- true
+    lockrun --key=t/n/b --expect-every=1s -- true
+    within 20 exits 1 't/n/a: may be overdue' lockctl jobs --check t/n/a
+    within 20 exits 1 't/n/b: may be overdue' lockctl --store="unix:$D/slow/socket" jobs --check t/n/b
+}
+
+@test "the times of a wrong clock neither hide a failure nor change the order of runs" {
+    begin
+    lockrun --key=t/n/job -- true
+    arbiter_stop
+    LD_PRELOAD=$shim SHIM_AHEAD=-500 serve --etcd-state="$(mktemp -d -p "$D")"
+    run lockrun --key=t/n/job -- sh -c 'exit 3'
+    arbiter_stop
+    serve --etcd-state="$(mktemp -d -p "$D")"
+    exits 1 'last run failed (exit 3)' lockctl jobs --check --since=200s
+    exits 0 'exit 3' lockctl history t/n/job --count=1
+}
+
 # hand_over KEY N: start N jobs that wait for KEY, release the key, and wait for the jobs.
 hand_over() {
     local jobs=()

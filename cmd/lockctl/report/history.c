@@ -130,12 +130,12 @@ static void filter_runs(const struct lockctl_options *options, int64_t from_ms,
     size_t kept = 0;
 
     for (size_t i = 0; i < runs->count; i++) {
-        int64_t ended_ms = runs->list[i].ended_ms;
+        const struct history_run *run = &runs->list[i];
 
-        if (options->is_failed && !history_has_failed(&runs->list[i]))
+        if (options->is_failed && !history_has_failed(run))
             continue;
-        if (ended_ms == 0 || ended_ms >= from_ms)
-            runs->list[kept++] = runs->list[i];
+        if (!run->ended_ms || history_may_have_ended_since(run, from_ms))
+            runs->list[kept++] = *run;
     }
     runs->count = kept;
     if (options->count.is_given && (uint64_t)options->count.number < kept) {

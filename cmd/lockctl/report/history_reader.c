@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "audit/source.h"
 #include "audit/spans.h"
@@ -48,14 +49,52 @@ static bool is_asked_for(const struct history *history, const char *key)
             !hf_key_slot_of(key, history->key));
 }
 
-static int by_start(const void *a, const void *b)
+int history_compare_jobs(const struct history_run *a,
+                         const struct history_run *b)
 {
-    const struct hf_holder *left = &((const struct history_run *)a)->info.who;
-    const struct hf_holder *right = &((const struct history_run *)b)->info.who;
+    int order = strcmp(a->info.key, b->info.key);
 
-    if (left->since_wall_ms != right->since_wall_ms)
-        return left->since_wall_ms < right->since_wall_ms ? -1 : 1;
-    return memcmp(left->grant, right->grant, sizeof(left->grant));
+    return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
+}
+
+uint64_t history_token(const struct history_run *run)
+{
+    uint64_t token = run->info.token;
+
+    if (run->end == HF_EVENT_NOT_STARTED)
+        (void)hf_token_make(run->info.who.epoch, run->info.created, &token);
+    return token;
+}
+
+static int by_token(const struct history_run *a, const struct history_run *b)
+{
+    return (history_token(a) > history_token(b)) -
+           (history_token(a) < history_token(b));
+}
+
+static int by_job_and_token(const void *a, const void *b)
+{
+    int order = history_compare_jobs(a, b);
+
+    return order ? order : by_token(a, b);
+}
+
+void history_sort_by_job(struct history_runs *runs)
+{
+    if (runs->count)
+        qsort(runs->list, runs->count, sizeof(*runs->list), by_job_and_token);
+}
+
+static int by_start(const void *left, const void *right)
+{
+    const struct history_run *a = left, *b = right;
+
+    if (a->order_ms != b->order_ms)
+        return a->order_ms < b->order_ms ? -1 : 1;
+    if (by_token(a, b))
+        return by_token(a, b);
+    return memcmp(a->info.who.grant, b->info.who.grant,
+                  sizeof(a->info.who.grant));
 }
 
 static enum hf_event_kind end_of(const struct hf_audit_span *span)
@@ -108,8 +147,10 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     if (run.has_ended)
         run.end = end_of(span);
     (void)hf_token_make(span->epoch, span->revision, &run.ended_at);
-    if (run.has_ended && !run.is_end_unknown)
+    if (run.has_ended && !run.is_end_unknown) {
         run.ended_ms = span->until_ms;
+        run.latest_ms = span->latest_ms;
+    }
     set_result(&run, span->result);
     history_add(history, &run);
 }
@@ -256,13 +297,29 @@ static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
     return err;
 }
 
+/*
+ * Sorts the runs by their start. The holds of one key stay in the order of
+ * their tokens, even if a wrong clock has given them other times.
+ */
 static enum hf_err sort_runs(struct history *history, struct hf_error *error)
 {
+    struct history_run *runs = history->runs.list;
+    size_t count = history->runs.count;
+
     if (history->failed)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    if (history->runs.count)
-        qsort(history->runs.list, history->runs.count,
-              sizeof(*history->runs.list), by_start);
+    if (!count)
+        return HF_ERR_OK;
+    history_sort_by_job(&history->runs);
+    for (size_t i = 0; i < count; i++) {
+        const struct history_run *before = i ? &runs[i - 1] : NULL;
+
+        runs[i].order_ms = runs[i].info.who.since_wall_ms;
+        if (before && history_token(before) && by_token(before, &runs[i]) < 0 &&
+            history_compare_jobs(before, &runs[i]) == 0)
+            runs[i].order_ms = MAX(runs[i].order_ms, before->order_ms);
+    }
+    qsort(runs, count, sizeof(*runs), by_start);
     return HF_ERR_OK;
 }
 
@@ -274,6 +331,7 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
                               .in.list.all = true};
     enum hf_err err;
 
+    history->asked_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
     /*
@@ -317,6 +375,11 @@ void history_clear(struct history *history)
     free(history->runs.list);
     free(history->sums);
     memset(history, 0, sizeof(*history));
+}
+
+bool history_may_have_ended_since(const struct history_run *run, int64_t ms)
+{
+    return MAX(run->ended_ms, run->latest_ms) >= ms;
 }
 
 bool history_has_failed(const struct history_run *run)

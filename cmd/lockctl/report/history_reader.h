@@ -31,6 +31,12 @@ struct history_run {
     /* When the run ended, in ms since 1970; 0 if it has not ended or the time
      * is unknown. */
     int64_t ended_ms;
+    /* The run had certainly ended by this time, or 0. That is later than
+     * `ended_ms` if the arbiter could not confirm that time. */
+    int64_t latest_ms;
+    /* For sorting: the run's start, or a later time if a run of the same key
+     * with a lower token seems to have started later. */
+    int64_t order_ms;
     /* The epoch and revision at which the run ended, encoded like a token; or
      * 0. */
     uint64_t ended_at;
@@ -77,6 +83,7 @@ struct history {
     /* The same boundary as an epoch and revision, encoded like a token, which
      * does not depend on any clock. */
     uint64_t gap_token;
+    int64_t asked_ms; /* when the reading began, by our own clock */
     bool lacks_store; /* The store of another user could not be read. */
     /* The history has a gap since `from_ms`, or does not reach the present. */
     bool has_gaps;
@@ -104,6 +111,21 @@ void history_add(struct history *history, const struct history_run *run);
 /* Frees the history and sets it to all zero. */
 void history_clear(struct history *history);
 
+/* Compares the jobs of two runs like strcmp. A job is a key in one user's
+ * store. */
+int history_compare_jobs(const struct history_run *a,
+                         const struct history_run *b);
+/*
+ * Returns the token by which a run is ordered; unlike times, tokens do not
+ * depend on clocks. A run that could not start has no token, so we use the one
+ * that it would have got.
+ */
+uint64_t history_token(const struct history_run *run);
+/* Sorts the runs by their job, and the runs of a job by history_token. */
+void history_sort_by_job(struct history_runs *runs);
+/* Whether the run's end, as far as it is known, can have been at or after `ms`,
+ * which is in ms since 1970. */
+bool history_may_have_ended_since(const struct history_run *run, int64_t ms);
 /* Whether the run is a hold whose job is known to have failed, died or lost its
  * lease. */
 bool history_has_failed(const struct history_run *run);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "api/row.h"
 #include "base/escape.h"
 #include "cli/table.h"
 #include "cli/user.h"
@@ -59,36 +60,6 @@ struct job {
     const struct hf_hold_info *refusals;
 };
 
-static int by_job(const struct history_run *a, const struct history_run *b)
-{
-    int order = strcmp(a->info.key, b->info.key);
-
-    return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
-}
-
-/*
- * Returns the token by which a run is ordered; unlike times, tokens do not
- * depend on clocks. A run that could not start has no token, so we use the one
- * that it would have got.
- */
-static uint64_t token_of(const struct history_run *run)
-{
-    uint64_t token = run->info.token;
-
-    if (run->end == HF_EVENT_NOT_STARTED)
-        (void)hf_token_make(run->info.who.epoch, run->info.created, &token);
-    return token;
-}
-
-static int by_job_and_token(const void *left, const void *right)
-{
-    const struct history_run *a = left, *b = right;
-    int order = by_job(a, b);
-
-    return order ? order
-                 : (token_of(a) > token_of(b)) - (token_of(a) < token_of(b));
-}
-
 static int failures_first(const void *left, const void *right)
 {
     const struct job *a = left, *b = right;
@@ -98,7 +69,7 @@ static int failures_first(const void *left, const void *right)
         order = history_has_failed(b->last) - history_has_failed(a->last);
     if (!order)
         order = (b->failures > 0) - (a->failures > 0);
-    return order ? order : by_job(a->last, b->last);
+    return order ? order : history_compare_jobs(a->last, b->last);
 }
 
 /* Whether `run` and `by` are both shared holds, and `by` ended later. Shared
@@ -117,7 +88,7 @@ static bool precedes_failure(const struct history_run *run,
                              const struct history_run *holder)
 {
     return run->end == HF_EVENT_NOT_STARTED && history_has_failed(holder) &&
-           (!holder->has_ended || holder->ended_at > token_of(run));
+           (!holder->has_ended || holder->ended_at > history_token(run));
 }
 
 /* Makes `run` the job's last run. A run without a recorded outcome must not
@@ -129,8 +100,9 @@ static void set_last(struct job *job, const struct history_run *run,
 {
     if (run->info.result.ending || history_has_failed(run))
         job->earlier_failure = NULL;
-    else if (history_has_failed(job->last) && job->last->ended_ms >= from_ms &&
-             token_of(job->last) != job->forgotten.token)
+    else if (history_has_failed(job->last) &&
+             history_may_have_ended_since(job->last, from_ms) &&
+             history_token(job->last) != job->forgotten.token)
         job->earlier_failure = job->last;
     job->last = run;
 }
@@ -139,7 +111,8 @@ static void add_run(struct job *job, const struct history_run *run,
                     int64_t from_ms)
 {
     bool is_over = run->has_ended || history_has_failed(run);
-    bool counts = !run->has_ended || run->ended_ms >= from_ms ||
+    bool counts = !run->has_ended ||
+                  history_may_have_ended_since(run, from_ms) ||
                   run->info.who.since_wall_ms >= from_ms;
 
     /* A key that has moved between clusters has an --expect-every record in
@@ -198,7 +171,7 @@ static bool is_retired(const struct job *job)
         job->due.is_overdue || job->earlier_failure)
         return false;
     return history_has_failed(job->last)
-               ? token_of(job->last) == job->forgotten.token
+               ? history_token(job->last) == job->forgotten.token
                : job->last->info.who.since_wall_ms <= job->forgotten.since_ms;
 }
 
@@ -211,9 +184,10 @@ static size_t group_into_jobs(struct history *history, struct job *jobs)
 
     if (runs->count == 0)
         return 0;
-    qsort(runs->list, runs->count, sizeof(*runs->list), by_job_and_token);
+    history_sort_by_job(runs);
     for (size_t i = 0; i < runs->count; i++) {
-        if (count == 0 || by_job(&runs->list[i - 1], &runs->list[i]))
+        if (count == 0 ||
+            history_compare_jobs(&runs->list[i - 1], &runs->list[i]))
             jobs[count++].last = &runs->list[i];
         add_run(&jobs[count - 1], &runs->list[i], history->from_ms);
     }
@@ -275,6 +249,24 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 }
 
 /*
+ * Returns for how long the job has had no success, by our own clock and by the
+ * end of its last run in the trail. This is a second opinion: an arbiter
+ * decides whether a job is overdue by its own clock and by that of the arbiter
+ * that recorded the last success, and either of them may be wrong.
+ */
+static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
+{
+    const struct hf_due *due = &job->due;
+
+    if (!due->ok_ms)
+        return asked_ms - due->since_ms;
+    if (job->last->latest_ms && hf_is_hold(&job->last->info) && !job->running &&
+        !job->is_unknown)
+        return asked_ms - MIN(due->ok_ms, job->last->latest_ms);
+    return asked_ms - due->ok_ms;
+}
+
+/*
  * Sets job->why if the job is overdue, or if --check must report its failed
  * last run. For a job without --expect-every, a failure before the time of
  * --since is not reported, so that a job that ran once does not fail --check
@@ -285,6 +277,7 @@ static void explain_job(struct lockctl *ctl, const struct history *history,
 {
     const struct history_run *last = job->last;
     const struct hf_due *due = &job->due;
+    int64_t age_ms = age_by_our_clock(job, history->asked_ms);
     struct hf_buf why = HF_BUF_INIT(4 * sizeof(job->why));
 
     if (due->is_overdue && (!due->every_ms || due->age_ms < 0)) {
@@ -300,9 +293,18 @@ static void explain_job(struct lockctl *ctl, const struct history *history,
         if (last->owner)
             (void)hf_buf_printf(&why, "; only user %s can forget it",
                                 hf_user_name(last->owner).text);
+    } else if (hf_supports(ctl->transport, HF_FEATURE_TRAIL) && due->every_ms &&
+               age_ms > due->every_ms + HF_AUDIT_CONFIRM_MS) {
+        (void)hf_buf_printf(
+            &why,
+            "may be overdue: the arbiter has a recent success on record, but "
+            "the last success seems to be %s old (expected every %s); check "
+            "the clocks of "
+            "this machine and of the arbiters",
+            age_print(age_ms).text, age_print(due->every_ms).text);
     } else if (ctl->options.is_check && history_has_failed(last) &&
                (due->every_ms || !last->ended_ms ||
-                last->ended_ms >= history->from_ms)) {
+                history_may_have_ended_since(last, history->from_ms))) {
         add_failure(last, &why);
     } else if (ctl->options.is_check && job->earlier_failure) {
         (void)hf_buf_printf(
@@ -493,9 +495,9 @@ static int forget_job(struct lockctl *ctl, const struct job *job)
 
     memcpy(request.key, job->last->info.key, sizeof(request.key));
     if (history_has_failed(job->last))
-        request.in.forget.token = token_of(job->last);
+        request.in.forget.token = history_token(job->last);
     else if (job->earlier_failure)
-        request.in.forget.token = token_of(job->earlier_failure);
+        request.in.forget.token = history_token(job->earlier_failure);
     err = lockctl_call(ctl, &request, &error);
     was_expected = request.out.expected.count > 0;
     hf_request_clear(&request);
