@@ -159,28 +159,41 @@ static void bound_open_run(const struct hf_spans *spans,
 }
 
 /*
- * Set the time by which a hold had certainly begun. If the history lacks the
- * grant, the start of the hold is taken from its record. On etcd, the arbiter
- * that wrote the record may have had a wrong clock, so only the limits of the
- * gap are certain.
+ * If the grant of a hold lies in a gap, set *gap to that gap and return whether
+ * the recorded start of the hold may come from a wrong clock.
  */
-static void bound_start(const struct hf_spans *spans, const struct hf_run *run,
-                        struct hf_audit_span *span)
+static bool is_start_in_doubt(const struct hf_spans *spans,
+                              const struct hf_run *run,
+                              struct hf_time_range *gap)
 {
     struct hf_audit_position granted_at = {.epoch = hf_token_epoch(run->token),
                                            .revision =
                                                hf_token_revision(run->token)};
-    struct hf_time_range gap;
 
     memcpy(granted_at.lineage, run->lineage, sizeof(granted_at.lineage));
-    if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED)) {
-        span->sure_since_ms = run->steps[HF_RUN_GRANTED].seen_ms;
-    } else if (!run->steps[HF_RUN_GRANTED].epoch &&
-               granted_at.epoch >= HF_AUDIT_FIRST_EPOCH_ETCD &&
-               hf_coverage_gap_of(&spans->coverage, &granted_at, &gap)) {
+    if (!run->token || !hf_coverage_gap_of(&spans->coverage, &granted_at, gap))
+        return false;
+    /* The history has seen the grant. But if the rows of that time have been
+     * trimmed, a later step of the clock may have been trimmed with them. */
+    if (run->steps[HF_RUN_GRANTED].epoch)
+        return gap->first_ms == 0;
+    /* The start comes from the hold's record. On etcd, any arbiter may have
+     * written that. */
+    return granted_at.epoch >= HF_AUDIT_FIRST_EPOCH_ETCD;
+}
+
+/* Set the time by which a hold had certainly begun. */
+static void bound_start(const struct hf_spans *spans, const struct hf_run *run,
+                        struct hf_audit_span *span)
+{
+    struct hf_time_range gap;
+
+    if (is_start_in_doubt(spans, run, &gap)) {
         span->since_ms = MIN(MAX(span->since_ms, gap.first_ms), gap.last_ms);
         span->sure_since_ms = gap.last_ms;
     }
+    if (hf_run_is_unconfirmed(run, HF_RUN_GRANTED))
+        span->sure_since_ms = run->steps[HF_RUN_GRANTED].seen_ms;
 }
 
 static void add_spans_of_run(void *context, const struct hf_run *run)
