@@ -4,7 +4,7 @@
 EXTRA_DIST += tests/network
 if HAVE_OPENSSL
 if HAVE_CURL
-SUITES += network
+RELEASE_SUITES += network
 suite_network = tests/network
 endif
 endif
