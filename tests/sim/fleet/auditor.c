@@ -149,13 +149,59 @@ static void check_holders(const char *key, int64_t at,
     }
 }
 
+/* Return the time on the auditor's wall clock at which the run began. */
+static int64_t wall_at_start(void)
+{
+    return machine_wall(auditor.host.machine).ns - world.now;
+}
+
+/*
+ * Read the whole timeline of a key, and set *at to a time at which it shows a
+ * job that did not hold the key then. Returns false if there is no such time. A
+ * timeline may be wrong where it also shows a gap, so only the answer of `who`
+ * about that time decides.
+ */
+static bool find_misplaced_hold(struct tool_place place, const char *key,
+                                int64_t *at)
+{
+    struct hf_spans spans = {
+        .window = {wall_at_start() / MS, (wall_at_start() + world.now) / MS}};
+    int64_t found = 0;
+
+    (void)tools_who(place, key, &spans);
+    for (size_t i = 0; i < spans.found.count; i++) {
+        const struct hf_audit_span *span = &spans.found.list[i];
+        int64_t since;
+
+        if (!span->token || span->since_ms < wall_at_start() / MS ||
+            span->since_ms > (wall_at_start() + world.now) / MS)
+            continue;
+        since = span->since_ms * MS - wall_at_start();
+        if (!may_have_held(key, span->token, since) &&
+            one_in(&auditor.random, ++found))
+            *at = since;
+    }
+    hf_spans_clear(&spans);
+    return found != 0;
+}
+
+static int64_t choose_time(struct tool_place place,
+                           const struct job_record *about)
+{
+    int64_t at = 0;
+
+    if (one_in(&auditor.random, 2) &&
+        find_misplaced_hold(place, about->key, &at))
+        return at;
+    if (one_in(&auditor.random, 2))
+        return between(&auditor.random, 0, world.now);
+    return (about->started_at + about->held_until) / 2;
+}
+
 static void ask_who(struct tool_place place, struct job_record about)
 {
-    int64_t at = one_in(&auditor.random, 2)
-                     ? between(&auditor.random, 0, world.now)
-                     : (about.started_at + about.held_until) / 2;
-    int64_t at_ms =
-        (machine_wall(auditor.host.machine).ns - world.now + at) / MS;
+    int64_t at = choose_time(place, &about);
+    int64_t at_ms = (wall_at_start() + at) / MS;
     struct hf_spans spans = {.window = {at_ms, at_ms}};
     enum hf_who_answer answer = tools_who(place, about.key, &spans);
 

@@ -528,7 +528,7 @@ static void pause_host(struct fault *fault)
 
 static void clock_step(struct fault *fault)
 {
-    static const int64_t longest[] = {5 * SECOND, 600 * SECOND,
+    static const int64_t longest[] = {5 * SECOND, 20 * SECOND, 600 * SECOND,
                                       400 * 86400 * SECOND};
     struct machine *machine = one_in(&fault->random, 3)
                                   ? fleet_any_host(&fault->random)->machine
