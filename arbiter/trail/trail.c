@@ -166,8 +166,8 @@ static void complete_query(struct trail *trail, struct hf_request *query,
  */
 static int64_t now_of_rows_ms(const struct trail *trail)
 {
-    return hf_follow_time_ms(trail->reading_offset_ms, trail->context->now,
-                             trail->context->wall);
+    return hf_audit_time_ms(trail->reading_offset_ms, trail->context->now,
+                            trail->context->wall);
 }
 
 static void serve_reader(struct trail *trail)

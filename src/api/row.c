@@ -6,6 +6,7 @@
 #include "api/row.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -68,6 +69,15 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
     if (a->revision != b->revision)
         return a->revision < b->revision ? -1 : 1;
     return (a->index > b->index) - (a->index < b->index);
+}
+
+int64_t hf_audit_time_ms(int64_t offset_ms, struct hf_time now,
+                         struct hf_wall wall)
+{
+    int64_t ms = wall.ns / 1000000;
+    int64_t due_ms = now.ns / 1000000 + offset_ms;
+
+    return offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS ? due_ms : ms;
 }
 
 static const char *cause_of(const struct hf_event *event)

@@ -87,6 +87,15 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
                               const struct hf_audit_position *b);
 
 /*
+ * Return the time, in ms since 1970, that an arbiter's rows get at this moment.
+ * `offset_ms` is the clock of its earlier rows minus the monotonic clock, or 0
+ * if there are none. The result is `wall`, unless the wall clock has stepped
+ * since. Then it is the time that the clock would show without the step.
+ */
+int64_t hf_audit_time_ms(int64_t offset_ms, struct hf_time now,
+                         struct hf_wall wall);
+
+/*
  * Convert an event, which was read at `seen_ms`, to a row. Of the row's
  * position only the revision is set.
  */

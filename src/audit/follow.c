@@ -36,20 +36,12 @@ static struct hf_time now_of(const struct hf_follow *follow)
     return follow->sys->steady(follow->sys);
 }
 
-int64_t hf_follow_time_ms(int64_t offset_ms, struct hf_time now,
-                          struct hf_wall wall)
-{
-    int64_t ms = wall.ns / 1000000;
-    int64_t due_ms = now.ns / 1000000 + offset_ms;
-
-    return offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS ? due_ms : ms;
-}
-
+/* Return the present time, as rows get it. */
 static int64_t wall_ms_of(const struct hf_follow *follow)
 {
     struct hf_wall wall = follow->sys->wall(follow->sys);
 
-    return hf_follow_time_ms(follow->offset_ms, now_of(follow), wall);
+    return hf_audit_time_ms(follow->offset_ms, now_of(follow), wall);
 }
 
 /* Return the revision after which to watch, in order to continue after this

@@ -92,14 +92,6 @@ struct hf_follow {
  */
 enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                            struct hf_error *error);
-/*
- * Return the time, in ms since 1970, that rows get at this moment, given the
- * `offset_ms` of a struct hf_follow. That is `wall`, unless the wall clock has
- * stepped and the step has no row yet. Then it is the time that the clock would
- * show without the step.
- */
-int64_t hf_follow_time_ms(int64_t offset_ms, struct hf_time now,
-                          struct hf_wall wall);
 /* Close the sink, if there is one, and reset the cursor. */
 void hf_follow_close_sink(struct hf_follow *follow);
 

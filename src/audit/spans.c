@@ -159,27 +159,26 @@ static void bound_open_run(const struct hf_spans *spans,
 }
 
 /*
- * If the grant of a hold lies in a gap, set *gap to that gap and return whether
- * the recorded start of the hold may come from a wrong clock.
+ * Does the grant of this hold lie in a gap, so that its recorded start may come
+ * from a wrong clock? If so, *gap is set to that gap.
  */
 static bool is_start_in_doubt(const struct hf_spans *spans,
                               const struct hf_run *run,
                               struct hf_time_range *gap)
 {
-    struct hf_audit_position granted_at = {.epoch = hf_token_epoch(run->token),
-                                           .revision =
-                                               hf_token_revision(run->token)};
+    struct hf_audit_position granted_at = hf_run_position(run, HF_RUN_GRANTED);
 
-    memcpy(granted_at.lineage, run->lineage, sizeof(granted_at.lineage));
-    if (!run->token || !hf_coverage_gap_of(&spans->coverage, &granted_at, gap))
-        return false;
     /* The history has seen the grant. But if the rows of that time have been
      * trimmed, a later step of the clock may have been trimmed with them. */
-    if (run->steps[HF_RUN_GRANTED].epoch)
-        return gap->first_ms == 0;
+    if (granted_at.epoch)
+        return hf_coverage_gap_of(&spans->coverage, &granted_at, gap) &&
+               gap->first_ms == 0;
     /* The start comes from the hold's record. On etcd, any arbiter may have
      * written that. */
-    return granted_at.epoch >= HF_AUDIT_FIRST_EPOCH_ETCD;
+    granted_at.epoch = hf_token_epoch(run->token);
+    granted_at.revision = hf_token_revision(run->token);
+    return granted_at.epoch >= HF_AUDIT_FIRST_EPOCH_ETCD &&
+           hf_coverage_gap_of(&spans->coverage, &granted_at, gap);
 }
 
 /* Set the time by which a hold had certainly begun. */
