@@ -1455,7 +1455,7 @@ public.orders	shop/db/main
 --
 
 COPY holdfast.mark (key, token, grant_id, accepted_at, accepted_by, is_unused) FROM stdin;
-shop/db/main	7	first	2026-12-29 10:49:25.817297+00	postgres	t
+shop/db/main	7	first	2026-12-29 10:53:28.189945+00	postgres	t
 \.
 
 
