@@ -708,6 +708,23 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     (($(ask GET /metrics | sed -n 's/^holdfast_trail_bytes //p') <= 1048576))
 }
 
+@test "a long hold is not dated by a wrong clock whose step has been trimmed away" {
+    local before
+    cluster c
+    touch "$D/behind"
+    LD_PRELOAD=$shim SHIM_AHEAD=-500 SHIM_WHILE=$D/behind serve --trail-size=1
+    first_epoch
+    before=@$((EPOCHSECONDS - 100))
+    take t/n/k
+    settle
+    rm "$D/behind"
+    within 60 prints '"clock"' ask GET /v1/trail
+    cycles 32 3000
+    settle
+    [[ $(ask GET /v1/trail) != *'"clock"'* ]]
+    exits 2 'perhaps held by' lockaudit who t/n/k --at "$before"
+}
+
 @test "ls prints a long list in parts, with the waiters of each key" {
     begin
     curl -sf -Z --parallel-max 16 --unix-socket "$socket" -d '{"ttl_ms":600000}' \
