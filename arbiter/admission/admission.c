@@ -46,8 +46,8 @@ enum {
     /* A grant costs one more seat for this many waiters and shared holds of its
      * key, which etcd only has to count. */
     COUNTED_PER_SEAT = 256,
-    /* A WATCH counts as this many requests, because it can buffer a megabyte of
-     * changes. */
+    /* A WATCH counts as this many requests toward the limit of its identity,
+     * because it can buffer a megabyte of changes. */
     WATCH_WEIGHT = 50,
     /* The arbiter counts as loaded if non-urgent requests ask for this many
      * seats within DEMAND_WINDOW. */

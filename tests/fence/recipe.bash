@@ -3,12 +3,13 @@
 # lib.bash.
 #
 # Each file in recipes/ defines these functions for one recipe. They use files in the current
-# directory, and take token and session from LOCK_TOKEN and LOCK_SESSION.
+# directory, and take token and session from LOCK_TOKEN and LOCK_SESSION. A recipe protects one
+# stored value, and its mark is the highest token that it has accepted.
 #
 #   recipe_start        starts the server and installs the recipe, or skips the test
 #   recipe_reset        removes the mark, and sets the value to 0
-#   recipe_claim        runs the printed claim, and prints the value
-#   recipe_write VALUE  runs the printed write
+#   recipe_claim        runs the documentation's code for a claim, and prints the value
+#   recipe_write VALUE  runs the documentation's code for a write, to store VALUE
 #   recipe_read         prints the value, without a claim
 #
 # A claim or write that the fence refuses returns 80. Any other failure returns another status.

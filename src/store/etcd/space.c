@@ -2,7 +2,7 @@
 /*
  * Keeps etcd from filling up; see space.h. A session moves to another arbiter
  * by a put of its lease record, and a full etcd accepts no put. To keep room
- * for such puts, once 80 % of the quota is used, only operators can add keys.
+ * for such puts, once 80 % of the quota is used, only operators can put keys.
  */
 #include "store/etcd/space.h"
 
