@@ -180,18 +180,24 @@ static void record_caught_up(struct tail *tail, struct progress *progress,
         batch->rows[batch->count++] = row;
 }
 
+enum page_end { END_OF_PAGE, END_OF_BATCH, END_OF_TRAIL };
+
 /*
  * Add the page's rows of the current store (lineage) to the batch, as far as
- * they fit. Returns true if that has reached the end of the trail.
+ * they fit. The batch also ends where unconfirmed changes begin, so that the
+ * next batch can look for an arbiter that has read those changes in time.
  */
-static bool take_page(struct hf_follow *batch, struct progress *progress,
-                      const struct hf_trail_out *page)
+static enum page_end take_page(struct hf_follow *batch,
+                               struct progress *progress,
+                               const struct hf_trail_out *page)
 {
     for (size_t i = 0; i < page->row_count; i++) {
         struct hf_audit_row *row = &batch->rows[batch->count];
 
-        if (batch->count == HF_SINK_APPEND_MAX)
-            return false;
+        if (batch->count == HF_SINK_APPEND_MAX ||
+            (batch->count && !hf_audit_row_is_unconfirmed(row - 1) &&
+             hf_audit_row_is_unconfirmed(&page->rows[i])))
+            return END_OF_BATCH;
         if (strcmp(page->rows[i].at.lineage, progress->last.lineage) != 0)
             continue;
         *row = page->rows[i];
@@ -208,7 +214,7 @@ static bool take_page(struct hf_follow *batch, struct progress *progress,
         progress->last = row->at;
         batch->count++;
     }
-    return !page->more;
+    return page->more ? END_OF_PAGE : END_OF_TRAIL;
 }
 
 /*
@@ -226,10 +232,11 @@ static void allow_for_skew(struct hf_follow *batch, struct progress *progress,
                 "lockaudit: the clocks of this machine and the arbiter differ "
                 "by %" PRId64 " s, so the copied times are marked as "
                 "uncertain; set both clocks right\n",
-                (skew_ms + 500) / 1000);
+                hf_sum_ns(skew_ms, 500) / 1000);
     progress->is_skewed = is_skewed;
     for (size_t i = 0; is_skewed && i < batch->count; i++)
-        hf_audit_row_widen(&batch->rows[i], skew_ms + HF_AUDIT_SKEW_MS);
+        hf_audit_row_widen(&batch->rows[i],
+                           hf_sum_ns(skew_ms, HF_AUDIT_SKEW_MS));
 }
 
 /*
@@ -246,6 +253,7 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
                                            .epoch = store->epoch,
                                            .revision = store->store_revision}};
     struct hf_transport *other;
+    enum page_end end = END_OF_BATCH;
     int64_t clock_offset_ms;
     enum hf_err err;
 
@@ -256,17 +264,16 @@ static enum hf_err read_trail(struct tail *tail, struct progress *progress,
         err = hf_error_set(error, HF_ERR_DENIED,
                            "the sink would lack reserved keys; each class that "
                            "reserves some must name you (allow, operators)");
-    while (!err && !(*is_done = take_page(batch, progress, &page.out.trail)) &&
-           batch->count < HF_SINK_APPEND_MAX) {
+    while (!err) {
+        end = take_page(batch, progress, &page.out.trail);
+        if (end != END_OF_PAGE)
+            break;
         page.in.trail.after = page.out.trail.next;
         hf_request_clear(&page);
         err =
             hf_call(batch->sys, other ? other : tail->transport, &page, error);
-        /* Leave such a page to the next batch, which will look for an arbiter
-         * that has read these changes in time. */
-        if (!err && batch->count && hf_trail_count_unconfirmed(&page))
-            break;
     }
+    *is_done = end == END_OF_TRAIL;
     if (!err && *is_done && !page.out.trail.is_current) {
         *is_done = false;
         if (!batch->count)

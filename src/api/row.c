@@ -196,7 +196,7 @@ static bool is_change_of_store(const struct hf_audit_row *row)
 bool hf_audit_row_is_unconfirmed(const struct hf_audit_row *row)
 {
     return is_change_of_store(row) && row->earliest_ms &&
-           row->seen_ms - row->earliest_ms > HF_AUDIT_CONFIRM_MS;
+           row->seen_ms > hf_sum_ns(row->earliest_ms, HF_AUDIT_CONFIRM_MS);
 }
 
 int64_t hf_audit_row_latest_ms(const struct hf_audit_row *row)
@@ -217,8 +217,8 @@ int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row)
 
 void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms)
 {
-    int64_t earliest_ms = hf_audit_row_reached_ms(row) - error_ms;
-    int64_t latest_ms = hf_audit_row_latest_ms(row) + error_ms;
+    int64_t earliest_ms = hf_sum_ns(hf_audit_row_reached_ms(row), -error_ms);
+    int64_t latest_ms = hf_sum_ns(hf_audit_row_latest_ms(row), error_ms);
 
     if (strcmp(row->change, "checkpoint") == 0) {
         row->time_ms = MAX(earliest_ms, 1);
@@ -226,7 +226,7 @@ void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms)
                strcmp(row->change, "watching") == 0) {
         row->time_ms = row->seen_ms = latest_ms;
         if (row->earliest_ms)
-            row->earliest_ms = MAX(row->earliest_ms - error_ms, 1);
+            row->earliest_ms = MAX(hf_sum_ns(row->earliest_ms, -error_ms), 1);
     } else if (is_change_of_store(row)) {
         /* Equal times must stay equal: they say that no time was recorded. */
         if (row->time_ms == row->seen_ms)

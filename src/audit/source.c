@@ -191,7 +191,7 @@ static enum hf_err call_trail(struct hf_sys *sys,
     if (page->out.trail.now_ms > received_ms)
         *clock_offset_ms = page->out.trail.now_ms - received_ms;
     else if (page->out.trail.now_ms < sent_ms)
-        *clock_offset_ms = page->out.trail.now_ms - sent_ms;
+        *clock_offset_ms = MAX(page->out.trail.now_ms, 0) - sent_ms;
     return HF_ERR_OK;
 }
 
@@ -203,13 +203,18 @@ static bool is_unconfirmed_in(const struct hf_audit_row *row,
            (!in->until_ms || row->earliest_ms <= in->until_ms);
 }
 
-size_t hf_trail_count_unconfirmed(const struct hf_request *page)
+/*
+ * Count the changes of a page whose times the arbiter could not confirm. In a
+ * page of changes, all changes after the first such change count as well,
+ * because lockaudit tail wants the trail that it can follow furthest.
+ */
+static size_t count_unconfirmed(const struct hf_request *page)
 {
     const struct hf_trail_out *out = &page->out.trail;
     size_t count = 0;
 
     for (size_t i = 0; i < out->row_count; i++)
-        count += is_unconfirmed_in(&out->rows[i], &page->in.trail);
+        count += count || is_unconfirmed_in(&out->rows[i], &page->in.trail);
     for (size_t i = 0; i < out->run_count; i++) {
         for (enum hf_run_step step = 0; step < HF_RUN_STEPS; step++) {
             struct hf_audit_row row;
@@ -241,7 +246,7 @@ static struct defects defects_of(const struct hf_request *page,
     if (skew_ms <= HF_AUDIT_SKEW_MS)
         skew_ms = 0;
     return (struct defects){hf_sum_ns(lack_ms, out->clock_steps + skew_ms),
-                            hf_trail_count_unconfirmed(page)};
+                            count_unconfirmed(page)};
 }
 
 /* A missing change is worse than any number of unconfirmed changes. */

@@ -101,12 +101,6 @@ struct hf_source {
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
 /*
- * Count the changes in the answer of a TRAIL request that may lie in the
- * requested period, and whose times the arbiter could not confirm.
- */
-size_t hf_trail_count_unconfirmed(const struct hf_request *page);
-
-/*
  * Like hf_call, for the first page of a TRAIL request. If the answering
  * arbiter's trail has gaps or unconfirmed times or is behind, or if its clock
  * has stepped or differs from ours, the arbiters are asked in turn until an

@@ -250,10 +250,62 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     mkdir "$D/fast" "$D/slow"
     socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=50 serve --etcd-state="$D/fast"
     socket=$D/slow/socket LD_PRELOAD=$shim SHIM_AHEAD=-50 serve --etcd-state="$D/slow"
-    lockrun --store="unix:$D/fast/socket" --key=t/n/a --expect-every=1s -- true
+    lockrun --store="unix:$D/fast/socket" --key=t/n/a --expect-every=1h -- true
     lockrun --key=t/n/b --expect-every=1s -- true
-    within 20 exits 1 't/n/a: may be overdue' lockctl jobs --check t/n/a
+    exits 1 't/n/a: may be overdue' lockctl jobs --check t/n/a
+    exits 0 't/n/a  unknown' lockctl jobs t/n/a
     within 20 exits 1 't/n/b: may be overdue' lockctl --store="unix:$D/slow/socket" jobs --check t/n/b
+}
+
+@test "a success that a fast clock has dated stops counting in time, also while a run hangs" {
+    begin
+    mkdir "$D/fast"
+    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=7 serve --etcd-state="$D/fast"
+    lockrun --store="unix:$D/fast/socket" --key=t/n/k --expect-every=1s -- true
+    settle
+    take t/n/k
+    sleep 5 # until the recorded success is no longer in the future
+    exits 1 'overdue' lockctl jobs --check
+}
+
+@test "a success in any slot counts for the job, and raises no doubt about the clocks" {
+    begin
+    lockrun --key=t/n/k --slots=2 --expect-every=6s -- \
+        sh -c "touch $D/first; until [ -e $D/second ]; do sleep 0.1; done" 3>&- &
+    within 60 test -e "$D/first"
+    lockrun --key=t/n/k --slots=2 --expect-every=6s -- sh -c "touch $D/second; sleep 10"
+    lockctl jobs --check
+}
+
+@test "a sink that is filled after a rolling restart gets confirmed times from both arbiters" {
+    local b during first second
+    make_certificate
+    cluster c
+    socket=$D/second on_https b
+    socket=$D/second HOLDFAST_STORE=unix:$D/second first_epoch
+    b=$arbiter_pid
+    on_https a
+    hold_during_outage() {
+        take "$1"
+        during=$(now)
+        answers 204 DELETE "/v1/locks/$1?token=$token&outcome=exit"
+        sleep 4 # until the changes are too old for the stopped arbiter to confirm their times
+    }
+    settle
+    arbiter_stop
+    socket=$D/second hold_during_outage t/n/first
+    first=$during
+    addresses=${addresses#*,}
+    on_https a
+    settle
+    arbiter_pid=$b arbiter_stop
+    hold_during_outage t/n/second
+    second=$during
+    addresses=${addresses%,*}
+    socket=$D/second on_https b
+    from_afar lockaudit tail --once --sink="$D/sink"
+    exits 0 'held by' lockaudit who t/n/first --at "$first" --sink="$D/sink"
+    exits 0 'held by' lockaudit who t/n/second --at "$second" --sink="$D/sink"
 }
 
 @test "the times of a wrong clock neither hide a failure nor change the order of runs" {

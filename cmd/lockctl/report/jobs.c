@@ -47,7 +47,8 @@ struct job {
     struct hf_due due;       /* all zero without --expect-every */
     struct hf_due forgotten; /* all zero unless the job was forgotten */
     /* The last known run succeeded, but a later run may be missing because the
-     * arbiter's history (its trail) has a gap. */
+     * arbiter's history (its trail) has a gap. Also set if the job may be
+     * overdue, but the clocks disagree about that. */
     bool is_unknown;
     /* Why the job is overdue or fails --check, or "". The text is not
      * escaped. */
@@ -260,10 +261,28 @@ static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 
     if (!due->ok_ms)
         return asked_ms - due->since_ms;
-    if (job->last->latest_ms && hf_is_hold(&job->last->info) && !job->running &&
-        !job->is_unknown)
+    /* The success of any slot of a semaphore is recorded for its first slot, so
+     * the last run of that slot says nothing about the last success. */
+    if (job->last->latest_ms && hf_is_hold(&job->last->info) &&
+        !hf_key_slot(job->last->info.key) && !job->is_unknown)
         return asked_ms - MIN(due->ok_ms, job->last->latest_ms);
     return asked_ms - due->ok_ms;
+}
+
+/*
+ * Returns whether the arbiter's record says that the job is not overdue, but
+ * our own clock or the trail contradicts that record.
+ */
+static bool may_be_overdue(const struct job *job, int64_t asked_ms,
+                           int64_t now_ms)
+{
+    const struct hf_due *due = &job->due;
+
+    if (!due->every_ms || due->is_overdue)
+        return false;
+    return due->ok_ms > now_ms + HF_AUDIT_CONFIRM_MS ||
+           age_by_our_clock(job, asked_ms) >
+               due->every_ms + HF_AUDIT_CONFIRM_MS;
 }
 
 /*
@@ -277,7 +296,7 @@ static void explain_job(struct lockctl *ctl, const struct history *history,
 {
     const struct history_run *last = job->last;
     const struct hf_due *due = &job->due;
-    int64_t age_ms = age_by_our_clock(job, history->asked_ms);
+    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     struct hf_buf why = HF_BUF_INIT(4 * sizeof(job->why));
 
     if (due->is_overdue && (!due->every_ms || due->age_ms < 0)) {
@@ -293,15 +312,16 @@ static void explain_job(struct lockctl *ctl, const struct history *history,
         if (last->owner)
             (void)hf_buf_printf(&why, "; only user %s can forget it",
                                 hf_user_name(last->owner).text);
-    } else if (hf_supports(ctl->transport, HF_FEATURE_TRAIL) && due->every_ms &&
-               age_ms > due->every_ms + HF_AUDIT_CONFIRM_MS) {
+    } else if (hf_supports(ctl->transport, HF_FEATURE_TRAIL) &&
+               !history_has_failed(last) &&
+               may_be_overdue(job, history->asked_ms, now_ms)) {
+        job->is_unknown = true;
         (void)hf_buf_printf(
             &why,
-            "may be overdue: the arbiter has a recent success on record, but "
-            "the last success seems to be %s old (expected every %s); check "
-            "the clocks of "
-            "this machine and of the arbiters",
-            age_print(age_ms).text, age_print(due->every_ms).text);
+            "may be overdue (expected every %s): the time of its last success "
+            "cannot be trusted; check the clocks of this machine and of the "
+            "arbiters",
+            age_print(due->every_ms).text);
     } else if (ctl->options.is_check && history_has_failed(last) &&
                (due->every_ms || !last->ended_ms ||
                 history_may_have_ended_since(last, history->from_ms))) {
