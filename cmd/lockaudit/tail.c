@@ -46,8 +46,8 @@ struct progress {
     uint64_t gaps;
     struct hf_time at;      /* when the next batch is due */
     enum hf_err last_error; /* the error that was last logged, or OK */
-    bool
-        is_skewed; /* a difference of the clocks was logged, and still exists */
+    /* A difference between the clocks was logged, and still exists. */
+    bool is_skewed;
 };
 
 struct tail {
