@@ -165,7 +165,7 @@ job_ends_well() {
     lacks heard 'POST|join_secret'
     # A certificate that the system's trust store accepts is not enough for an arbiter
     # either.
-    if [ "$(id -u)" = 0 ]; then
+    if unshare -m true 2>/dev/null; then
         mkdir system
         cp false.pem "system/$(openssl x509 -in false.pem -noout -hash).0"
         exits 69 'SSL certificate problem' at web1 unshare --mount sh -c \

@@ -181,7 +181,7 @@ authority() {
 }
 
 @test "classes are read from a ConfigMap, also after a swap" {
-    [ "$(id -u)" = 0 ] || skip 'needs a mount namespace'
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     publish() {
         mkdir "classes/..$1"
         echo "ttl: {default: $1}" >"classes/..$1/nightly.yaml"

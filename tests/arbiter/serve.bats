@@ -44,8 +44,12 @@ teardown() { arbiter_teardown; }
         2>"$D/strace.log" 3>&- &
     tracer=$!
     within 15 grep -q attached "$D/strace.log"
-    answers 503 POST /v1/locks/t/n/k | grep 'random bytes'
+    run answers 503 POST /v1/locks/t/n/k
     kill "$tracer"
     wait "$tracer" || :
+    # From version 2.41, glibc gets them from the vDSO, where strace cannot inject an error.
+    grep -q getrandom "$D/trace" || skip 'random bytes need no system call here'
+    echo "$output"
+    [[ $status == 0 && $output == *'random bytes'* ]]
     answers 201 POST /v1/locks/t/n/k
 }
