@@ -161,7 +161,10 @@ func TestGoroutinesTakeTurnsInSessionsOfTheirOwnAndInASharedOne(t *testing.T) {
 func TestConfigurationErrorsAreReportedAtOnce(t *testing.T) {
 	t.Setenv("HOLDFAST_STORE", "")
 	file := filepath.Join(t.TempDir(), "holdfast.yaml")
-	for _, text := range []string{"", "store: sqlite:lock.db", "store: [", "store: https://a\ncredentials: none.pem"} {
+	for _, text := range []string{
+		"", "store: sqlite:lock.db", "store: [", "store: https://a\ncredentials: none.pem",
+		"store: unix:/a,unix:/b",
+	} {
 		expect(t, os.WriteFile(file, []byte(text), 0o600), nil)
 		_, err := holdfast.New(holdfast.Config{File: file})
 		expect(t, err, holdfast.ErrConfig)

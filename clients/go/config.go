@@ -84,6 +84,10 @@ func (c Config) addresses() ([]string, error) {
 		store = string(file.Store)
 	}
 	if strings.HasPrefix(store, "unix:") {
+		if strings.Contains(store, ",") {
+			return nil, newError(ErrConfig, "store %q: only https addresses can form a list; "+
+				"name one socket, without a comma", store)
+		}
 		return []string{store}, nil
 	}
 	var urls []string

@@ -25,6 +25,11 @@ static enum hf_err connect_socket(const char *store,
                             "arbiter; the path may have %zu bytes at most",
                             store,
                             sizeof(((struct sockaddr_un *)0)->sun_path) - 1);
+    if (strchr(path, ','))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "store \"%.200s\": only https addresses can form a "
+                            "list; name one socket, without a comma",
+                            store);
     *http = hf_socket_client_new(path);
     return *http ? HF_ERR_OK
                  : hf_error_set(error, HF_ERR_NOMEM,

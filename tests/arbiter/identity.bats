@@ -126,6 +126,14 @@ on_machine() {
     on web1 lockrun -- ./job.sh
 }
 
+@test "a list that begins with a socket is a mistake, and not an arbiter that is down" {
+    for list in "unix:$D/a,unix:$D/b" "unix:$D/a,https://localhost:1"; do
+        exits 64 'name one socket' lockrun --store="$list" --key=k -- touch ran
+        exits 64 'name one socket' lockctl --store="$list" ls
+    done
+    [ ! -e ran ]
+}
+
 @test "with --require-arbiter a host that is not enrolled runs nothing" {
     hosts_start web1
     exits 78 'needs an arbiter' lockrun --store="$D/own.db" --require-arbiter --key=k -- touch ran

@@ -174,7 +174,13 @@ class Blocking(WithArbiter):
         self.assertRaises(TypeError, self.client.lock, KEY, timeuot=1)
         config = Path(self.folder, "holdfast.yml")
         os.environ.pop("HOLDFAST_STORE", None)
-        for text in "", "store: sqlite:x", "store: [", "store: https://a\ncredentials: none.pem":
+        for text in (
+            "",
+            "store: sqlite:x",
+            "store: [",
+            "store: https://a\ncredentials: none.pem",
+            "store: unix:/a,unix:/b",
+        ):
             config.write_text(text)
             self.assertRaises(holdfast.ConfigError, holdfast.Client, config=config)
 

@@ -36,6 +36,11 @@ def addresses(given: str | None, path: Path) -> list[str]:
     store = given or os.environ.get("HOLDFAST_STORE") or read_settings(path).get("store", "")
     store = ",".join(map(str, store)) if isinstance(store, list) else str(store)
     if store.startswith("unix:"):
+        if "," in store:
+            raise ConfigError(
+                f'store "{store}": only https addresses can form a list; '
+                "name one socket, without a comma"
+            )
         return [store]
     urls = [address.strip().removesuffix("/") for address in store.split(",")]
     if not all(url.startswith("https://") for url in urls):
