@@ -195,22 +195,24 @@ static const char *describe_reason(const char *reason)
 
 struct phrase words_of_gap(const struct hf_audit_span *gap)
 {
+    /* Times are printed in whole seconds. Round the end up, so that the printed
+     * period contains the whole gap. */
+    struct hf_local_time_text since = hf_local_time_print(gap->since_ms);
+    struct hf_local_time_text until =
+        hf_local_time_print(hf_sum_ns(gap->until_ms, 999));
+
     if (gap->end[0] && !gap->since_ms)
-        return words_of("%s before %s", describe_reason(gap->end),
-                        hf_local_time_print(gap->until_ms).text);
+        return words_of("%s before %s", describe_reason(gap->end), until.text);
     if (gap->end[0])
         return words_of("%s between %s and %s", describe_reason(gap->end),
-                        hf_local_time_print(gap->since_ms).text,
-                        hf_local_time_print(gap->until_ms).text);
+                        since.text, until.text);
     if (!gap->since_ms && gap->until_ms == INT64_MAX)
         return words_of("the history is empty");
     if (!gap->since_ms)
-        return words_of("the history reaches back only to %s",
-                        hf_local_time_print(gap->until_ms).text);
+        return words_of("the history reaches back only to %s", until.text);
     if (gap->until_ms == INT64_MAX)
         return words_of("the history has nothing about it after %s",
-                        hf_local_time_print(gap->since_ms).text);
-    return words_of("the history has a gap between %s and %s",
-                    hf_local_time_print(gap->since_ms).text,
-                    hf_local_time_print(gap->until_ms).text);
+                        since.text);
+    return words_of("the history has a gap between %s and %s", since.text,
+                    until.text);
 }

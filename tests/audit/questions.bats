@@ -76,6 +76,11 @@ on_a_store() {
     gives 2 'nothing about it' who t/n/other --at 2020-06-01T03:30
 }
 
+@test "the printed period of a gap contains the whole gap, however short that is" {
+    story '01:00 watching' '02:13:05.2 checkpoint' '02:13:05.7 missed' '03:00 checkpoint'
+    at 02:13 2 'gap between 2020-06-01 02:13:05 +0000 and 2020-06-01 02:13:06'
+}
+
 @test "who handles holds that begin or end in a gap of the history" {
     story '01:00 watching' '01:10 granted 1' '03:00 missed' '04:00 handed-over 3'
     at 02:13 2 'on db1*its end is not in the history'

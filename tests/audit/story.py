@@ -2,8 +2,8 @@
 """Writes an archive as docs/internals/archive.md describes it, without lockaudit.
 
 usage: story.py FOLDER <LINES
-A line is "HH:MM CHANGE [TOKEN] [MEMBER=VALUE]...", on 2020-06-01 in UTC. Its key is t/n/k.
-An empty line ends a segment.
+A line is "HH:MM[:SECONDS] CHANGE [TOKEN] [MEMBER=VALUE]...", on 2020-06-01 in UTC. Its key is
+t/n/k. An empty line ends a segment.
 """
 import hashlib
 import json
@@ -17,7 +17,8 @@ CAUSES = {"released": "released", "ended": "expired", "handed-over": "handed-on"
 
 
 def ms(time):
-    return (1590969600 + int(time[:2]) * 3600 + int(time[3:]) * 60) * 1000
+    seconds = int(time[:2]) * 3600 + int(time[3:5]) * 60 + float(time[6:] or 0)
+    return round((1590969600 + seconds) * 1000)
 
 
 def row_of(time, change, token=None, *more):
