@@ -28,9 +28,6 @@ enum { HF_AUDIT_CONFIRM_MS = 3 * HF_AUDIT_SKEW_MS };
 /* The `earliest_ms` of an unconfirmed change for which no bound is known. */
 enum { HF_AUDIT_UNBOUNDED_MS = 1 };
 
-/* The first epoch of a new store, in an arbiter's SQLite file and on etcd. */
-enum { HF_AUDIT_FIRST_EPOCH_SQLITE = 100, HF_AUDIT_FIRST_EPOCH_ETCD = 1000 };
-
 /*
  * A row about the trail itself has at least this index, so that it sorts after
  * all changes of its revision.

@@ -283,8 +283,8 @@ static void add_epoch(struct hf_follow *follow,
 static uint32_t first_epoch(const struct hf_follow *follow,
                             const struct hf_epoch_info *store)
 {
-    uint32_t lowest = follow->is_on_etcd ? HF_AUDIT_FIRST_EPOCH_ETCD
-                                         : HF_AUDIT_FIRST_EPOCH_SQLITE;
+    uint32_t lowest =
+        follow->is_on_etcd ? HF_FIRST_EPOCH_ETCD : HF_FIRST_EPOCH_SQLITE;
 
     return follow->cursor.after || store->epoch < lowest ? store->epoch
                                                          : lowest;
@@ -374,10 +374,10 @@ static void add_times(struct hf_follow *follow,
     struct hf_follow_cursor *cursor = &follow->cursor;
     struct hf_follow_store_state *now = &follow->latest;
     struct hf_time at = now_of(follow);
-    int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
-    int64_t due_ms = at.ns / 1000000 + follow->offset_ms;
-    bool has_stepped =
-        follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS;
+    struct hf_wall wall = follow->sys->wall(follow->sys);
+    int64_t ms = wall.ns / 1000000;
+    int64_t due_ms = hf_audit_time_ms(follow->offset_ms, at, wall);
+    bool has_stepped = due_ms != ms;
 
     /*
      * If this thread was delayed by more than 10 ms between reading the two

@@ -177,7 +177,7 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
      * written that. */
     granted_at.epoch = hf_token_epoch(run->token);
     granted_at.revision = hf_token_revision(run->token);
-    return granted_at.epoch >= HF_AUDIT_FIRST_EPOCH_ETCD &&
+    return granted_at.epoch >= HF_FIRST_EPOCH_ETCD &&
            hf_coverage_gap_of(&spans->coverage, &granted_at, gap);
 }
 

@@ -342,19 +342,24 @@ struct hf_lease_left {
 /* ---- request ----------------------------------------------------------- */
 
 /*
+ * The first epoch of a new store, in an arbiter's SQLite file and on etcd. A
+ * local store begins with 1. So tokens rise when a team moves from one kind of
+ * store to the next.
+ */
+enum { HF_FIRST_EPOCH_SQLITE = 100, HF_FIRST_EPOCH_ETCD = 1000 };
+
+/*
  * Which store answered. `id` is random and identifies a store for as long as it
  * exists; a store that starts afresh, knowing nothing of a former one, has a
  * new id.
  *
  * `epoch_min` is the lowest epoch under which the revisions of this store are
  * known not to repeat: within one `id` and `epoch_min`, a revision names one
- * change and no other. It begins with 1 in a local store, with 100 in an
- * arbiter's SQLite store, and with 1000 on etcd, so that tokens rise when a
- * team moves from one of these to the next. A store that may have forgotten
- * revisions which it issued (for example because an older copy of it was
- * restored) must raise it, durably, before it sends the next answer. Restoring
- * a copy from before such a raise requires another raise. A transaction can
- * raise it as well, by setting `epoch` in its request.
+ * change and no other. It begins with the store's first epoch. A store that may
+ * have forgotten revisions which it issued (for example because an older copy
+ * of it was restored) must raise it, durably, before it sends the next answer.
+ * Restoring a copy from before such a raise requires another raise. A
+ * transaction can raise it as well, by setting `epoch` in its request.
  */
 struct hf_store_identity {
     uint8_t id[16];

@@ -50,6 +50,7 @@ unit_programs = \
 	tests/unit/test_sys_fake \
 	tests/unit/test_time \
 	tests/unit/test_refusals \
+	tests/unit/test_row \
 	tests/unit/test_timers \
 	tests/unit/test_token \
 	tests/unit/test_utc \
@@ -216,6 +217,7 @@ tests_unit_test_history_LDADD = $(HF_UNIT_LIBS) src/audit/libhf_audit.a \
 	$(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 tests_unit_test_refusals_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_write_rules_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS) $(JANSSON_LIBS)
+tests_unit_test_row_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
 if HAVE_ETCD

@@ -24,7 +24,6 @@
 #include "store/sqlite/record.h"
 
 enum {
-    FIRST_EPOCH = 100, /* higher than the epochs of embedded stores */
     /* How far the epoch is raised if the original commit record is lost. A copy
      * of the database cannot know how often the epoch was advanced after the
      * copy was made. */
@@ -378,7 +377,7 @@ bool hf_owner_attach(struct hf_owner *owner,
         is_complete = !last.revision && !options->was_used;
         hf_db_create_tables(db);
         hf_db_random(db, meta->id, sizeof(meta->id));
-        meta->epoch_min = FIRST_EPOCH;
+        meta->epoch_min = HF_FIRST_EPOCH_SQLITE;
     }
     db->issued = meta->revision;
     /* Keep an earlier, higher TTL limit for as long as a lease may still be

@@ -23,11 +23,7 @@
 #include "store/etcd/watch/cache.h"
 #include "store/etcd/watch/watch.h"
 
-/*
- * FIRST_EPOCH is higher than the first epochs of the SQLite stores, so that
- * tokens keep rising when a team moves to etcd.
- */
-enum { RECORD_VERSION = 2, FIRST_EPOCH = 1000, RECORD_SIZE = 8192 };
+enum { RECORD_VERSION = 2, RECORD_SIZE = 8192 };
 
 /*
  * The tolerance for `log_ahead`. A member may already count the entry that it
@@ -483,7 +479,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
                            "no random bytes for a new store");
         return HF_VERDICT_ERROR;
     }
-    round->identity.epoch_min = FIRST_EPOCH;
+    round->identity.epoch_min = HF_FIRST_EPOCH_ETCD;
     round->seal = (struct hf_etcd_seal){.last_seen = 0};
     round->roster = (struct hf_roster){.count = 0};
     if (memory->identity.epoch_min && !memory->failed[0])
