@@ -120,3 +120,12 @@ keeps_out_the_older_holder() {
     expect 0 holder 10 new recipe_write 3
     value_is 3
 }
+
+# needs_its_claim RECIPE: no increment may be lost with the recipe's claim, and some must be
+# lost if the holders use a plain read instead.
+needs_its_claim() {
+    use_recipe "$1"
+    no_increment_is_lost recipe_claim 'recipe_write VALUE'
+    recipe_reset
+    an_increment_is_lost recipe_read 'recipe_write VALUE'
+}
