@@ -151,7 +151,12 @@ enum hf_err arbiter_oidc_verify(struct arbiter_oidc *oidc, struct hf_sys *sys,
     const char *token = token_in(header);
     enum hf_err err;
 
-    if (!oidc->options->issuer || !token)
+    if (!oidc->options->issuer)
+        return hf_error_set(error, HF_ERR_DENIED,
+                            "this arbiter takes no such login, because its "
+                            "arbiter.yaml lacks the setting oidc; add that, or "
+                            "run lockctl logout");
+    if (!token)
         return hf_error_set(
             error, HF_ERR_DENIED,
             "the arbiter takes no such login; run lockctl logout");

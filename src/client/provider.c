@@ -43,6 +43,7 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
                                             .ca_file = getenv("SSL_CERT_FILE"),
                                             .answer = to,
                                             .why = why};
+    bool has_own_ca = options.ca_file && *options.ca_file;
     CURL *easy = curl_easy_init();
     CURLcode result;
     long status = 0;
@@ -55,11 +56,16 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
                      (long)(form ? FORM_LIMIT_MS : LIMIT_MS));
     /* Clear the CA directory, or else libcurl would also trust the system's
      * CAs. */
-    if (options.ca_file && *options.ca_file)
+    if (has_own_ca)
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     result = curl_easy_perform(easy);
     curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_cleanup(easy);
+    if (result == CURLE_PEER_FAILED_VERIFICATION && !has_own_ca)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot read %s: %s; if its CA is private, install "
+                            "that CA with update-ca-certificates(8)",
+                            url, hf_curl_why(result, why));
     if (result != CURLE_OK)
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot read %s: %s",
                             url, hf_curl_why(result, why));

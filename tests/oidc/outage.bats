@@ -25,6 +25,19 @@ freezes() { on web1 lockctl freeze ops/ --until=1h --why=test; }
     freezes
 }
 
+@test "an untrusted provider, and an arbiter without the setting, are named with their remedies" {
+    arbiter_stop
+    SSL_CERT_FILE= serve "$setting"
+    within 30 logged 'update-ca-certificates'
+    (
+        unset SSL_CERT_FILE
+        exits 69 'update-ca-certificates' on web1 lockctl login
+    )
+    arbiter_stop
+    serve
+    exits 77 'lacks the setting oidc' freezes
+}
+
 @test "a provider that is away is named, by the command, by doctor and by a metric" {
     exits 0 oidc on web1 lockctl doctor
     touch hang
