@@ -140,6 +140,38 @@ killed() {
     exits 0 '"waits_at_least_ms":0' restore --dry-run --json
 }
 
+# overtake_restore: a restore must report its wait, and finish when another operator has
+# advanced the epoch. That epoch must stay.
+overtake_restore() {
+    local pid
+    timeout 120 lockctl cluster restore --yes >"$D/out" 2>&1 3>&- &
+    pid=$!
+    pids+=("$pid")
+    within 90 grep 'sealed; .* left' "$D/out"
+    exits 0 'epoch 1001:' advance
+    wait "$pid"
+    grep 'is restored from .*, with epoch 1001' "$D/out"
+    exits 0 '"sealed":false,"epoch":1001' lockctl cluster status --json
+    job
+}
+
+@test "a restore that waits for longest_ttl ends when another operator ends the wait" {
+    begin
+    lockctl cluster snapshot
+    all stop
+    setting longest_ttl 1h
+    overtake_restore
+}
+
+@test "a restore that waits for a known lease ends when another operator ends the wait" {
+    begin
+    answers 201 POST /v1/locks/t/n/held '{"ttl_ms":300000}'
+    lockctl cluster snapshot
+    all stop
+    setting longest_ttl 1s
+    overtake_restore
+}
+
 @test "a live cluster, a damaged snapshot and a wrong answer change nothing" {
     local older
     begin

@@ -42,6 +42,8 @@ struct advancing {
     /* How long lockctl itself waits before the advance, for leases that the
      * arbiters may not know about after a loss of data. */
     int64_t own_wait_ms;
+    /* The arbiter has carried out our own advance. */
+    bool is_advanced;
 };
 
 /*
@@ -215,23 +217,83 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 }
 
 /*
- * Waits for `own_wait_ms`, reserves the next epoch at the witnesses, and makes
+ * Asks whether the store has been opened with a higher epoch since the plan was
+ * made. If so, *now describes that epoch. An arbiter that cannot be asked
+ * counts as "no". Leaves the store closed.
+ */
+static bool is_overtaken(const struct advancing *advancing,
+                         struct hf_epoch_info *now)
+{
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
+                              .in.epoch_show.skip_leases = true};
+    struct lockctl *ctl = advancing->ctl;
+    struct hf_error ignored;
+    bool is_answered;
+
+    lockctl_close(ctl);
+    is_answered = !lockctl_open(ctl, true, &ignored) &&
+                  !lockctl_call(ctl, &show, &ignored);
+    *now = show.out.epoch;
+    hf_request_clear(&show);
+    lockctl_close(ctl);
+    return is_answered && !now->sealed &&
+           now->epoch > advancing->show.out.epoch.epoch;
+}
+
+static void print_progress(struct lockctl *ctl, struct hf_time end)
+{
+    struct hf_span left = hf_time_since(end, ctl->sys.steady(&ctl->sys));
+
+    lockctl_note("sealed; %s left",
+                 age_print(left.ns > 0 ? left.ns / 1000000 : 0).text);
+}
+
+/*
+ * Waits for `own_wait_ms`. The progress messages count down to `end`, which is
+ * when the arbiter's own wait ends too. Errors: NOT_HELD if somebody else
+ * advances the epoch meanwhile.
+ */
+static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
+                                        struct hf_time end,
+                                        struct hf_error *error)
+{
+    struct hf_sys *sys = &advancing->ctl->sys;
+    struct hf_time own_end =
+        hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
+    struct hf_time next = hf_time_add(sys->steady(sys), PROGRESS_EVERY);
+    struct hf_epoch_info now;
+
+    while (!hf_time_reached(own_end, sys->steady(sys))) {
+        (void)poll(NULL, 0, 100);
+        if (!hf_time_reached(next, sys->steady(sys)))
+            continue;
+        if (is_overtaken(advancing, &now))
+            return hf_error_set(error, HF_ERR_NOT_HELD,
+                                "somebody else has advanced the epoch to "
+                                "%" PRIu32 "; nothing was changed",
+                                now.epoch);
+        print_progress(advancing->ctl, end);
+        next = hf_time_add(sys->steady(sys), PROGRESS_EVERY);
+    }
+    return HF_ERR_OK;
+}
+
+/*
+ * Waits for lost leases, reserves the next epoch at the witnesses, and makes
  * the request ask the arbiter for that epoch. Does nothing if there are no
  * witnesses.
  */
 static enum hf_err reserve_next_epoch(struct advancing *advancing,
+                                      struct hf_time end,
                                       struct hf_error *error)
 {
-    struct hf_sys *sys = &advancing->ctl->sys;
     uint32_t next = advancing->show.out.epoch.next;
-    struct hf_time end =
-        hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
 
     if (!advancing->witnesses.count || is_last_epoch_unknown(advancing))
         return HF_ERR_OK;
-    while (!advancing->ctl->options.is_now &&
-           !hf_time_reached(end, sys->steady(sys)))
-        (void)poll(NULL, 0, 100);
+    if (!advancing->ctl->options.is_now &&
+        wait_for_lost_leases(advancing, end, error))
+        return error->code;
     advancing->advance.in.advance.above = next - 1;
     return witnesses_reserve(&advancing->witnesses, next, error);
 }
@@ -262,25 +324,23 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
                      age_print(waits_ms).text);
     end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
     lockctl_close(ctl);
-    if (reserve_next_epoch(advancing, error) || lockctl_open(ctl, false, error))
+    if (reserve_next_epoch(advancing, end, error) ||
+        lockctl_open(ctl, false, error))
         return error->code;
     lockctl_address(ctl, request);
     hf_call_begin(&ctl->sys, ctl->transport, request);
     next = ctl->sys.steady(&ctl->sys);
     for (;;) {
-        struct hf_span left;
-
         next = hf_time_add(next, PROGRESS_EVERY);
         if (hf_call_wait(&ctl->sys, ctl->transport, request, next))
             break;
-        left = hf_time_since(end, ctl->sys.steady(&ctl->sys));
-        lockctl_note("sealed; %s left",
-                     age_print(left.ns > 0 ? left.ns / 1000000 : 0).text);
+        print_progress(ctl, end);
     }
     if (request->answer == HF_ANSWER_FAILED) {
         *error = request->error;
         return error->code;
     }
+    advancing->is_advanced = true;
     /* Record the actual epoch at the witnesses. It is higher than the reserved
      * one if an arbiter has sealed the cluster in between. */
     if (witnesses_record(&advancing->witnesses, request->out.epoch.epoch,
@@ -477,6 +537,11 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
     } else if (!err) {
         err = advance(&advancing, error);
         *info = advancing.advance.out.epoch;
+        if (err == HF_ERR_NOT_HELD && !advancing.is_advanced &&
+            is_overtaken(&advancing, info)) {
+            lockctl_note("somebody else has advanced the epoch meanwhile");
+            err = HF_ERR_OK;
+        }
     }
     clear(&advancing);
     return err;

@@ -18,8 +18,8 @@ void epoch_describe_operator(char to[HF_HOST_SIZE]);
 
 /*
  * Advances the epoch as the last step of a restore from `snapshot`, without
- * asking for confirmation. Does nothing if somebody has already done so. Puts
- * the resulting epoch into *info.
+ * asking for confirmation. Does nothing if somebody else has already done so,
+ * or does so while we wait for the leases. Puts the resulting epoch into *info.
  */
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,
