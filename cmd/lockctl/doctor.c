@@ -10,6 +10,7 @@
 
 #include "api/wire.h"
 #include "base/escape.h"
+#include "base/words.h"
 #include "client/config.h"
 #include "client/failover.h"
 #include "client/open.h"
@@ -29,6 +30,9 @@ enum {
     ANSWER_MAX = 1 << 20,
     VERSION_SIZE = 32
 };
+
+/* How the labels of the metric holdfast_issuer_unreachable begin. */
+#define ISSUER_LABEL "{issuer=\""
 
 enum page { METRICS, READINESS, PAGES };
 enum level { OK, WARNING, FAILURE };
@@ -251,15 +255,13 @@ static void check_trail(struct doctor *doctor, const char *where,
 static void check_issuers(struct doctor *doctor, const char *where,
                           const char *metrics)
 {
-    static const char label[] = "{issuer=\"";
-
     while ((metrics = find_metric(metrics, "issuer_unreachable"))) {
         const char *name;
         bool is_unreachable;
 
-        if (strncmp(metrics, label, strlen(label)) != 0)
+        if (!hf_begins_with(metrics, ISSUER_LABEL))
             continue;
-        name = metrics + strlen(label);
+        name = metrics + strlen(ISSUER_LABEL);
         is_unreachable = strncmp(name + strcspn(name, " "), " 0", 2) != 0;
         report_check(
             doctor, is_unreachable ? WARNING : OK, "issuer", where,
@@ -344,21 +346,24 @@ static const char *metrics_if_ready(const struct doctor *doctor, size_t i)
     return call->answer.data;
 }
 
-/* Whether every store id in `metrics` also appears in `other`, the metrics of
- * another arbiter. */
-static bool has_stores_of(const char *other, const char *metrics)
+/*
+ * Compares the lines of the metric holdfast_NAME of two arbiters by their first
+ * label. Returns the labels of the first line in `metrics` that `other` lacks,
+ * or NULL if it lacks none.
+ */
+static const char *find_missing(const char *other, const char *metrics,
+                                const char *name)
 {
-    while ((metrics = find_metric(metrics, "store_info"))) {
-        /* Compare only the first label, which is the store's id. */
+    while ((metrics = find_metric(metrics, name))) {
         size_t size = strcspn(metrics, ",}\n");
-        const char *at = find_metric(other, "store_info");
+        const char *at = find_metric(other, name);
 
         while (at && strncmp(at, metrics, size) != 0)
-            at = find_metric(at, "store_info");
+            at = find_metric(at, name);
         if (!at)
-            return false;
+            return metrics;
     }
-    return true;
+    return NULL;
 }
 
 /*
@@ -385,14 +390,39 @@ static void check_stores(struct doctor *doctor)
             first_address = where;
             continue;
         }
-        is_same =
-            has_stores_of(first, metrics) || has_stores_of(metrics, first);
+        is_same = !find_missing(first, metrics, "store_info") ||
+                  !find_missing(metrics, first, "store_info");
         report_check(
             doctor, is_same ? OK : FAILURE, "store", where,
             "two jobs can hold one key: stop the arbiter with the wrong store, "
             "and correct its settings",
             "%s %s", is_same ? "the same store as" : "another store than",
             first_address);
+    }
+}
+
+/*
+ * Checks that arbiter number `i` accepts every issuer of tokens that another
+ * arbiter accepts. Issuers are set in each arbiter.yaml, so a new server can
+ * lack one, and nobody would notice that before a failover.
+ */
+static void check_missing_issuers(struct doctor *doctor, size_t i)
+{
+    const char *metrics = metrics_if_ready(doctor, i);
+
+    for (size_t j = 0; metrics && j < doctor->http->endpoints.count; j++) {
+        const char *other = metrics_if_ready(doctor, j);
+        const char *name =
+            other ? find_missing(metrics, other, "issuer_unreachable") : NULL;
+
+        if (!name || !hf_begins_with(name, ISSUER_LABEL))
+            continue;
+        name += strlen(ISSUER_LABEL);
+        report_check(doctor, WARNING, "issuer", doctor->http->addresses[i],
+                     "copy that setting into its arbiter.yaml, and restart it",
+                     "lacks %.*s, which %s has", (int)strcspn(name, "\""), name,
+                     doctor->http->addresses[j]);
+        return;
     }
 }
 
@@ -448,6 +478,8 @@ static void check_all(struct doctor *doctor)
     for (size_t i = 0; i < count; i++)
         check_arbiter(doctor, i, asked, sys->wall(sys).ns / 1000000000);
     check_stores(doctor);
+    for (size_t i = 0; i < count; i++)
+        check_missing_issuers(doctor, i);
     for (size_t i = 0; i < PAGES * count; i++)
         hf_buf_clear(&doctor->calls[i].answer);
     if (doctor->etcd_arbiters)

@@ -142,3 +142,19 @@ doctor_says() {
         [ "$status" = 2 ]
     done
 }
+
+@test "doctor warns of an arbiter that lacks the login provider of another arbiter" {
+    local -A address
+    "$HF_SRC/tests/lib/certificates" "$D"
+    echo 'oidc: {issuer: "https://127.0.0.1:1", client: holdfast}' >login.yaml
+    serve with --store="etcd:$etcd_urls" --config=login.yaml
+    first_epoch
+    serve also --store="etcd:$etcd_urls" --config=login.yaml
+    serve without --store="etcd:$etcd_urls"
+
+    for pair in 'with without' 'without with'; do
+        within 30 doctor_says "^warning  issuer *${address[without]}: lacks oidc" $pair
+    done
+    within 30 doctor_says '^ok  *store .*the same store' with also
+    [[ $output != *lacks* ]]
+}
