@@ -143,15 +143,15 @@ killed() {
 # overtake_restore: a restore must report its wait, and finish when another operator has
 # advanced the epoch. That epoch must stay.
 overtake_restore() {
-    local pid
+    local pid epoch
     timeout 120 lockctl cluster restore --yes >"$D/out" 2>&1 3>&- &
     pid=$!
     pids+=("$pid")
     within 90 grep 'sealed; .* left' "$D/out"
-    exits 0 'epoch 1001:' advance
+    epoch=$(advance | sed -n 's/^epoch \([0-9]*\):.*/\1/p')
     wait "$pid"
-    grep 'is restored from .*, with epoch 1001' "$D/out"
-    exits 0 '"sealed":false,"epoch":1001' lockctl cluster status --json
+    grep "is restored from .*, with epoch $epoch\$" "$D/out"
+    exits 0 "\"sealed\":false,\"epoch\":$epoch," lockctl cluster status --json
     job
 }
 

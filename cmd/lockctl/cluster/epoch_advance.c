@@ -217,9 +217,10 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 }
 
 /*
- * Asks whether the store has been opened with a higher epoch since the plan was
+ * Asks whether a cluster has been opened with a higher epoch since the plan was
  * made. If so, *now describes that epoch. An arbiter that cannot be asked
- * counts as "no". Leaves the store closed.
+ * counts as "no". The question has a connection of its own, because our advance
+ * may be pending on ctl->transport.
  */
 static bool is_overtaken(const struct advancing *advancing,
                          struct hf_epoch_info *now)
@@ -227,17 +228,29 @@ static bool is_overtaken(const struct advancing *advancing,
     struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
                               .in.epoch_show.skip_leases = true};
     struct lockctl *ctl = advancing->ctl;
+    struct hf_transport *pending = ctl->transport;
     struct hf_error ignored;
     bool is_answered;
 
-    lockctl_close(ctl);
+    if (!advancing->show.out.epoch.checks.members)
+        return false;
+    ctl->transport = NULL;
     is_answered = !lockctl_open(ctl, true, &ignored) &&
                   !lockctl_call(ctl, &show, &ignored);
     *now = show.out.epoch;
     hf_request_clear(&show);
     lockctl_close(ctl);
+    ctl->transport = pending;
     return is_answered && !now->sealed &&
            now->epoch > advancing->show.out.epoch.epoch;
+}
+
+static enum hf_err fail_overtaken(uint32_t epoch, struct hf_error *error)
+{
+    return hf_error_set(error, HF_ERR_NOT_HELD,
+                        "somebody else has advanced the epoch to %" PRIu32
+                        " meanwhile; see lockctl epoch show",
+                        epoch);
 }
 
 static void print_progress(struct lockctl *ctl, struct hf_time end)
@@ -268,12 +281,44 @@ static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
         if (!hf_time_reached(next, sys->steady(sys)))
             continue;
         if (is_overtaken(advancing, &now))
-            return hf_error_set(error, HF_ERR_NOT_HELD,
-                                "somebody else has advanced the epoch to "
-                                "%" PRIu32 "; nothing was changed",
-                                now.epoch);
+            return fail_overtaken(now.epoch, error);
         print_progress(advancing->ctl, end);
         next = hf_time_add(sys->steady(sys), PROGRESS_EVERY);
+    }
+    return HF_ERR_OK;
+}
+
+/*
+ * Sends the advance, and waits for the answer, which is expected at `end`.
+ * Errors: those of the request; NOT_HELD if somebody else advances the epoch
+ * meanwhile, which the arbiter would notice only at the end of its wait.
+ */
+static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
+                                struct hf_error *error)
+{
+    struct lockctl *ctl = advancing->ctl;
+    struct hf_request *request = &advancing->advance;
+    struct hf_sys *sys = &ctl->sys;
+    struct hf_epoch_info now;
+    bool was_overtaken = false;
+
+    lockctl_address(ctl, request);
+    hf_call_begin(sys, ctl->transport, request);
+    while (!hf_call_wait(sys, ctl->transport, request,
+                         hf_time_add(sys->steady(sys), PROGRESS_EVERY))) {
+        /* The new epoch could be our own, whose answer is still on its way. So
+         * give up only after waiting for that answer once more. */
+        if (was_overtaken) {
+            hf_call_cancel(sys, ctl->transport, request);
+            return fail_overtaken(now.epoch, error);
+        }
+        was_overtaken = is_overtaken(advancing, &now);
+        if (!was_overtaken)
+            print_progress(ctl, end);
+    }
+    if (request->answer == HF_ANSWER_FAILED) {
+        *error = request->error;
+        return error->code;
     }
     return HF_ERR_OK;
 }
@@ -304,7 +349,6 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
     struct hf_request *request = &advancing->advance;
     int64_t waits_ms = advancing->show.out.epoch.longest_lease_ms;
     struct hf_time end;
-    struct hf_time next;
 
     request->in.advance.revision = advancing->show.out.epoch.revision;
     request->in.advance.above = (uint32_t)ctl->options.above.number;
@@ -325,21 +369,8 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
     end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
     lockctl_close(ctl);
     if (reserve_next_epoch(advancing, end, error) ||
-        lockctl_open(ctl, false, error))
+        lockctl_open(ctl, false, error) || call_advance(advancing, end, error))
         return error->code;
-    lockctl_address(ctl, request);
-    hf_call_begin(&ctl->sys, ctl->transport, request);
-    next = ctl->sys.steady(&ctl->sys);
-    for (;;) {
-        next = hf_time_add(next, PROGRESS_EVERY);
-        if (hf_call_wait(&ctl->sys, ctl->transport, request, next))
-            break;
-        print_progress(ctl, end);
-    }
-    if (request->answer == HF_ANSWER_FAILED) {
-        *error = request->error;
-        return error->code;
-    }
     advancing->is_advanced = true;
     /* Record the actual epoch at the witnesses. It is higher than the reserved
      * one if an arbiter has sealed the cluster in between. */

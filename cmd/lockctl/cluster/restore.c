@@ -406,6 +406,9 @@ static void print_plan(const struct command *command, struct hf_buf *to)
             : "The snapshot replaces the data of each member, which is kept as "
               "holdfast-old-*.",
         command->restore.revision, config->start);
+    if (command->is_resumed)
+        (void)hf_buf_add_str(to, "If somebody has advanced the epoch since, it "
+                                 "is not advanced again, and no hold ends.\n");
     print_wait(command, to);
 }
 
