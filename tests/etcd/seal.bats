@@ -266,6 +266,58 @@ opens() {
     opens 1002
 }
 
+@test "a new arbiter that was started on a wrong prefix does not seal the right store" {
+    begin
+    for epoch in first later; do
+        rm -rf "$D/new"
+        mkdir -m 700 "$D/new"
+        socket=$D/second serve --etcd-state="$D/new" --etcd-prefix=/mistyped/
+        within 30 lockctl epoch show --store="unix:$D/second"
+        arbiter_stop
+        socket=$D/second serve --etcd-state="$D/new"
+        HOLDFAST_STORE=unix:$D/second job
+        job
+        arbiter_stop
+        lockctl epoch advance --yes --now --why test
+    done
+}
+
+@test "a new arbiter on an empty cluster knows no epoch of the snapshot that is restored there" {
+    begin
+    snapshot first
+    opens 1001
+    snapshot later
+    opens 1002
+    for name in first later; do
+        forget
+        mkdir -p -m 700 "$D/nothing"
+        put_back nothing
+        serve
+        within 30 lockctl epoch show
+        down 0
+        unpack 0 $name --initial-cluster-token=restored
+        up 0
+        sealed_by cluster-id
+        lockctl epoch advance --dry-run --json | grep '"outcome":"needs-witness"'
+    done
+    opens 1003 --above=1002
+}
+
+@test "an arbiter that has seen only the start of the first epoch notices its loss" {
+    cluster 1
+    serve
+    within 30 lockctl epoch show
+    copy unused
+    first_epoch
+    lockctl epoch show # is answered only after the arbiter has saved the epoch
+    arbiter_stop KILL || :
+    put_back unused
+    climb
+    ctl compact "$(revision)"
+    serve
+    sealed_by epoch
+}
+
 @test "another store with a later epoch is refused until the state file is removed" {
     begin
     arbiter_stop

@@ -14,6 +14,8 @@ token_of_a_job() { on web1 'lockrun -w 60 --key=jobs/report -- printenv LOCK_TOK
     guide 'Set up'
     guide 'Enroll a host'
     recipe docs/cron.md 'persons:' | on s1 'sh -e'
+    # New servers begin with the first epoch, so give the backup a later one.
+    on s1 'lockctl epoch advance --yes --now --why=test'
     guide 'Back up the servers'
     on s1 'test "$(stat -c %a holdfast-backup.tar.gz)" = 600
         cat holdfast-backup.tar.gz' >"$D/backup"

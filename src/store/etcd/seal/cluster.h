@@ -63,6 +63,7 @@ struct hf_etcd_round {
     bool is_commit_lost;
     /* The contents of the store record that HF_STEP_BIND writes. */
     struct hf_store_identity identity;
+    bool is_unused;
     struct hf_etcd_seal seal;
     struct hf_roster roster;
 };

@@ -29,6 +29,7 @@ static const struct hf_field fields[] = {
     FIELD("name", name, DECIMAL),
     FIELD("store_id", identity.id, HEX),
     FIELD("epoch_min", identity.epoch_min, U32),
+    HF_FIELD_AS("unused", struct hf_etcd_memory, is_unused, BOOL, OPTIONAL),
     FIELD("open_epoch", open_epoch, U32),
     FIELD("revision", revision, DECIMAL),
     FIELD("heartbeat", canary, DECIMAL),

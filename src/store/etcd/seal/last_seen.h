@@ -33,6 +33,8 @@ struct hf_etcd_memory {
     /* The identity of the store. Its epoch_min is 0 if no store is known
      * yet. */
     struct hf_store_identity identity;
+    /* That store had never had an epoch or a seal when it was last seen. */
+    bool is_unused;
     uint32_t open_epoch; /* the last epoch that was seen without a seal */
     uint64_t revision;   /* the newest revision that was seen */
     /* the revision at which our canary key was written */

@@ -34,6 +34,8 @@ enum { AHEAD_MARGIN = 2 };
 struct record {
     uint32_t version;
     struct hf_store_identity identity;
+    /* The store has never had an epoch or a seal, so it has granted nothing. */
+    bool is_unused;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     uint64_t cluster;
     /* etcd's applied Raft index minus its revision when this record was
@@ -66,6 +68,7 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct record, version, U32, ALWAYS),
     HF_FIELD_AS("id", struct record, identity.id, HEX, ALWAYS),
     HF_FIELD_AS("epoch_min", struct record, identity.epoch_min, U32, ALWAYS),
+    HF_FIELD_AS("unused", struct record, is_unused, BOOL, OPTIONAL),
     HF_FIELD(struct record, secret, HEX, ALWAYS),
     HF_FIELD(struct record, cluster, DECIMAL, ALWAYS),
     HF_FIELD(struct record, log_ahead, I64, ALWAYS),
@@ -132,6 +135,7 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
     } else {
         record.identity = etcd->round.identity;
         record.seal = etcd->round.seal;
+        record.is_unused = etcd->round.is_unused;
     }
     record.arbiters = roster.entries;
     record.arbiter_count = roster.count;
@@ -208,7 +212,8 @@ static const char *check_memory(const struct hf_etcd *etcd,
         return NULL;
     if (!is_same_store(etcd, record))
         return "lineage: this is not the store that an arbiter has used before";
-    if (record->identity.epoch_min < memory->identity.epoch_min)
+    if (record->identity.epoch_min < memory->identity.epoch_min ||
+        (record->is_unused && !memory->is_unused))
         return "epoch: an arbiter remembers a later epoch or seal, so older "
                "data was restored";
     if (round->revision < round->revision_seen)
@@ -262,6 +267,7 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
      * record. */
     if (memory->identity.epoch_min)
         memory->identity.epoch_min++;
+    memory->is_unused = false;
     snprintf(memory->failed, sizeof(memory->failed), "%s", failed);
     snprintf(etcd->notice, sizeof(etcd->notice),
              "sealing the store: failed check %s", failed);
@@ -326,6 +332,7 @@ static void plan_seal(struct hf_etcd *etcd)
     struct hf_etcd_seal *seal = &etcd->round.seal;
 
     etcd->round.identity.epoch_min = memory->identity.epoch_min;
+    etcd->round.is_unused = false;
     memcpy(seal->failed, memory->failed, sizeof(seal->failed));
     seal->last_seen = memory->open_epoch;
     if (seal->ttl_ms < memory->ttl_ms)
@@ -345,6 +352,27 @@ static void forget_data(struct hf_etcd *etcd)
     etcd->compact_to = etcd->compact_now = 0;
     hf_etcd_cache_reset(etcd);
     hf_etcd_watch_refuse_all(etcd);
+}
+
+/*
+ * Forget the remembered store if it was never used, and the cluster has another
+ * store now. That happens if an arbiter is started on an empty cluster before a
+ * restore, or with a wrong prefix. The unused store says nothing about the
+ * epochs of the other store, and is no reason to seal or refuse that store.
+ */
+static void forget_unused_store(struct hf_etcd *etcd,
+                                const struct record *record)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+
+    if (!memory->is_unused || is_same_store(etcd, record))
+        return;
+    memory->identity = (struct hf_store_identity){.epoch_min = 0};
+    memory->is_unused = false;
+    memory->open_epoch = 0;
+    memory->canary = memory->commit.revision = 0;
+    forget_data(etcd);
+    etcd->revision = etcd->round.revision;
 }
 
 /*
@@ -386,6 +414,8 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
 
     if (is_new)
         remember_new_epoch(etcd, record, kv);
+    is_new |= memory->is_unused != record->is_unused;
+    memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
         is_new |= memory->open_epoch != record->identity.epoch_min;
         memory->open_epoch = record->identity.epoch_min;
@@ -428,6 +458,7 @@ static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
     }
     memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
     etcd->round.identity = record->identity;
+    etcd->round.is_unused = record->is_unused;
     etcd->round.seal = record->seal;
     take_roster(&etcd->round.roster, record);
     if (memory->failed[0] &&
@@ -464,6 +495,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
             etcd->is_unusable = true;
             return HF_VERDICT_ERROR;
         }
+        forget_unused_store(etcd, &record);
         if (check_other_store(etcd, &record, error)) {
             etcd->is_unusable = true;
             verdict = HF_VERDICT_ERROR;
@@ -480,6 +512,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
         return HF_VERDICT_ERROR;
     }
     round->identity.epoch_min = HF_FIRST_EPOCH_ETCD;
+    round->is_unused = true;
     round->seal = (struct hf_etcd_seal){.last_seen = 0};
     round->roster = (struct hf_roster){.count = 0};
     if (memory->identity.epoch_min && !memory->failed[0])
@@ -495,6 +528,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
 
 bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch)
 {
-    return epoch > etcd->identity.epoch_min ||
-           (epoch == etcd->identity.epoch_min && etcd->checks.failed[0]);
+    if (epoch != etcd->identity.epoch_min)
+        return epoch > etcd->identity.epoch_min;
+    return etcd->checks.failed[0] || etcd->last_seen.memory.is_unused;
 }

@@ -43,7 +43,8 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /*
  * Returns whether a transaction that puts `epoch` into use must write the store
- * record, because it raises epoch_min or lifts a seal.
+ * record, because it raises epoch_min, lifts a seal, or starts the store's
+ * first epoch.
  */
 bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch);
 /*
