@@ -140,17 +140,31 @@ killed() {
     exits 0 '"waits_at_least_ms":0' restore --dry-run --json
 }
 
-# overtake_restore: a restore must report its wait, and finish when another operator has
-# advanced the epoch. That epoch must stay.
-overtake_restore() {
-    local pid epoch
+# begin_restore: start a restore, and return when it waits. Sets $pid; its output is in $D/out.
+begin_restore() {
     timeout 120 lockctl cluster restore --yes >"$D/out" 2>&1 3>&- &
     pid=$!
     pids+=("$pid")
     within 90 grep 'sealed; .* left' "$D/out"
-    epoch=$(advance | sed -n 's/^epoch \([0-9]*\):.*/\1/p')
-    wait "$pid"
-    grep "is restored from .*, with epoch $epoch\$" "$D/out"
+}
+
+# restore_ends STATUS TEXT: the restore of begin_restore must exit with STATUS and print TEXT.
+restore_ends() {
+    local status=0
+    wait "$pid" || status=$?
+    cat "$D/out"
+    [ "$status" = "$1" ]
+    grep -- "$2" "$D/out"
+}
+
+# overtake_restore: a restore must finish when another operator has advanced the epoch, and must
+# leave that epoch alone.
+overtake_restore() {
+    local epoch
+    begin_restore
+    epoch=$(lockctl epoch advance --why='restored from a backup' --yes --now |
+        sed -n 's/^epoch \([0-9]*\):.*/\1/p')
+    restore_ends 0 "is restored from .*, with epoch $epoch\$"
     exits 0 "\"sealed\":false,\"epoch\":$epoch," lockctl cluster status --json
     job
 }
@@ -170,6 +184,34 @@ overtake_restore() {
     all stop
     setting longest_ttl 1s
     overtake_restore
+}
+
+@test "a restore does not accept an epoch that is lower than a witness knows" {
+    begin
+    lockctl cluster snapshot
+    echo '{"epoch":1500}' >"$D/backup/main/epochs/2"
+    all stop
+    setting longest_ttl 1h
+    begin_restore
+    HOLDFAST_CLUSTERS= exits 0 'epoch 1001:' advance
+    restore_ends 1 'a witness knows epoch 1500'
+    exits 1 'a witness knows epoch 1500' restore
+    exits 0 'epoch 1501:' advance
+    exits 0 'with epoch 1501' restore
+}
+
+@test "a restore does not report success if another snapshot was restored meanwhile" {
+    begin
+    lockctl cluster snapshot
+    older=$(basename "$D"/backup/main/snapshots/*.db .db)
+    lockctl cluster snapshot
+    all stop
+    setting longest_ttl 1h
+    begin_restore
+    all stop
+    restore --snapshot="$older"
+    restore_ends 75 'another restore has replaced this one'
+    job
 }
 
 @test "a live cluster, a damaged snapshot and a wrong answer change nothing" {

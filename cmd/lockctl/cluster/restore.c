@@ -526,7 +526,10 @@ static int run(struct command *command, struct lockctl *ctl)
     if (is_real && perform_restore(command, &error)) {
         int status = lockctl_fail(&error);
 
-        lockctl_note("the restore is not finished: fix that, and run it again");
+        /* BUSY means that another restore has taken over, and has finished. */
+        if (error.code != HF_ERR_BUSY)
+            lockctl_note(
+                "the restore is not finished: fix that, and run it again");
         return status;
     }
     print(command, ctl);
