@@ -271,9 +271,11 @@ opens() {
     for epoch in first later; do
         rm -rf "$D/new"
         mkdir -m 700 "$D/new"
-        socket=$D/second serve --etcd-state="$D/new" --etcd-prefix=/mistyped/
-        within 30 lockctl epoch show --store="unix:$D/second"
-        arbiter_stop
+        for prefix in /mistyped/ "/wrong-$epoch/"; do
+            socket=$D/second serve --etcd-state="$D/new" --etcd-prefix="$prefix"
+            within 30 lockctl epoch show --store="unix:$D/second"
+            arbiter_stop
+        done
         socket=$D/second serve --etcd-state="$D/new"
         HOLDFAST_STORE=unix:$D/second job
         job
@@ -301,6 +303,25 @@ opens() {
         lockctl epoch advance --dry-run --json | grep '"outcome":"needs-witness"'
     done
     opens 1003 --above=1002
+}
+
+@test "a new arbiter on an emptied cluster does not report in place of an arbiter that is lost" {
+    begin
+    mkdir -m 700 "$D/nothing" "$D/lost" "$D/new"
+    local survivor=$arbiter_pid
+    socket=$D/second serve --etcd-state="$D/lost"
+    HOLDFAST_STORE=unix:$D/second job
+    job
+    arbiter_stop
+    arbiter_pid=$survivor arbiter_stop
+    put_back nothing
+    socket=$D/second serve --etcd-state="$D/new"
+    within 30 lockctl epoch show --store="unix:$D/second"
+    serve
+    sealed_by lineage
+    # The new arbiter would have reported by the time that it shows the seal.
+    HOLDFAST_STORE=unix:$D/second within 30 says 'failed    lineage'
+    lockctl cluster init test --dry-run | grep 'cannot be asked for their leases'
 }
 
 @test "an arbiter that has seen only the start of the first epoch notices its loss" {

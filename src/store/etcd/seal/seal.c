@@ -355,21 +355,21 @@ static void forget_data(struct hf_etcd *etcd)
 }
 
 /*
- * Forget the remembered store if it was never used, and the cluster has another
- * store now. That happens if an arbiter is started on an empty cluster before a
- * restore, or with a wrong prefix. The unused store says nothing about the
- * epochs of the other store, and is no reason to seal or refuse that store.
+ * Forget the remembered store if it was never used, and the cluster no longer
+ * has it. `record` is the store that the cluster has instead, or NULL if it has
+ * none. That happens if an arbiter is started on an empty cluster before a
+ * restore, or with a wrong prefix. Nothing was lost with the unused store, so
+ * it is no reason to seal or refuse another store.
  */
 static void forget_unused_store(struct hf_etcd *etcd,
                                 const struct record *record)
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
-    if (!memory->is_unused || is_same_store(etcd, record))
+    if (!memory->is_unused || (record && is_same_store(etcd, record)))
         return;
     memory->identity = (struct hf_store_identity){.epoch_min = 0};
     memory->is_unused = false;
-    memory->open_epoch = 0;
     memory->canary = memory->commit.revision = 0;
     forget_data(etcd);
     etcd->revision = etcd->round.revision;
@@ -417,8 +417,12 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
-        is_new |= memory->open_epoch != record->identity.epoch_min;
-        memory->open_epoch = record->identity.epoch_min;
+        /* An unused store has no epoch yet. An arbiter that has seen no epoch
+         * must not vouch for the epochs or leases of a store that is lost. */
+        uint32_t epoch = record->is_unused ? 0 : record->identity.epoch_min;
+
+        is_new |= memory->open_epoch != epoch;
+        memory->open_epoch = epoch;
         hf_etcd_last_seen_arbiters(etcd, (uint32_t)record->arbiter_count);
         etcd->lost_leases_end = (struct hf_time){0};
         etcd->checks.unheard = 0;
@@ -511,6 +515,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
                            "no random bytes for a new store");
         return HF_VERDICT_ERROR;
     }
+    forget_unused_store(etcd, NULL);
     round->identity.epoch_min = HF_FIRST_EPOCH_ETCD;
     round->is_unused = true;
     round->seal = (struct hf_etcd_seal){.last_seen = 0};
