@@ -162,8 +162,7 @@ restore_ends() {
 overtake_restore() {
     local epoch
     begin_restore
-    epoch=$(lockctl epoch advance --why='restored from a backup' --yes --now |
-        sed -n 's/^epoch \([0-9]*\):.*/\1/p')
+    epoch=$(advance | sed -n 's/^epoch \([0-9]*\):.*/\1/p')
     restore_ends 0 "is restored from .*, with epoch $epoch\$"
     exits 0 "\"sealed\":false,\"epoch\":$epoch," lockctl cluster status --json
     job
@@ -212,6 +211,25 @@ overtake_restore() {
     restore --snapshot="$older"
     restore_ends 75 'another restore has replaced this one'
     job
+}
+
+@test "of two restores that wait, only the one whose data is in place reports success" {
+    begin
+    lockctl cluster snapshot
+    older=$(basename "$D"/backup/main/snapshots/*.db .db)
+    lockctl cluster snapshot
+    all stop
+    setting longest_ttl 1h
+    begin_restore
+    all stop
+    timeout 120 lockctl cluster restore --yes --snapshot="$older" >"$D/second" 2>&1 3>&- &
+    local second=$!
+    pids+=("$second")
+    within 90 grep 'sealed; .* left' "$D/second"
+    advance
+    wait "$second"
+    grep "is restored from $older" "$D/second"
+    restore_ends 75 "the data is that of snapshot $older"
 }
 
 @test "a live cluster, a damaged snapshot and a wrong answer change nothing" {

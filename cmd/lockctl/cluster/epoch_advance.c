@@ -13,7 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/words.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_show.h"
@@ -26,8 +25,6 @@
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_span_ms(5000)
-/* How a restore begins its reason for the advance. */
-#define RESTORED_FROM "restored from "
 /* The plan lists no more holds than this. */
 enum { NAMED_MAX = 50 };
 
@@ -547,35 +544,17 @@ static int run(struct lockctl *ctl, const char *name)
     return status;
 }
 
-/* Whether this is the reason that a restore gives for its advance, and not an
- * operator's own words. A snapshot's name is a time, like 20261229T141000.187Z.
- */
-static bool is_reason_of_restore(const char *why)
-{
-    const char *name;
-
-    if (!hf_begins_with(why, RESTORED_FROM))
-        return false;
-    name = why + strlen(RESTORED_FROM);
-    return strchr(name, 'Z') && !name[strspn(name, "0123456789T.Z")];
-}
-
 /*
- * Decides whether an epoch that somebody else has started completes our
- * restore. `lowest` is the lowest epoch that is known to be new. We do not
- * advance the epoch again ourselves, because new jobs may be running.
+ * Decides whether an epoch that somebody else has started can end our restore.
+ * It may equal the highest epoch of the witnesses, because that is where its
+ * advance has reserved it. If it is too low, we do not advance the epoch again
+ * ourselves, because new jobs may be running.
  */
 static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,
-                                      uint32_t lowest, struct hf_error *error)
+                                      struct hf_error *error)
 {
-    if (is_reason_of_restore(other->why) &&
-        strcmp(other->why, advancing->advance.in.advance.why) != 0)
-        return hf_error_set(error, HF_ERR_BUSY,
-                            "another restore has replaced this one, and the "
-                            "cluster is alive: %s has %s",
-                            other->by, other->why);
-    if (other->epoch < lowest)
+    if (other->epoch < advancing->witnesses.highest)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s has advanced the epoch to %" PRIu32
                             ", but a witness knows epoch %" PRIu32
@@ -591,21 +570,18 @@ static enum hf_err reopen(struct advancing *advancing,
                           const struct snapshot *snapshot,
                           struct hf_epoch_info *info, struct hf_error *error)
 {
-    uint32_t highest;
     enum hf_err err;
 
     if (read_state(advancing, error))
         return error->code;
-    highest = advancing->witnesses.highest;
     *info = advancing->show.out.epoch;
-    /* An earlier run or another operator has advanced the epoch, and has
-     * usually told the witnesses before we read them. */
+    /* An earlier run or another operator may have advanced the epoch. */
     if (!info->sealed && info->epoch > snapshot->epoch)
-        return accept_other_epoch(advancing, info, highest, error);
+        return accept_other_epoch(advancing, info, error);
     err = advance(advancing, error);
     if (err == HF_ERR_NOT_HELD && !advancing->is_advanced &&
         is_overtaken(advancing, info))
-        return accept_other_epoch(advancing, info, highest + 1, error);
+        return accept_other_epoch(advancing, info, error);
     *info = advancing->advance.out.epoch;
     return err;
 }
@@ -621,7 +597,7 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
     init(&advancing, ctl);
     advancing.config = config;
     snprintf(advancing.advance.in.advance.why,
-             sizeof(advancing.advance.in.advance.why), RESTORED_FROM "%s",
+             sizeof(advancing.advance.in.advance.why), "restored from %s",
              snapshot->name);
     lockctl_close(ctl);
     err = reopen(&advancing, snapshot, info, error);

@@ -40,9 +40,11 @@ enum { REVISIONS_PER_MS = 60 };
 /* Locks the data directory, because a script of an earlier, killed restore may
  * still be running. */
 #define ONE_AT_A_TIME "exec 9<.; flock 9\n"
-/* The mark file says which restore produced a member's data. It is removed when
- * that restore has finished. */
+/* The mark file says which restore produced a member's data. It is renamed to
+ * FINISHED_MARK when that restore has finished. It begins with the name of the
+ * snapshot. */
 #define MARK "member/holdfast-restore"
+#define FINISHED_MARK "member/holdfast-restored"
 /* Tests that etcd is not running, by taking the lock that etcd holds on its
  * database file. */
 #define IS_STOPPED                                                             \
@@ -85,7 +87,10 @@ static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
     "rm -r $new";
 
 static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
-static const char finish_script[] = "rm -f " MARK;
+static const char origin_script[] = ONE_AT_A_TIME
+    "if [ -e " MARK " ]; then cat " MARK "; else cat " FINISHED_MARK "; fi";
+static const char finish_script[] =
+    ONE_AT_A_TIME "[ ! -e " MARK " ] || mv " MARK " " FINISHED_MARK;
 
 /*
  * If the script runs as root and the data directory belongs to another user,
@@ -150,6 +155,15 @@ static enum hf_err run_on(const struct restore *restore,
     hf_buf_clear(&inner);
     hf_buf_clear(&text);
     return err ? hf_error_wrap(error, "member %s", member->name) : HF_ERR_OK;
+}
+
+/* Returns the result of a script. That is only the last line of the output,
+ * because a login script may print something first. */
+static const char *last_line(const struct child *child)
+{
+    const char *newline = strrchr(child->text, '\n');
+
+    return newline ? newline + 1 : child->text;
 }
 
 static enum hf_err run_on_all(const struct restore *restore, const char *script,
@@ -287,16 +301,13 @@ static enum hf_err inspect_members(struct command *command,
         if (run_on(&command->restore, &config->members[i], inspect_script,
                    &child, error))
             return error->code;
-        /* Use only the last line, because a login script may print something
-         * first. */
-        line = strrchr(child.text, '\n');
-        line = line ? line + 1 : child.text;
+        line = last_line(&child);
         command->is_running[i] = line[0] != '0';
         if (command->is_running[i])
             running = config->members[i].name;
         /*
          * All members must have the same mark file, which names the restore
-         * that produced their data. The last step of a restore removes these
+         * that produced their data. The last step of a restore renames these
          * files member by member, and may have been interrupted. So the first
          * members may lack the file if they are running.
          */
@@ -461,6 +472,32 @@ static enum hf_err start_cluster(struct command *command,
     return err;
 }
 
+/*
+ * Checks that the data is still that of our snapshot. During our wait for the
+ * leases, an operator may have stopped etcd and restored another snapshot.
+ * Errors: BUSY if so; those of a script.
+ */
+static enum hf_err check_origin(const struct restore *restore,
+                                struct hf_error *error)
+{
+    const char *ours = restore->snapshot->name;
+    struct child child = {.in = 0};
+    const char *mark;
+    size_t size;
+
+    if (run_on(restore, &restore->config->members[0], origin_script, &child,
+               error))
+        return error->code;
+    mark = last_line(&child);
+    size = strcspn(mark, " ");
+    if (size == strlen(ours) && strncmp(mark, ours, size) == 0)
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_BUSY,
+                        "another restore has replaced this one: the data is "
+                        "that of snapshot %.*s",
+                        (int)size, mark);
+}
+
 static enum hf_err perform_restore(struct command *command,
                                    struct hf_error *error)
 {
@@ -473,7 +510,8 @@ static enum hf_err perform_restore(struct command *command,
     }
     if (start_cluster(command, error) ||
         epoch_reopen(restore->ctl, &command->config, &command->snapshot,
-                     &command->epoch, error))
+                     &command->epoch, error) ||
+        check_origin(restore, error))
         return error->code;
     return run_on_all(restore, finish_script, 0, error);
 }
@@ -526,7 +564,7 @@ static int run(struct command *command, struct lockctl *ctl)
     if (is_real && perform_restore(command, &error)) {
         int status = lockctl_fail(&error);
 
-        /* BUSY means that another restore has taken over, and has finished. */
+        /* BUSY means that another restore has taken over. */
         if (error.code != HF_ERR_BUSY)
             lockctl_note(
                 "the restore is not finished: fix that, and run it again");
