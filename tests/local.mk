@@ -79,7 +79,7 @@ include tests/clients/local.mk
 include tests/package/local.mk
 include tests/hosts/local.mk
 include tests/upgrade/local.mk
-include tests/total_loss/local.mk
+include tests/recovery/local.mk
 include tests/release/local.mk
 include tests/pods/local.mk
 include tests/sanitizers/local.mk

@@ -463,6 +463,25 @@ static enum hf_err check_no_server_answers(struct join *join,
     return HF_ERR_OK;
 }
 
+/* Check that the data of etcd on this server is of use. `is_removed` says that
+ * the cluster has answered, and does not list this server as a member. */
+static enum hf_err check_own_data(const struct join *join, bool is_removed,
+                                  struct hf_error *error)
+{
+    if (access(ARBITER_ETCD_AUTHORITY, F_OK) != 0)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            ETCD_DATA " has the data of another set-up, "
+                                      "so nothing was changed; move it away");
+    if (is_removed)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "%s is no longer a member of the cluster, but still has data, so "
+            "nothing was changed. Stop holdfast-etcd here, move " ETCD_DATA
+            "/member away, and run this again",
+            join->plan.server);
+    return HF_ERR_OK;
+}
+
 /*
  * Find out whether the cluster is running, and whether this server is a member.
  * A member that has lost its data must not rejoin under its old id, because it
@@ -476,22 +495,18 @@ static enum hf_err check_cluster(struct join *join, struct hf_error *error)
     const char *line;
     enum hf_err err = etcdctl(join, NULL, "list", NULL, NULL, error);
 
-    /* Look for the data directory only after etcdctl has run, because a local
-     * etcd may have been starting meanwhile. */
-    if (access(ETCD_DATA "/member", F_OK) == 0) {
-        if (access(ARBITER_ETCD_AUTHORITY, F_OK) == 0)
-            return HF_ERR_OK;
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            ETCD_DATA " has the data of another set-up, "
-                                      "so nothing was changed; move it away");
-    }
+    (void)snprintf(peer, sizeof(peer), ", https://%s:2380, ",
+                   join->plan.server);
+    line = err ? NULL : strstr(join->output.data, peer);
+    /* Look for the data only after etcdctl has run, because a local etcd may
+     * have been starting meanwhile. Only etcd's log counts as data: etcd
+     * creates its other folders even if it then fails to start. */
+    if (access(ETCD_DATA "/member/wal", F_OK) == 0)
+        return check_own_data(join, !err && !line, error);
     join->is_founder = err == HF_ERR_UNAVAILABLE;
     if (err)
         return join->is_founder ? check_no_server_answers(join, error) : err;
     join->is_running = true;
-    (void)snprintf(peer, sizeof(peer), ", https://%s:2380, ",
-                   join->plan.server);
-    line = strstr(join->output.data, peer);
     join->is_new_member = !line;
     if (!line || line[strlen(peer)] == ',')
         /* Either this server is not a member, or it was added but has never

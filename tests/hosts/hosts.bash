@@ -83,14 +83,14 @@ power_off() {
     rm "$D/$1.pid" "$D/$1.nspawn"
 }
 
-# guide HEADING [N]: run the Nth block of commands below that heading, on s1.
+# guide HEADING [N]: run the Nth block of commands below that heading, on s1 or on $guide_host.
 guide() {
     local block
     block=$(awk -v heading="## $1" -v n="${2:-1}" '/^## / { below = $0 == heading }
         /^```/ { on = below && $0 == "```sh" && ++seen == n; next } on' \
         "$HF_SRC/docs/operations.md")
     [ -n "$block" ]
-    on s1 "set -x; $block" </dev/null
+    on "${guide_host:-s1}" "set -x; $block" </dev/null
 }
 
 setup_file() {
