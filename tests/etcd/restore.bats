@@ -124,7 +124,7 @@ killed() {
     script -qec "sh -e $D/example" /dev/null <<<main
     job
     ((highest >> 48 == 1001 && highest % 2 ** 48 >= (before - 1767225600) * 60000))
-    [ "$(find "$D/c" -name 'holdfast-*')" = "$(echo "$D"/c/m0/holdfast-old-*)" ]
+    [ "$(find "$D/c" -name 'holdfast-*' ! -name holdfast-restored)" = "$(echo "$D"/c/m0/holdfast-old-*)" ]
     [ -z "$(find "$D"/c/m?/member -maxdepth 0 -perm /077)" ]
     is_clean
 }

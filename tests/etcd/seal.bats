@@ -370,10 +370,15 @@ opens() {
     unpack 0 one; unpack 1 one; unpack 2 two
     up 0 1 2
     [ "$(revision)" = "$(at=2 revision)" ]
+    # An arbiter that knows only one member cannot see the difference.
+    etcd_urls=$(url 0) serve
+    first_epoch
+    job
+    arbiter_stop
     serve
     sealed_by agreement
     # Starting an epoch does not help while the members differ: the store is sealed again.
-    first_epoch
+    lockctl epoch advance --why test --yes --now
     within 30 says 'epoch     1001, sealed'
     down 2
     within 30 says '2 of 3 answered' # wait, because the killed member may have been the leader

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Brings a cluster back by the commands of docs/operations.md: first after the loss of all three
-# servers, then of one member's data, and then of two servers. The tests are the steps of one
-# story, so each recovery meets what the earlier ones have left behind.
+# Brings a cluster back by the commands of docs/operations.md: after the loss of one member's
+# data, of all three servers, and of two servers. The tests are the steps of one story,
+# so each recovery meets what the earlier ones have left behind.
 load ../hosts/hosts
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
@@ -35,12 +35,26 @@ restore_by_guide() {
     wait $restore
 }
 
-@test "a cluster is set up and backed up, and a job runs after the backup" {
+@test "a cluster is set up, with a host and two people" {
     for name in s1 s2 s3; do on $name 'dpkg -i packages/*.deb'; done
     on web1 'dpkg -i packages/holdfast_*.deb'
     guide 'Set up'
     guide 'Enroll a host'
     recipe docs/cron.md 'persons:' | on s1 'sh -e'
+}
+
+@test "a member that has lost only its data, and was restarted by systemd, can be replaced" {
+    local join='ssh s3 arbiter join /dev/stdin <s3.join'
+    on s3 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member
+        systemctl start --no-block holdfast-etcd'
+    within 60 on s3 'test -d /var/lib/holdfast-etcd/member'
+    exits 78 'etcdctl member remove' s1 "arbiter bootstrap main s1 s2 s3; $join"
+    guide 'Replace a dead server' 2
+    guide 'Replace a dead server'
+    becomes_healthy
+}
+
+@test "the cluster is backed up, and a job runs after the backup" {
     # New servers begin with the first epoch, so give the backup a later one.
     on s1 'lockctl epoch advance --yes --now --why=test'
     guide 'Back up the servers'
@@ -68,17 +82,6 @@ restore_by_guide() {
         sh -c "touch stuck; exec sleep 1000"'
     within 60 on s1 'test -e stuck'
     force_by_guide s1 jobs/stuck
-}
-
-@test "a member that has lost only its data, and was restarted by systemd, can be replaced" {
-    local join='ssh s3 arbiter join /dev/stdin <s3.join'
-    on s3 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member
-        systemctl start --no-block holdfast-etcd'
-    within 60 on s3 'test -d /var/lib/holdfast-etcd/member'
-    exits 78 'etcdctl member remove' s1 "arbiter bootstrap main s1 s2 s3; $join"
-    guide 'Replace a dead server' 2
-    guide 'Replace a dead server'
-    becomes_healthy
 }
 
 @test "a member that was removed does not claim to have joined with its old data" {
