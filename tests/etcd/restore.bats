@@ -199,6 +199,28 @@ overtake_restore() {
     exits 0 'with epoch 1501' restore
 }
 
+@test "a restore does not accept the last epoch of the lost cluster as a new one" {
+    begin
+    lockctl cluster snapshot
+    echo '{"epoch":1001}' >"$D/backup/main/epochs/2"
+    all stop
+    setting longest_ttl 1h
+    begin_restore
+    HOLDFAST_CLUSTERS= exits 0 'epoch 1001:' advance
+    restore_ends 1 'a witness knows epoch 1001'
+}
+
+@test "a restore finishes although its first member has no mark any more" {
+    begin
+    lockctl cluster snapshot
+    all stop
+    setting longest_ttl 1h
+    begin_restore
+    rm "$D/c/m0/member/holdfast-restore"
+    advance
+    restore_ends 0 'is restored from'
+}
+
 @test "a restore does not report success if another snapshot was restored meanwhile" {
     begin
     lockctl cluster snapshot

@@ -116,7 +116,7 @@ static enum hf_err advance(struct drill *drill, struct hf_error *error)
 
     witnesses_read(&copy, &cluster->config, false);
     if (witnesses_record(&copy, drill->witnesses.highest, error) ||
-        epoch_reopen(&cluster->ctl, &cluster->config, &drill->snapshot,
+        epoch_reopen(&cluster->ctl, &cluster->config, &drill->snapshot, 0,
                      &drill->epoch, error))
         return error->code;
     err = lockctl_call(&cluster->ctl, &list, error);

@@ -44,6 +44,8 @@ struct advancing {
     int64_t own_wait_ms;
     /* The arbiter has carried out our own advance. */
     bool is_advanced;
+    /* In a restore, an epoch that the lost cluster may have used, or 0. */
+    uint32_t lost_epoch;
 };
 
 /*
@@ -546,19 +548,21 @@ static int run(struct lockctl *ctl, const char *name)
 
 /*
  * Decides whether an epoch that somebody else has started can end our restore.
- * It may equal the highest epoch of the witnesses, because that is where its
- * advance has reserved it. If it is too low, we do not advance the epoch again
- * ourselves, because new jobs may be running.
+ * It must be above `lost_epoch`. It may equal the highest epoch that the
+ * witnesses know now, because its own advance has reserved it there. If it is
+ * too low, we do not advance the epoch again ourselves, because new jobs may be
+ * running.
  */
 static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,
                                       struct hf_error *error)
 {
-    if (other->epoch < advancing->witnesses.highest)
+    if (other->epoch <= advancing->lost_epoch ||
+        other->epoch < advancing->witnesses.highest)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s has advanced the epoch to %" PRIu32
                             ", but a witness knows epoch %" PRIu32
-                            ", so new fencing tokens can be too low; run "
+                            ", so new fencing tokens can repeat; run "
                             "lockctl epoch advance on this machine",
                             other->by, other->epoch,
                             advancing->witnesses.highest);
@@ -588,7 +592,7 @@ static enum hf_err reopen(struct advancing *advancing,
 
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,
-                         const struct snapshot *snapshot,
+                         const struct snapshot *snapshot, uint32_t lost_epoch,
                          struct hf_epoch_info *info, struct hf_error *error)
 {
     struct advancing advancing;
@@ -596,6 +600,7 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
 
     init(&advancing, ctl);
     advancing.config = config;
+    advancing.lost_epoch = lost_epoch;
     snprintf(advancing.advance.in.advance.why,
              sizeof(advancing.advance.in.advance.why), "restored from %s",
              snapshot->name);

@@ -20,10 +20,14 @@ void epoch_describe_operator(char to[HF_HOST_SIZE]);
  * Advances the epoch as the last step of a restore from `snapshot`, without
  * asking for confirmation. Does nothing if somebody else has already done so,
  * or does so while we wait for the leases. Puts the resulting epoch into *info.
+ *
+ * `lost_epoch` is the highest epoch that the witnesses knew while the cluster
+ * was down, or 0 if that is not known. Errors: those of an advance; NOT_HELD if
+ * somebody else has started an epoch that may have been used before.
  */
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,
-                         const struct snapshot *snapshot,
+                         const struct snapshot *snapshot, uint32_t lost_epoch,
                          struct hf_epoch_info *info, struct hf_error *error);
 
 #endif

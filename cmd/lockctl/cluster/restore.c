@@ -87,8 +87,9 @@ static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
     "rm -r $new";
 
 static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
-static const char origin_script[] = ONE_AT_A_TIME
-    "if [ -e " MARK " ]; then cat " MARK "; else cat " FINISHED_MARK "; fi";
+static const char origin_script[] =
+    ONE_AT_A_TIME "cat " MARK " 2>/dev/null || cat " FINISHED_MARK
+                  " 2>/dev/null || echo none";
 static const char finish_script[] =
     ONE_AT_A_TIME "[ ! -e " MARK " ] || mv " MARK " " FINISHED_MARK;
 
@@ -490,6 +491,10 @@ static enum hf_err check_origin(const struct restore *restore,
         return error->code;
     mark = last_line(&child);
     size = strcspn(mark, " ");
+    /* Every restore leaves a mark. So a member without a mark was replaced
+     * after our restore, and has copied our data from the other members. */
+    if (strcmp(mark, "none") == 0)
+        return HF_ERR_OK;
     if (size == strlen(ours) && strncmp(mark, ours, size) == 0)
         return HF_ERR_OK;
     return hf_error_set(error, HF_ERR_BUSY,
@@ -502,16 +507,24 @@ static enum hf_err perform_restore(struct command *command,
                                    struct hf_error *error)
 {
     const struct restore *restore = &command->restore;
+    /* In a resumed restore, the witnesses may already know the new epoch. */
+    uint32_t lost_epoch = command->is_resumed ? 0 : command->witnesses.highest;
+    enum hf_err err;
 
     if (!command->is_resumed) {
         lockctl_note("unpacking %s on each member", command->snapshot.name);
         if (restore_install(restore, error))
             return error->code;
     }
-    if (start_cluster(command, error) ||
-        epoch_reopen(restore->ctl, &command->config, &command->snapshot,
-                     &command->epoch, error) ||
-        check_origin(restore, error))
+    if (start_cluster(command, error))
+        return error->code;
+    err = epoch_reopen(restore->ctl, &command->config, &command->snapshot,
+                       lost_epoch, &command->epoch, error);
+    /* NOT_HELD means that somebody has interfered, maybe with another restore.
+     */
+    if (err && err != HF_ERR_NOT_HELD)
+        return err;
+    if (check_origin(restore, error) || err)
         return error->code;
     return run_on_all(restore, finish_script, 0, error);
 }
