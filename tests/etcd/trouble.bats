@@ -97,6 +97,7 @@ begin_with() {
 
 @test "after a cluster is rebuilt, old and new arbiters know each other's sessions" {
     begin
+    lockctl epoch show # the arbiter remembers an epoch from its first use on
     etcd_kill one 0
     rm -r "$D/one/m0"
     etcd_member one 0

@@ -520,8 +520,7 @@ static enum hf_err perform_restore(struct command *command,
         return error->code;
     err = epoch_reopen(restore->ctl, &command->config, &command->snapshot,
                        lost_epoch, &command->epoch, error);
-    /* NOT_HELD means that somebody has interfered, maybe with another restore.
-     */
+    /* NOT_HELD means that somebody has interfered, maybe by another restore. */
     if (err && err != HF_ERR_NOT_HELD)
         return err;
     if (check_origin(restore, error) || err)
