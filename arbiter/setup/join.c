@@ -463,8 +463,9 @@ static enum hf_err check_no_server_answers(struct join *join,
     return HF_ERR_OK;
 }
 
-/* Check that the data of etcd on this server is of use. `is_removed` says that
- * the cluster has answered, and does not list this server as a member. */
+/* Check that etcd's data on this server belongs to this set-up, and that the
+ * server is still a member. `is_removed` says that the cluster has answered,
+ * and does not list this server as a member. */
 static enum hf_err check_own_data(const struct join *join, bool is_removed,
                                   struct hf_error *error)
 {

@@ -347,9 +347,9 @@ static const char *metrics_if_ready(const struct doctor *doctor, size_t i)
 }
 
 /*
- * Compares the lines of the metric holdfast_NAME of two arbiters by their first
- * label. Returns the labels of the first line in `metrics` that `other` lacks,
- * or NULL if it lacks none.
+ * Looks for a line of the metric holdfast_NAME that `metrics` has and `other`
+ * lacks. Only the first label of each line is compared. Returns that line's
+ * labels, or NULL if there is no such line.
  */
 static const char *find_missing(const char *other, const char *metrics,
                                 const char *name)

@@ -319,7 +319,7 @@ opens() {
     within 30 lockctl epoch show --store="unix:$D/second"
     serve
     sealed_by lineage
-    # The new arbiter would have reported by the time that it shows the seal.
+    # Wait until the new arbiter shows the seal. If it wrongly sends a report, it has done so by then.
     HOLDFAST_STORE=unix:$D/second within 30 says 'failed    lineage'
     lockctl cluster init test --dry-run | grep 'cannot be asked for their leases'
 }

@@ -97,7 +97,7 @@ begin_with() {
 
 @test "after a cluster is rebuilt, old and new arbiters know each other's sessions" {
     begin
-    lockctl epoch show # the arbiter remembers an epoch from its first use on
+    lockctl epoch show # makes the arbiter save the epoch before etcd is wiped
     etcd_kill one 0
     rm -r "$D/one/m0"
     etcd_member one 0

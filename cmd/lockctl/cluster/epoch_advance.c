@@ -44,7 +44,8 @@ struct advancing {
     int64_t own_wait_ms;
     /* The arbiter has carried out our own advance. */
     bool is_advanced;
-    /* In a restore, an epoch that the lost cluster may have used, or 0. */
+    /* In a restore, the highest epoch that the witnesses knew while the cluster
+     * was down, or 0. */
     uint32_t lost_epoch;
 };
 
@@ -264,8 +265,8 @@ static void print_progress(struct lockctl *ctl, struct hf_time end)
 }
 
 /*
- * Waits for `own_wait_ms`. The progress messages count down to `end`, which is
- * when the arbiter's own wait ends too. Errors: NOT_HELD if somebody else
+ * Waits for `own_wait_ms`. The progress messages count down to `end`, when both
+ * this wait and the arbiter's wait are over. Errors: NOT_HELD if somebody else
  * advances the epoch meanwhile.
  */
 static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
@@ -326,9 +327,10 @@ static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
 }
 
 /*
- * Waits for lost leases, reserves the next epoch at the witnesses, and makes
- * the request ask the arbiter for that epoch. Does nothing if there are no
- * witnesses.
+ * Waits, unless --now was given, for leases that the arbiters may not know.
+ * Then reserves the next epoch at the witnesses, and makes the request ask the
+ * arbiter for that epoch. Does nothing if there are no witnesses, or if the
+ * last epoch is unknown.
  */
 static enum hf_err reserve_next_epoch(struct advancing *advancing,
                                       struct hf_time end,
@@ -547,11 +549,11 @@ static int run(struct lockctl *ctl, const char *name)
 }
 
 /*
- * Decides whether an epoch that somebody else has started can end our restore.
- * It must be above `lost_epoch`. It may equal the highest epoch that the
- * witnesses know now, because its own advance has reserved it there. If it is
- * too low, we do not advance the epoch again ourselves, because new jobs may be
- * running.
+ * Checks that an epoch that somebody else has started is high enough for our
+ * restore to succeed. It must be above `lost_epoch`. It may equal the highest
+ * epoch that the witnesses know now, because the other operator's advance has
+ * reserved it there. If it is too low, we do not advance the epoch again
+ * ourselves, because new jobs may be running.
  */
 static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,

@@ -356,10 +356,10 @@ static void forget_data(struct hf_etcd *etcd)
 
 /*
  * Forget the remembered store if it was never used, and the cluster no longer
- * has it. `record` is the store that the cluster has instead, or NULL if it has
- * none. That happens if an arbiter is started on an empty cluster before a
- * restore, or with a wrong prefix. Nothing was lost with the unused store, so
- * it is no reason to seal or refuse another store.
+ * has it. An arbiter remembers such a store if it was started on an empty
+ * cluster before a restore, or with a wrong prefix. Nothing was lost with the
+ * unused store, so it is no reason to seal or refuse another store. `record` is
+ * the store that the cluster has now, or NULL if it has none.
  */
 static void forget_unused_store(struct hf_etcd *etcd,
                                 const struct record *record)
@@ -417,8 +417,9 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
-        /* An unused store has no epoch yet. An arbiter that has seen no epoch
-         * must not vouch for the epochs or leases of a store that is lost. */
+        /* An unused store has no epoch yet. With open_epoch 0, this arbiter
+         * neither claims to know the last epoch after a loss, nor reports its
+         * longest TTL. */
         uint32_t epoch = record->is_unused ? 0 : record->identity.epoch_min;
 
         is_new |= memory->open_epoch != epoch;
