@@ -6,6 +6,8 @@
  */
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,9 +33,12 @@ static void use_after_free(void)
     number = block[0];
 }
 
+static atomic_bool has_written;
+
 static void *write_number(void *unused)
 {
     number = 0;
+    atomic_store_explicit(&has_written, true, memory_order_relaxed);
     return unused;
 }
 
@@ -44,10 +49,11 @@ static void race(void)
     if (pthread_create(&thread, NULL, write_number, NULL) != 0)
         abort();
     /*
-     * Spinning on a plain variable does not synchronize the threads, so
-     * ThreadSanitizer sees the next write as a race.
+     * ThreadSanitizer can miss two accesses that happen at the same moment. So
+     * wait until the other write is over. A relaxed atomic does not synchronize
+     * the threads, so the next write is still a race.
      */
-    while (number != 0)
+    while (!atomic_load_explicit(&has_written, memory_order_relaxed))
         sched_yield();
     number = 1;
     pthread_join(thread, NULL);
