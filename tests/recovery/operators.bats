@@ -84,7 +84,9 @@ overtake_restore() {
     restore_ends 0 'is restored from'
 }
 
-@test "a restore does not report success if another snapshot was restored meanwhile" {
+# Takes two snapshots, begins to restore the newer one, and stops etcd while that restore waits.
+# Sets $older to the name of the other snapshot.
+stop_etcd_during_a_restore() {
     begin
     lockctl cluster snapshot
     older=$(basename "$D"/backup/main/snapshots/*.db .db)
@@ -93,20 +95,17 @@ overtake_restore() {
     setting longest_ttl 1h
     begin_restore
     all stop
+}
+
+@test "a restore does not report success if another snapshot was restored meanwhile" {
+    stop_etcd_during_a_restore
     restore --snapshot="$older"
     restore_ends 75 'another restore has replaced this one'
     job
 }
 
 @test "of two restores that wait, only the one whose data is in place reports success" {
-    begin
-    lockctl cluster snapshot
-    older=$(basename "$D"/backup/main/snapshots/*.db .db)
-    lockctl cluster snapshot
-    all stop
-    setting longest_ttl 1h
-    begin_restore
-    all stop
+    stop_etcd_during_a_restore
     timeout 120 lockctl cluster restore --yes --snapshot="$older" >"$D/second" 2>&1 3>&- &
     local second=$!
     pids+=("$second")
