@@ -71,6 +71,9 @@ overtake_restore() {
     begin_restore
     HOLDFAST_CLUSTERS= exits 0 'epoch 1001:' advance
     restore_ends 1 'a witness knows epoch 1001'
+    exits 1 'a witness knows epoch 1001' restore
+    exits 0 'epoch 1002:' advance
+    exits 0 'with epoch 1002' restore
 }
 
 @test "a restore finishes although its first member has no mark any more" {

@@ -41,8 +41,8 @@ enum { REVISIONS_PER_MS = 60 };
  * still be running. */
 #define ONE_AT_A_TIME "exec 9<.; flock 9\n"
 /* The mark file says which restore produced a member's data. It is renamed to
- * FINISHED_MARK when that restore has finished. Its text begins with the name
- * of the snapshot. */
+ * FINISHED_MARK when that restore has finished. Its one line has the name of
+ * the snapshot, and the revision, lost_epoch and id of struct restore. */
 #define MARK "member/holdfast-restore"
 #define FINISHED_MARK "member/holdfast-restored"
 /* Tests that etcd is not running, by taking the lock that etcd holds on its
@@ -115,10 +115,11 @@ static void add_variables(const struct restore *restore,
         child_add_quoted(to, i ? "," : " peers=", config->members[i].name);
         child_add_quoted(to, "=", config->members[i].peer);
     }
-    (void)hf_buf_printf(
-        to, " id=%s bump=%" PRIu64 " mark='%s %" PRIu64 " %s'\n", restore->id,
-        restore->revision - restore->snapshot->revision,
-        restore->snapshot->name, restore->revision, restore->id);
+    (void)hf_buf_printf(to, " id=%s bump=%" PRIu64, restore->id,
+                        restore->revision - restore->snapshot->revision);
+    (void)hf_buf_printf(to, " mark='%s %" PRIu64 " %" PRIu32 " %s'\n",
+                        restore->snapshot->name, restore->revision,
+                        restore->lost_epoch, restore->id);
 }
 
 static enum hf_err run_on(const struct restore *restore,
@@ -294,6 +295,7 @@ static enum hf_err inspect_members(struct command *command,
     const char *running = NULL;
     bool marks_agree = true;
     char mark[128] = "";
+    char *rest;
 
     for (size_t i = 0; i < config->member_count; i++) {
         struct child child = {.in = 0};
@@ -322,7 +324,8 @@ static enum hf_err inspect_members(struct command *command,
     if (!marks_agree || strncmp(mark, command->snapshot.name, size) != 0)
         return refuse_live_cluster(running, "is running", error);
     command->is_resumed = true;
-    command->restore.revision = strtoull(mark + size, NULL, 10);
+    command->restore.revision = strtoull(mark + size, &rest, 10);
+    command->restore.lost_epoch = (uint32_t)strtoul(rest, NULL, 10);
     return HF_ERR_OK;
 }
 
@@ -368,6 +371,10 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
     witnesses_read(&command->witnesses, &command->config,
                    options->is_unwitnessed);
     command->witnesses.must_remember = true;
+    /* In a resumed restore the witnesses may already know the new epoch, so
+     * inspect_members has taken lost_epoch from the mark file. */
+    if (!command->is_resumed)
+        command->restore.lost_epoch = command->witnesses.highest;
     return witnesses_check(&command->witnesses, error);
 }
 
@@ -507,8 +514,6 @@ static enum hf_err perform_restore(struct command *command,
                                    struct hf_error *error)
 {
     const struct restore *restore = &command->restore;
-    /* In a resumed restore, the witnesses may already know the new epoch. */
-    uint32_t lost_epoch = command->is_resumed ? 0 : command->witnesses.highest;
     enum hf_err err;
 
     if (!command->is_resumed) {
@@ -519,7 +524,7 @@ static enum hf_err perform_restore(struct command *command,
     if (start_cluster(command, error))
         return error->code;
     err = epoch_reopen(restore->ctl, &command->config, &command->snapshot,
-                       lost_epoch, &command->epoch, error);
+                       restore->lost_epoch, &command->epoch, error);
     /* NOT_HELD means that somebody has interfered. Check the origin in that
      * case too: if another restore was the cause, we report that instead. */
     if (err && err != HF_ERR_NOT_HELD)

@@ -17,6 +17,9 @@ struct restore {
     /* Random hex digits, from which etcd derives the new cluster id. */
     char id[17];
     uint64_t revision; /* the revision at which the new cluster starts */
+    /* The highest epoch that the witnesses knew while the cluster was down, or
+     * 0. The restored cluster must start a higher epoch. */
+    uint32_t lost_epoch;
 };
 
 /* Chooses `id` and `revision`. Errors: UNAVAILABLE. */
