@@ -76,6 +76,33 @@ overtake_restore() {
     exits 0 'with epoch 1002' restore
 }
 
+# Begins to restore a cluster whose last epoch was 1500. Then kills the restore while it waits,
+# and takes the witness away.
+lose_witness_during_a_restore() {
+    begin
+    lockctl cluster snapshot
+    echo '{"epoch":1500}' >"$D/backup/main/epochs/2"
+    all stop
+    setting longest_ttl 1h
+    begin_restore
+    kill "$pid"
+    wait "$pid" || :
+    rm -r "$D/backup/main/epochs"
+}
+
+@test "a resumed restore advances past the last epoch although the witness is lost" {
+    lose_witness_during_a_restore
+    exits 0 'with epoch 1501' restore --unwitnessed
+}
+
+@test "a resumed restore names the last epoch although the witness is lost" {
+    lose_witness_during_a_restore
+    exits 0 'epoch 1001:' advance --unwitnessed
+    exits 1 'epoch advance --above=1500' restore --unwitnessed
+    exits 0 'epoch 1501:' advance --unwitnessed --above=1500
+    exits 0 'with epoch 1501' restore --unwitnessed
+}
+
 @test "a restore finishes although its first member has no mark any more" {
     begin
     lockctl cluster snapshot

@@ -559,15 +559,18 @@ static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,
                                       struct hf_error *error)
 {
-    if (other->epoch <= advancing->lost_epoch ||
-        other->epoch < advancing->witnesses.highest)
+    uint32_t known = advancing->witnesses.highest;
+
+    if (known < advancing->lost_epoch)
+        known = advancing->lost_epoch;
+    if (other->epoch <= advancing->lost_epoch || other->epoch < known)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s has advanced the epoch to %" PRIu32
                             ", but a witness knows epoch %" PRIu32
                             ", so new fencing tokens can repeat; run "
-                            "lockctl epoch advance on this machine",
-                            other->by, other->epoch,
-                            advancing->witnesses.highest);
+                            "lockctl epoch advance --above=%" PRIu32
+                            " on this machine",
+                            other->by, other->epoch, known, known);
     lockctl_note("the epoch has been advanced already, by %s", other->by);
     return HF_ERR_OK;
 }
@@ -603,6 +606,10 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
     init(&advancing, ctl);
     advancing.config = config;
     advancing.lost_epoch = lost_epoch;
+    /* Our own advance must pass that epoch too, even if the witness that knew
+     * it has failed since. */
+    if (ctl->options.above.number < lost_epoch)
+        ctl->options.above.number = lost_epoch;
     snprintf(advancing.advance.in.advance.why,
              sizeof(advancing.advance.in.advance.why), "restored from %s",
              snapshot->name);
