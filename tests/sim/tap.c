@@ -66,8 +66,8 @@ static void add_conditions(struct line *line, const struct hf_branch *branch)
 static void add_actions(struct line *line, const char *word,
                         const struct hf_action *actions, size_t count)
 {
-    static const char *const names[] = {"put", "delete", "delete-prefix", "get",
-                                        "list"};
+    static const char *const names[] = {
+        "put", "delete", "delete-prefix", "get", "list", "range", "count"};
 
     for (size_t i = 0; i < count; i++) {
         add(line, "%s %s", i ? "," : word, names[actions[i].kind]);
