@@ -54,8 +54,8 @@ static void remove_stale_files(struct hf_sys *sys)
 }
 
 /* The name is random, so no other user can have created the file in advance.
- * Another lockrun may remove the file as stale before we have locked it. Its
- * link count is then 0, and we create a new file. */
+ * Another lockrun may take the file for stale before we have locked it. We then
+ * find the file locked, or already removed, and create a new file. */
 int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
 {
     uint8_t random[RANDOM_BYTES];
@@ -78,9 +78,9 @@ int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
                              O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW, 0644);
         err = file->fd < 0 ? file->fd
                            : sys->try_lock(sys, file->fd, HF_LOCK_EXCLUSIVE);
-        if (!err || err == -EWOULDBLOCK)
+        if (!err)
             err = sys->fstat(sys, file->fd, &about);
-    } while (!err && about.st_nlink == 0);
+    } while (err == -EWOULDBLOCK || (!err && about.st_nlink == 0));
     if (err)
         hf_lease_file_end(file, sys);
     else if (random[0] % SWEEP_ONE_IN == 0)

@@ -24,6 +24,7 @@ unit_programs = \
 	tests/unit/test_history \
 	tests/unit/test_json \
 	tests/unit/test_key \
+	tests/unit/test_lease_file \
 	tests/unit/test_wait_queues \
 	tests/unit/test_map \
 	tests/unit/test_local \
@@ -189,6 +190,8 @@ tests_unit_test_opts_table_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_proc_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_siphash_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_spelling_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_lease_file_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
+	$(HF_BASE_LIBS)
 tests_unit_test_state_file_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_BASE_LIBS)
 tests_unit_test_sys_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
