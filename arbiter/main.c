@@ -47,8 +47,8 @@ static int print_help(const struct hf_opts *opts)
 }
 
 /* Check that the arbiter can read the files in its settings. If root runs the
- * check, also test them against the user who owns the state directory, because
- * the arbiter will run as that user. */
+ * check, also check that the user who owns the state directory could read them,
+ * because the arbiter will run as that user. */
 static enum hf_err check_files(const struct arbiter_options *options,
                                struct hf_error *error)
 {

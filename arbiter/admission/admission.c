@@ -37,14 +37,14 @@ enum {
     COUNT_SEATS = 32, /* the cost of a grant that counts a large namespace */
     /* A SHOW that returns more records than this costs as much as a list. */
     SCAN_RECORDS = 64,
-    /* A request costs one more seat for this many bytes of its body, since a
-     * renewal may list 500 holds. */
+    /* A request costs one more seat for every BYTES_PER_SEAT bytes of its body,
+     * since a renewal may list 500 holds. */
     BYTES_PER_SEAT = 512,
-    /* A release or force request costs one more seat for this many waiters and
-     * shared holds of its key, which etcd may have to read. */
+    /* A release or force request costs one more seat for every ROWS_PER_SEAT
+     * waiters and shared holds of its key, which etcd may have to read. */
     ROWS_PER_SEAT = 8,
-    /* A grant costs one more seat for this many waiters and shared holds of its
-     * key, which etcd only has to count. */
+    /* A grant costs one more seat for every COUNTED_PER_SEAT waiters and shared
+     * holds of its key, which etcd only has to count. */
     COUNTED_PER_SEAT = 256,
     /* A WATCH counts as this many requests toward the limit of its identity,
      * because it can buffer a megabyte of changes. */
@@ -335,8 +335,8 @@ enum hf_err admission_check(struct admission *admission,
     const struct account *account = ticket->account;
     const struct identity_limit *limit;
 
-    /* Under overload, grants and read-only requests are refused. Root may still
-     * read, in order to diagnose the problem. */
+    /* Under overload, grants are refused. So are read-only requests, except
+     * those of root, who may need to diagnose the problem. */
     if ((ticket->priority == HF_PRIORITY_GRANT ||
          (ticket->priority == HF_PRIORITY_QUERY && !account->is_exempt)) &&
         admission_check_load(admission, operations, error))
@@ -506,9 +506,9 @@ static void classify(const struct admission *admission,
 
 /*
  * Return the per-identity limit that this request exceeds, or NULL. An identity
- * that has reached its limit of connections can still renew and release, but
- * each such connection is closed after the answer. The connections of a proxy
- * are not counted against any identity.
+ * that has reached its limit of connections can still renew and release on
+ * further connections, but each of those is closed after the answer. The
+ * connections of a proxy are not counted against any identity.
  */
 static const struct identity_limit *
 exceeded_limit(const struct admission *admission,

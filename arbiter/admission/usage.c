@@ -21,8 +21,8 @@ enum {
 /* One item that is charged to an identity: a session with its holds, or a
  * single other record. */
 struct charge {
-    /* Fires when the item should have expired in the store. It must be the
-     * first member. */
+    /* Fires at the time when the item is expected to expire in the store. The
+     * timer must be the first member. */
     struct hf_timer timer;
     uint64_t id;
     struct usage_account *account;

@@ -13,7 +13,8 @@
 #include "base/hash_table.h"
 #include "base/timers.h"
 
-/* A limit that applies to each identity. The option --identity-NAME sets it. */
+/* A limit that applies to each identity. The option --identity-NAME sets it,
+ * where NAME is `name`. */
 struct identity_limit {
     const char *name;
     unsigned int most;

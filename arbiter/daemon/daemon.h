@@ -38,7 +38,8 @@ struct daemon {
     struct arbiter_expiry expiry;
     int worker_event; /* an eventfd that worker threads use to wake the loop */
     bool is_draining;
-    /* reloads after SIGHUP, and failed automatic reloads of certificates */
+    /* Counts the reloads after SIGHUP, and those automatic reloads of
+     * certificates that failed. */
     uint64_t reloads;
     uint64_t reload_failures; /* reloads that failed and changed nothing */
 };

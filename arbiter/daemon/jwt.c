@@ -125,7 +125,7 @@ static bool is_signed(const json_t *jws, const json_t *key)
 }
 
 /* Return why the token's header is not acceptable, or NULL if it is. The other
- * check_* functions in this file return their result in the same way. */
+ * static check_* functions in this file return their result in the same way. */
 static const char *check_header(const struct arbiter_oidc_options *rules,
                                 const json_t *header)
 {

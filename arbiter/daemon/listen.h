@@ -12,7 +12,7 @@
 
 /* Load the certificates that the options name. If they name none, use the
  * built-in CA, creating it if necessary. The caller frees *tls. Errors: USAGE,
- * and those of hf_tls_new and hf_tls_ca_prepare. */
+ * CONFIG, and those of hf_tls_new and hf_tls_ca_prepare. */
 enum hf_err arbiter_tls(const struct arbiter_options *options,
                         struct hf_tls **tls, struct hf_error *error);
 /* Does the setting "listen" include an https address? */

@@ -194,9 +194,9 @@ enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
         /* The token names a signing key that we do not have. Returning the
          * identity that the token claims would let the pod go on renewing its
          * session. That is meant only for an outage of the issuer, because
-         * anybody can forge such a token, such as a pod whose real token has
-         * expired. So return no identity while we can fetch the issuer's
-         * keys. */
+         * anybody can forge such a token. For example, a pod whose real token
+         * has expired could do so. So return no identity while we can fetch the
+         * issuer's keys. */
         if (usable_keys(cluster, sys) && !cluster->has_failed)
             identity[0] = '\0';
         return err;

@@ -30,8 +30,8 @@ enum { FILES_RESERVE = 64 };
  * last answers. */
 #define DRAIN_LIMIT hf_span_ms(5000)
 /* How often the certificate files are checked for changes, and how long a
- * failure to load them is not logged. The certificate and its key are replaced
- * one after the other, so they may briefly not match. */
+ * failure to load them must last before it is logged. The certificate and its
+ * key are replaced one after the other, so they may briefly not match. */
 #define TLS_CHECK_EVERY hf_span_ms(1000)
 #define TLS_SETTLE_LIMIT hf_span_ms(5000)
 
@@ -178,9 +178,10 @@ static void report_reload(struct daemon *daemon, const char *what,
 }
 
 /*
- * Handle SIGHUP: read the certificates again. With its own database the arbiter
- * also reads the classes again, and with etcd its credentials for etcd. If a
- * file has an error, the old versions of all files of that kind stay in force.
+ * Handle SIGHUP: read the certificates again. An arbiter on SQLite also reads
+ * the classes again. An arbiter on etcd also reads its credentials for etcd
+ * again. If a file has an error, the old versions of all files of that kind
+ * stay in force.
  */
 static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
 {

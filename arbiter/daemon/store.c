@@ -276,7 +276,8 @@ static bool was_used(const struct arbiter_options *options,
 {
     char path[MARKER_SIZE];
 
-    /* The state file survives if the database's volume is not mounted. */
+    /* The state file can still be found when the database's volume, which holds
+     * the markers, is not mounted. */
     if (database_state_file(options, path) && access(path, F_OK) == 0)
         return true;
     for (size_t i = 0; marker_folders[i]; i++) {
@@ -442,9 +443,9 @@ enum hf_err arbiter_policy_files(const struct arbiter_options *options,
     return HF_ERR_OK;
 }
 
-/* The trail is next to the database or the etcd state file. An arbiter that has
- * neither puts it into the user's XDG state directory, under a name derived
- * from its settings. */
+/* The trail (the history file) is next to the database or the etcd state file.
+ * An arbiter that has neither puts the trail into the user's XDG state
+ * directory, under a name derived from its settings. */
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE])
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A worker thread that parks on a semaphore; see worker.h. */
+/* A worker thread that waits on a semaphore while it is parked (paused); see
+ * worker.h. */
 #include "arbiter/daemon/worker.h"
 
 #include <pthread.h>

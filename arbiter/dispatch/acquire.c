@@ -26,8 +26,8 @@
  * arbiters. */
 #define FAILOVER_LIMIT hf_span_ms(8000)
 /*
- * If a waiter comes back after we told it to try other arbiters, we do not send
- * it away again for this long, even if our store is slow.
+ * If a waiter comes back after we told it to try other arbiters, then for this
+ * long a slow store is no reason to send it away again.
  *
  * This must be longer than FAILOVER_LIMIT. When we next send the waiter away,
  * the other slow arbiters have then forgotten it. They treat it as new and send
@@ -243,7 +243,8 @@ static bool send_away(struct dispatcher *dispatcher,
 }
 
 /* The client has come back after we sent it away, so no other arbiter was
- * faster. Do not send it away again because of a slow store for a while. */
+ * faster. For STAY_TIME, a slow store is no reason to send the client away
+ * again. */
 static void let_stay(const struct dispatcher *dispatcher,
                      struct pending_request *pending)
 {
@@ -371,8 +372,8 @@ void acquire_begin(struct dispatcher *dispatcher,
         return;
     }
     /* A client that does not wait for the key is never sent away because the
-     * store is slow. It tries a second arbiter by itself if the answer takes
-     * long. */
+     * store is slow. Such a client tries a second arbiter by itself if the
+     * answer takes long. */
     if (!request->in.acquire.wait_ms)
         pending->stays_until = HF_TIME_NEVER;
     if (earlier) {

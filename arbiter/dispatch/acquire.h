@@ -22,8 +22,8 @@
  * that is in progress. */
 void acquire_begin(struct dispatcher *dispatcher,
                    struct pending_request *pending);
-/* Handle a RELEASE without a token, with which a client cancels its wait for a
- * key. `pending` is the RELEASE, not the ACQUIRE. */
+/* Handle a RELEASE without a fencing token, with which a client cancels its
+ * wait for a key. `pending` is the RELEASE, not the ACQUIRE. */
 void acquire_withdraw(struct dispatcher *dispatcher,
                       struct pending_request *pending);
 /* Handle the lock service's answer to the ACQUIRE, or to the SESSION_OPEN that

@@ -119,8 +119,9 @@ static int parse_and_route(struct dispatcher *dispatcher,
     return 0;
 }
 
-/* Pass the request to its shard. A TRAIL request goes to the trail first, and
- * every other request directly to the lock service. */
+/* Pass the request to its shard. A TRAIL request goes first to the trail (the
+ * shard's history file). Every other request goes directly to the lock
+ * service. */
 static void submit_to_shard(struct dispatcher *dispatcher,
                             struct pending_request *pending)
 {
@@ -208,9 +209,9 @@ void dispatch_disconnect(struct dispatcher *dispatcher,
         return;
     exchange->pending = NULL;
     pending->exchange = NULL;
-    /* A WATCH is cancelled at once, and an ACQUIRE unless its client reconnects
-     * soon. Other requests continue, and admission control counts them as load
-     * while the store works on them. */
+    /* A WATCH is cancelled at once. An ACQUIRE is cancelled later, unless its
+     * client reconnects soon. Other requests continue, and admission control
+     * counts them as load while the store works on them. */
     if (is_acquire(pending))
         acquire_disconnected(dispatcher, pending);
     else if (is_watch(pending))

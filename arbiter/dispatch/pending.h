@@ -30,8 +30,9 @@ enum pending_stage {
     PENDING_OPENING,   /* a session is being opened for an ACQUIRE */
     /* An ACQUIRE has been granted, but its client has not been told yet. */
     PENDING_GRANTED,
-    /* An ACQUIRE was sent away to other arbiters before it was submitted. It
-     * starts only if its client comes back. */
+    /* The client of an ACQUIRE was told to try other arbiters before the
+     * request was submitted. The request starts only if the client comes
+     * back. */
     PENDING_DEFERRED
 };
 
@@ -110,8 +111,8 @@ void pending_submit_for(struct dispatcher *dispatcher,
 /*
  * Like pending_submit_for, but submit a SESSION_CLOSE that undoes any grant
  * that the ACQUIRE `from` has got, including its minimum hold. With
- * `unless_adopted`, the session stays open if another arbiter has passed it to
- * the client.
+ * `unless_adopted`, the session stays open if another arbiter has given that
+ * session to the client.
  */
 void pending_take_back(struct dispatcher *dispatcher,
                        struct pending_request *from,

@@ -78,10 +78,10 @@ static struct shard *by_name(struct shard_list *shards, const char *name,
 }
 
 /*
- * Does any cluster that is not sealed have a shard map that differs from ours?
- * Our map may then be outdated, and we must grant nothing, even in a cluster
- * that agrees with us: that cluster may have been restored from a snapshot with
- * the old map.
+ * Does any cluster have a shard map that differs from ours? (Sealed clusters,
+ * which refuse all grants, are ignored.) Our map may then be outdated, and we
+ * must grant nothing, even in a cluster that agrees with us: that cluster may
+ * have been restored from a snapshot with the old map.
  */
 static bool has_other_map(const struct shard_list *shards,
                           struct hf_error *error)

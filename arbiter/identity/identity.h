@@ -2,8 +2,9 @@
 /*
  * Authentication: finds out who has sent a request. An identity is "unix:UID",
  * "cert:NAME", "spiffe://ID", "kubernetes:CLUSTER/NAMESPACE/ACCOUNT",
- * "oidc:NAME" or ARBITER_ANONYMOUS. It comes from the kernel, a verified
- * certificate or a verified token, never from what a client merely claims.
+ * "oidc:NAME" or ARBITER_ANONYMOUS. Except for ARBITER_ANONYMOUS, an identity
+ * comes from the kernel, a verified certificate or a verified token, never from
+ * what a client merely claims.
  *
  * The functions that return an int return 0 on success. Otherwise they return
  * the HTTP status with which to refuse the request, and set `error`.

@@ -109,7 +109,8 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
     struct hf_conn *conn = calloc(1, sizeof(*conn));
     /* The socket is registered edge-triggered, so that requests need no
      * epoll_ctl calls. EPOLLOUT is added only while output is buffered, because
-     * a Unix socket would report it every time the client reads something. */
+     * a Unix socket would report EPOLLOUT every time the client reads
+     * something. */
     struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET,
                                 .data = {.ptr = conn}};
 

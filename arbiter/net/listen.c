@@ -389,8 +389,8 @@ static void identify_peer(struct hf_conn *conn, const union address *address)
 /* When the server is full, it may close a connection that has spent longer than
  * this on sending its request. */
 #define SLOW_REQUEST hf_span_ms(1000)
-/* How many connections in the state RECEIVING make_room examines to find a
- * source that floods the server. */
+/* make_room examines at most this many connections in the state RECEIVING, to
+ * find a source (a user or an IP address) that floods the server. */
 enum { SILENT_SEARCHED = 128 };
 
 /* Close the least important connection, to make room for a new one. Returns

@@ -113,15 +113,15 @@ void hf_server_drain(struct hf_server *server, struct hf_time now);
 /* Have all connections been closed after hf_server_drain? */
 bool hf_server_is_drained(const struct hf_server *server);
 
-/* Is this connection still open? It works only for a connection on which
- * hf_exchange_mark_long_poll was called; for others it returns false. */
+/* Is this connection still open? This function works only for a connection on
+ * which hf_exchange_mark_long_poll was called; for others it returns false. */
 bool hf_server_is_open(const struct hf_server *server, uint64_t connection);
 
 struct hf_server_count {
     unsigned int connections; /* open connections, in any state */
     unsigned int idle;
     unsigned int waiting; /* exchanges marked with hf_exchange_mark_long_poll */
-    uint64_t accepted;    /* this and the following count since the start */
+    uint64_t accepted;    /* this and the rest: totals since the start */
     uint64_t requests;
     uint64_t refused; /* invalid requests */
     uint64_t late;    /* connections closed because of a timeout */
@@ -131,8 +131,8 @@ struct hf_server_count {
 void hf_server_count(const struct hf_server *server,
                      struct hf_server_count *count);
 
-/* Write the supplementary groups that the client of a Unix socket had when it
- * connected to `to`, and return their number. Returns 0 for other clients, and
+/* Fill `to` with the supplementary groups that the client of a Unix socket had
+ * when it connected, and return their number. Returns 0 for other clients, and
  * if there are more than `max` groups. */
 size_t hf_exchange_groups(const struct hf_exchange *exchange, gid_t *to,
                           size_t max);

@@ -25,7 +25,7 @@ struct hf_tls {
     char *key;
     char *client_ca; /* may be NULL */
     bool is_required;
-    uint64_t version; /* version_of_files when they were last read */
+    uint64_t version; /* version_of_files() at the last attempt to load */
 };
 
 struct hf_tls_conn {

@@ -24,12 +24,13 @@
 
 /*
  * OWN_DAYS, the lifetime of the arbiter's certificate, is long because rotation
- * would not help: whoever can steal its key can also steal the CA's key from
- * the same folder. HOST_DAYS, the lifetime of a certificate from "arbiter
- * enroll", is long because an expired certificate stops all jobs of a host,
- * which does more harm than a stolen certificate that can only take locks. The
- * certificates of CAs, of arbiters and for etcd are backdated by EARLY_SECONDS,
- * so that machines whose clocks are behind accept them.
+ * would not help: whoever can steal the arbiter's key can also steal the CA's
+ * key from the same folder. HOST_DAYS, the lifetime of a certificate from
+ * "arbiter enroll", is long because an expired certificate stops all jobs of a
+ * host, which does more harm than a stolen certificate that can only take
+ * locks. CA certificates, arbiter certificates and the certificates for etcd
+ * are backdated by EARLY_SECONDS, so that machines whose clocks are behind
+ * accept them.
  */
 enum {
     CA_DAYS = 7300,

@@ -7,8 +7,8 @@
  * keys are ECDSA P-256.
  *
  * While the CA is being replaced, authority.pem contains the old CA followed by
- * the new CA, and both are trusted. The first CA in the file signs for
- * arbiters, and the last signs for hosts.
+ * the new CA, and both are trusted. The first CA in the file signs the
+ * arbiters' certificates, and the last signs the hosts' certificates.
  */
 #ifndef ARBITER_NET_TLS_CA_H
 #define ARBITER_NET_TLS_CA_H
@@ -56,8 +56,8 @@ enum hf_err hf_tls_ca_read_host(const char *folder, const char *pem,
  */
 enum hf_err hf_tls_ca_certify(const char *folder, struct hf_enrollment_out *out,
                               struct hf_error *error);
-/* Compute the SHA-256 fingerprint of the CA certificate that signs for
- * arbiters. Errors: CONFIG, DENIED, NOMEM. */
+/* Compute the SHA-256 fingerprint of the certificate of the CA that signs the
+ * arbiters' certificates. Errors: CONFIG, DENIED, NOMEM. */
 enum hf_err hf_tls_ca_fingerprint(const char *folder,
                                   uint8_t to[HF_SHA256_SIZE],
                                   struct hf_error *error);

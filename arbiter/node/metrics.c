@@ -122,8 +122,8 @@ static void print_quotas(const struct counters *counters, struct hf_buf *to)
             hf_quota_names[kind], counters->over_quota[kind]);
 }
 
-/* This metric must be printed last, because the platform appends the refusals
- * of its HTTP server to it. */
+/* This metric must be the last one before the platform's metrics, because the
+ * platform begins with more samples of it: the refusals of its HTTP server. */
 static void print_refusals(const struct arbiter_node *node, struct hf_buf *to)
 {
     struct admission_refusals refusals = admission_refusals(node->admission);

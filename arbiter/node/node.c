@@ -86,7 +86,7 @@ void arbiter_node_close(struct arbiter_node *node)
 
 /*
  * Refuse an https client that has no verified credentials, unless it is
- * enrolling or is a pod that uses an existing session. Even if the request is
+ * enrolling or is a pod that uses an existing session. Even if such a client is
  * served, its connection is closed after the answer. So such a client needs a
  * new connection for each request, and the server gives new connections only a
  * small share of its time. Returns true if the request was refused.

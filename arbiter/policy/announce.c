@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Stamps the clusters, and checks for classes in use, before a changed policy
- * is written; see announce.h.
+ * Before a changed policy is written, this stops grants in the changed classes
+ * by writing a "stamp" to each cluster. It also checks that no class whose keys
+ * would get different names is in use. See announce.h.
  */
 #include "arbiter/policy/announce.h"
 
@@ -15,8 +16,9 @@
 
 /* The phases of an announcement, in order. The CHECK phases look for locks in
  * classes whose keys would change. Only the check after the stamp is reliable,
- * because the stamp stops new grants in those classes. The check before it
- * avoids stopping them for an apply that would be refused anyway. */
+ * because the stamp stops new grants in those classes. The check before the
+ * stamp avoids stopping grants for a "policy apply" that would be refused
+ * anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
 /* The kinds of records that are scanned, in order. A waiter becomes a holder,
  * and a holder leaves a minimum hold behind, so in this order the scan cannot
@@ -228,8 +230,8 @@ bool announcement_has_stamped(const struct announcement *announcement)
 }
 
 /* Find the classes to stamp, and those to check for use. A class that is
- * removed is not checked now, but when a class of the same name is added again.
- * Returns false if out of memory. */
+ * removed is not checked now. It is checked later if a class of the same name
+ * is added again. Returns false if out of memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)

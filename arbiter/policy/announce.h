@@ -9,8 +9,8 @@
  * 2. It checks that no class whose keys would get different names is in use,
  * because the same job could otherwise run twice under two names.
  *
- * Only policy.c uses this module. It must have no store request of its own in
- * flight while an announcement runs.
+ * Only policy.c uses this module. policy.c must have no store request of its
+ * own in flight while an announcement runs.
  */
 #ifndef ARBITER_POLICY_ANNOUNCE_H
 #define ARBITER_POLICY_ANNOUNCE_H
@@ -35,8 +35,8 @@ void announcement_free(struct announcement *announcement);
 /*
  * Advance the announcement. Returns false while it waits for a store; call it
  * again when a store has answered. Returns true when it has finished. `error`
- * then has the code OK, BUSY (a renamed class is in use), or the error of a
- * store.
+ * then has the code OK, BUSY (a class whose keys would get different names is
+ * in use), or the error of a store.
  */
 bool announcement_step(struct announcement *announcement,
                        struct hf_error *error);

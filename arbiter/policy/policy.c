@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the policy the same in memory, in the store and in the state file. See
- * policy.h, and docs/internals/policy.md for the steps of a round.
+ * Keeps the policy the same in memory, in the store and in the state file. A
+ * "round" is one cycle of reading the policy from the store and, if necessary,
+ * writing it. See policy.h, and docs/internals/policy.md for the steps of a
+ * round.
  */
 #include "arbiter/policy/policy.h"
 
@@ -21,8 +23,8 @@
 /* How long a request may wait for the policy to be read. This is less than
  * QUEUE_LIMIT in admission.c, after which the request would be refused. */
 #define AWAIT_LIMIT hf_span_ms(4000)
-/* If an apply has stamped a cluster (see announce.h) and has not written its
- * policy after this time, we assume that its arbiter has died. */
+/* If a "policy apply" has stamped a cluster (see announce.h) and has not
+ * written its policy after this time, we assume that its arbiter has died. */
 #define STAMP_LIMIT hf_span_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
@@ -230,9 +232,9 @@ static void install_policy(struct policy *policy, struct policy_document *from)
          * out to own the database. */
         return;
     /* If the arbiter loses its own database, the saved maximum TTL tells it how
-     * long old leases may still run. So that TTL must be on disk before a lease
-     * is granted with it, and the save blocks, as every write to that database
-     * does. */
+     * long old leases may still run. That TTL must therefore be on disk before
+     * a lease is granted with it. So without etcd the save blocks, as every
+     * write to the arbiter's database does. */
     save_state_file(policy, !policy->context->is_on_etcd);
     context_log(policy->context, ARBITER_NOTICE,
                 "policy %" PRIu64 " of %s is in force", current->version,
@@ -468,7 +470,7 @@ static void finish_round(struct policy *policy, const struct hf_error *error)
         (void)hf_error_wrap(&request->error,
                             "it is revoked only at this arbiter so far, which "
                             "goes on trying to store that");
-    /* Pass an advance of the epoch on to its shard even if reading or writing
+    /* Submit an EPOCH_ADVANCE request to its shard even if reading or writing
      * the policy has failed, because the advance may be needed to make the
      * store usable again. The exception is the advance that initializes a new
      * cluster (it has a `name`), which needs a stored policy. */
@@ -817,7 +819,7 @@ void policy_close(struct policy *policy)
 {
     if (!policy)
         return;
-    /* Save only if this arbiter got as far as reading the policy from the
+    /* Save only if this arbiter has at least begun to read the policy from the
      * store. An arbiter that failed to start must not overwrite the state file,
      * which another, running arbiter may be using. */
     if (policy->began_at.ns)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Counts the distinct keys that each namespace locks in an hour, using a fixed
- * amount of memory. This finds applications that take one lock for each
+ * Counts the distinct keys that are locked in each namespace in an hour, using
+ * a fixed amount of memory. This finds applications that take one lock for each
  * database record. The module does no I/O.
  *
  * For each namespace we keep the smallest hashes of its keys. The count is

@@ -59,7 +59,7 @@ enum file {
     /*
      * This file tells etcd to join an existing cluster instead of founding one,
      * and is written only if the cluster is running. The setting is not in
-     * etcd.env, because that file is never replaced, and may date from when the
+     * etcd.env, because etcd.env is never replaced, and may date from when the
      * cluster had yet to be founded.
      */
     STATE_ENV,
@@ -500,8 +500,8 @@ static enum hf_err check_cluster(struct join *join, struct hf_error *error)
                    join->plan.server);
     line = err ? NULL : strstr(join->output.data, peer);
     /* Look for the data only after etcdctl has run, because a local etcd may
-     * have been starting meanwhile. Only etcd's log counts as data: etcd
-     * creates its other folders even if it then fails to start. */
+     * have been starting meanwhile. Only etcd's write-ahead log counts as data:
+     * etcd creates its other folders even if it then fails to start. */
     if (access(ETCD_DATA "/member/wal", F_OK) == 0)
         return check_own_data(join, !err && !line, error);
     join->is_founder = err == HF_ERR_UNAVAILABLE;

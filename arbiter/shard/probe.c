@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The health probe of a shard; see probe.h. Each answer triggers the next
- * request of the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST, LIST
- * and EXPECT_LIST.
+ * The health probe of a shard; see probe.h. Every two seconds the probe sends a
+ * series of requests, called a round. Each answer triggers the next request of
+ * the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST, LIST and
+ * EXPECT_LIST.
  */
 #include "arbiter/shard/probe.h"
 

@@ -5,8 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The limit of requests in one lock service. It is higher than --operations can
- * be set, so that there is always room for renewals and releases. */
+/* The limit of requests in one lock service. It is above the highest allowed
+ * value of --operations, so that there is always room for renewals and
+ * releases. */
 enum { OPS_MAX = 1000000 };
 /* How long etcd may be unreachable before clients are sent to other arbiters.
  * This allows for a leader election, and for switching to another member. */

@@ -28,9 +28,10 @@ struct trail_progress {
     uint32_t epoch;
     uint64_t revision;
     int64_t whole_ms;
-    /* The clock that the file's newest rows use, minus the steady clock. After
-     * a step of the wall clock, it changes only when the step is in the file. 0
-     * if it is not known yet. */
+    /* The offset between the wall clock and the steady clock that applies to
+     * the file's newest rows. After a step of the wall clock, this value
+     * changes only when the step has been recorded in the file. It is 0 if the
+     * offset is not known yet. */
     int64_t offset_ms;
 };
 

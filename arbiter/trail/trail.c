@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The event loop's side of a trail: it submits the writer thread's requests to
- * the lock service, and passes the queries of clients to the reader thread.
+ * The event loop's side of a trail (a shard's history file). The loop submits
+ * the writer thread's requests to the lock service, and passes the queries of
+ * clients to the reader thread.
  */
 #include "arbiter/trail/trail.h"
 
@@ -158,11 +159,12 @@ static void complete_query(struct trail *trail, struct hf_request *query,
 }
 
 /*
- * Return the present time by the clock of the rows that the reader has read.
- * That is not the wall clock if the wall clock has stepped and the writer has
- * not yet recorded the step, which it cannot do while the store is unreachable
- * or the disk is full. The client compares this time with its own clock, to
- * learn whether it can trust the times of the rows.
+ * Return the present time, on the same time scale as the timestamps in the rows
+ * that the reader has read. This differs from the wall clock if the wall clock
+ * has stepped and the writer has not yet recorded the step. The writer cannot
+ * record a step while the store is unreachable or the disk is full. The client
+ * compares this time with its own clock, to learn whether it can trust the
+ * times of the rows.
  */
 static int64_t now_of_rows_ms(const struct trail *trail)
 {

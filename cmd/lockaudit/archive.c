@@ -13,8 +13,8 @@ struct copy {
     struct hf_sink *from;
     struct hf_sink *to;
     /*
-     * If set, `to` is the archive, and gets only rows that are newer than its
-     * last. Otherwise `from` is the archive.
+     * If set, `to` is the archive, and gets only rows that are newer than the
+     * archive's last row. Otherwise `from` is the archive.
      */
     bool archives;
     struct hf_sink_query query;
@@ -35,9 +35,9 @@ static struct hf_sink_options archive_of(struct lockaudit *audit,
 }
 
 /*
- * Append a gap to the archive if the sink no longer reaches back to the
- * archive's `last` row. Rows after that one may then have been deleted from the
- * sink too, and the archive must not look complete.
+ * Append a row that marks a gap to the archive, if the sink's oldest row is
+ * newer than the archive's `last` row. Rows that followed `last` may then have
+ * been deleted from the sink too, and the archive must not look complete.
  */
 static enum hf_err record_gap(struct copy *copy,
                               const struct hf_audit_position *last,
@@ -182,8 +182,8 @@ enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error)
 }
 
 /*
- * Import passes all rows to the sink, and not only those after its last row,
- * because a table may have lost just its older rows.
+ * An import passes all rows to the sink, and not only those after the sink's
+ * last row, because the sink may have lost only its older rows.
  */
 enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error)
 {

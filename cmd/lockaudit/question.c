@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the history for a command, and describes its spans in JSON and in
- * words; see question.h.
+ * Reads the history for a command, and describes its spans (holds, waits and
+ * gaps) in JSON and in words; see question.h.
  */
 #include "cmd/lockaudit/question.h"
 

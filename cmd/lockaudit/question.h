@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the history of an operand. For both forms of `lockaudit who`, it also
+ * Reads the history of the key or prefix that a command's operand names. For
+ * both forms of `lockaudit who` (one moment, or a period), this module also
  * finds and describes the holds, waits and gaps (spans, see audit/spans.h).
  */
 #ifndef LOCKAUDIT_QUESTION_H

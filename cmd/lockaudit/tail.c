@@ -31,8 +31,8 @@ enum { PAUSE_MS = 1000, PAUSE_MAX_MS = 30000 };
 struct progress {
     char cluster[HF_CLUSTER_NAME_SIZE];
     /*
-     * The position of the last row that was copied. If its lineage is empty,
-     * the position must be read from the sink.
+     * The position of the last row that was copied. If its lineage (the store's
+     * id) is empty, the position must be read from the sink.
      */
     struct hf_audit_position last;
     /*
@@ -113,9 +113,10 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
 }
 
 /*
- * The `ask` of struct hf_follow. The embedded store answers a WATCH at once if
- * it has changes, so a WATCH that would wait is cancelled. It then gets the
- * answer that there are no changes up to the requested revision.
+ * The callback `ask` of struct hf_follow, which sends a request to the store.
+ * The embedded store answers a WATCH at once if there are changes. So we cancel
+ * a WATCH that would wait, and fill in the answer that there are no changes up
+ * to the requested revision.
  */
 static enum hf_err ask_store(struct hf_follow *follow,
                              struct hf_request *request, struct hf_error *error)
@@ -184,8 +185,9 @@ enum page_end { END_OF_PAGE, END_OF_BATCH, END_OF_TRAIL };
 
 /*
  * Add the page's rows of the current store (lineage) to the batch, as far as
- * they fit. The batch also ends where unconfirmed changes begin, so that the
- * next batch can look for an arbiter that has read those changes in time.
+ * they fit. The batch also ends where unconfirmed changes begin: those that
+ * this arbiter read too late to know when they happened. The next batch can
+ * then look for an arbiter that has read those changes in time.
  */
 static enum page_end take_page(struct hf_follow *batch,
                                struct progress *progress,
@@ -219,8 +221,8 @@ static enum page_end take_page(struct hf_follow *batch,
 
 /*
  * If the arbiter's clock differs from ours, we cannot tell which one is right.
- * Whoever reads the sink later cannot compare the two clocks any more, so put
- * the doubt into the rows of the batch.
+ * Whoever reads the sink later cannot compare the two clocks any more, so mark
+ * the times in the batch's rows as uncertain.
  */
 static void allow_for_skew(struct hf_follow *batch, struct progress *progress,
                            int64_t skew_ms)

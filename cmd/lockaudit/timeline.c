@@ -88,8 +88,9 @@ static bool fits_after(const struct hf_audit_span *last,
 }
 
 /*
- * Choose the lane for a span. A hold continues in the lane of its own wait. Any
- * other span takes the first lane that it fits into, or else a new lane.
+ * Choose the lane for a span. A hold goes into the lane of the wait that led to
+ * it. Any other span takes the first lane that it fits into, or else a new
+ * lane.
  */
 static size_t find_lane(const struct timeline *timeline,
                         const struct hf_audit_span *span)

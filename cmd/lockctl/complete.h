@@ -8,8 +8,8 @@
 
 /*
  * Appends the keys in use or the classes that start with `prefix`, one per
- * line. Keys in local/default/ are listed by their name alone. Opens and closes
- * the store, and ignores all errors.
+ * line. Keys in local/default/ are listed by their name alone, unless `prefix`
+ * contains a slash. Opens and closes the store, and ignores all errors.
  */
 void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
                    const char *prefix, struct hf_buf *to);

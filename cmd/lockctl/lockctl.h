@@ -30,8 +30,8 @@ struct lockctl {
     struct hf_transport *transport;
     struct hf_request request; /* see lockctl_request */
     struct hf_buf out;
-    /* How long before the command's start the time of --since lies; one day by
-     * default. */
+    /* The value of --since, in milliseconds before the start of the command;
+     * one day by default. */
     int64_t since_ms;
     bool is_quiet; /* Do not print notes about the store on standard error. */
 };

@@ -114,9 +114,10 @@ static enum hf_err filter_lines(struct filter *filter,
 }
 
 /*
- * Check and write what has been read so far. The mark stays locked until the
- * lines are written, so that two filters cannot overtake each other. The mark
- * is raised, durably, before any line is written.
+ * Check and write what has been read so far. The mark (the file with the
+ * highest accepted token) stays locked until the lines are written, so that two
+ * filters cannot overtake each other. The mark is raised, durably, before any
+ * line is written.
  */
 static enum hf_err flush_lines(struct filter *filter, bool is_end)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence-helper: the commands that need libpq or libcurl.
- * lockfence starts it with its own arguments.
+ * lockfence-helper: the commands that need libpq or libcurl. lockfence executes
+ * this program with an unchanged command line.
  */
 #include <signal.h>
 
@@ -24,9 +24,9 @@
 
 #ifdef LOCKFENCE_HAS_S3
 /*
- * The S3 commands ignore SIGPIPE, so that libcurl can report it if the store
- * closes the connection during a write. The other commands must not ignore it,
- * because the child of `pg run` would inherit that.
+ * The S3 commands ignore SIGPIPE, so that libcurl can report an error if the
+ * store closes the connection during a write. The other commands must not
+ * ignore SIGPIPE, because the child of `pg run` would then ignore it too.
  */
 static const struct sigaction ignore = {.sa_handler = SIG_IGN};
 #define RUN_S3(function) (sigaction(SIGPIPE, &ignore, NULL), function(run))

@@ -111,8 +111,8 @@ static void become_lockrun(const struct test *test, int fd)
 }
 
 /*
- * Release the key. holder->variables is not freed, so
- * that a stale writer can still be started with them.
+ * Release the key. holder->variables is not freed, so that a stale writer can
+ * still be started with those variables.
  */
 static void release_key(const struct holder *holder)
 {
@@ -343,7 +343,8 @@ static pid_t start_and_stop(struct test *test, const struct holder *holder,
     kill(-writer, SIGSTOP);
     /*
      * Do not wait until the writer has stopped: a shell that is blocked in
-     * vfork(2) stops only after its child, now stopped too, has continued.
+     * vfork(2) cannot stop until its child continues, and we have just stopped
+     * that child too.
      */
     return waitpid(writer, NULL, WNOHANG) == writer ? 0 : writer;
 }
@@ -366,7 +367,8 @@ static pid_t start_waker(const struct test *test, pid_t writer)
     return waker;
 }
 
-/* What the next holder has done when the first writer continues. */
+/* The moment at which the first writer continues: after the next holder's
+ * write, or after its read. */
 enum moment { AFTER_WRITE, AFTER_READ };
 
 struct round {
@@ -492,8 +494,8 @@ print_line(const struct test *test, const char *format, ...)
 
 /*
  * Run rounds that stop the writer after 1/2, 1/4, 3/4, 1/8 and so on of the
- * time that a write takes. In this order the moments cover the whole write,
- * however few rounds there is time for.
+ * time that a write takes. This order spreads the stops over the whole write,
+ * even if there is time for only a few rounds.
  */
 static enum hf_err stop_halfway(struct test *test, enum moment moment,
                                 bool *has_hole)

@@ -47,11 +47,12 @@ uint64_t busy_pid_namespace(void)
 }
 
 /*
- * Appends since when the key is held. Normally this is the date in the record,
- * which lockctl shows too. But our wall clock may have been changed since then,
- * or may differ from that of the holder's host. The date is then computed from
- * the hold's age, so that it is never in the future. Date and age are truncated
- * to whole seconds.
+ * Appends the time at which the hold began. Normally this is the date in the
+ * record, which lockctl shows too. But our wall clock may have been changed
+ * since then, or may differ from that of the holder's host. So if the recorded
+ * date and the hold's age disagree by more than SLEW_NS, the date is instead
+ * computed from the age, so that it is never in the future. Date and age are
+ * truncated to whole seconds.
  */
 static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
                       struct hf_buf *to)
@@ -81,8 +82,8 @@ static bool is_on_this_host(const struct hf_hold_info *info)
 /*
  * Appends the holder's host. An enrolled host is shown with the name in its
  * certificate. A client on the arbiter's Unix socket can claim any host name,
- * so on other hosts we put "the arbiter's machine" before its name. It could
- * otherwise pose as an enrolled host.
+ * and could thus pose as an enrolled host. Unless that client is on our own
+ * host, we therefore put "the arbiter's machine" before its name.
  */
 static void add_host(const struct hf_holder *who, bool is_local,
                      struct hf_buf *to)

@@ -90,7 +90,7 @@ static void add_mode(const struct lockrun_options *options, struct hf_buf *out)
 }
 
 /* Appends how long lockrun would wait for the key, how long the job may run,
- * and the minimum hold. */
+ * and the time of --hold-min. */
 static void add_times(const struct lockrun_options *options,
                       const struct hf_class *class, struct hf_buf *out)
 {

@@ -3,8 +3,8 @@
  * Builds the environment of the job or of a hook. It is the environment of
  * lockrun's caller, except that the LOCK_* variables of this run replace any
  * that were there. A hook gets further LOCK_* variables that say what happened.
- * For the job, job/socket_activation.h afterwards adapts the variables that
- * name lockrun's pid.
+ * In the job's environment, job/socket_activation.h later updates the variables
+ * that contain lockrun's pid.
  */
 #ifndef LOCKRUN_ENVIRONMENT_H
 #define LOCKRUN_ENVIRONMENT_H

@@ -70,9 +70,11 @@ static int choose_key(struct run *run)
     return run_capture_signals(run);
 }
 
-/* Returns how long the next request may wait for the key. A run that waits
- * keeps at least 1 ms, because a request that does not wait follows other
- * rules. */
+/*
+ * Returns how long the next request may wait for the key. If the run is meant
+ * to wait, the result is at least 1 ms even when its time is used up, because
+ * the store treats a request with a wait of 0 differently.
+ */
 static int64_t wait_ms(const struct run *run)
 {
     int64_t total_ms = requested_wait_ms(run);
@@ -147,10 +149,11 @@ static int busy_status(const struct lockrun_options *options)
 }
 
 /*
- * If the holder's lockrun was killed, its guardian is ending the job, and the
- * key will be free in a moment. Wait for that, rather than report a holder that
- * is gone before anybody reads the message. Returns true if the holder is now
- * dead, so that the caller should ask for the key again.
+ * If the holder's lockrun was killed, its guardian process (job/guardian.h) is
+ * ending the job, and the key will be free in a moment. Wait for that, rather
+ * than report a holder that is gone before anybody reads the message. Returns
+ * true if the holder is now dead, so that the caller should ask for the key
+ * again.
  */
 static bool wait_for_dying_holder(struct run *run)
 {
@@ -346,8 +349,11 @@ static bool has_outdated_rules(const struct run *run)
     return hf_session_error(run->session)->code == HF_ERR_OUTDATED;
 }
 
-/* Prepares to ask again by the new rules of the class, for the rest of the time
- * to wait. A search for a slot begins anew. */
+/*
+ * Prepares to request the key again under the new rules of the class. The time
+ * already spent is deducted from the time to wait, and a search for a slot
+ * begins anew.
+ */
 static void drop_outdated_request(struct run *run)
 {
     run->spent_wait_ms +=

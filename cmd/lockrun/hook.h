@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs one hook, which is the shell command of --on-busy, --on-doubt
- * or --on-failure. /bin/sh runs the command in a session of its own, with its
- * output on standard error and no other descriptor open. A child of lockrun,
- * the *supervisor*, enforces a time limit. The hook and its descendants are not
- * part of the job, hold no key, and do not affect lockrun's exit status.
- * hooks.c decides when to run a hook.
+ * Runs one hook, which is the shell command of --on-busy, --on-doubt or
+ * --on-failure. /bin/sh runs the command in a session of its own, with its
+ * input from /dev/null, its output on standard error, and no other descriptor
+ * open. A child of lockrun, the *supervisor*, enforces a time limit. The hook
+ * and its descendants are not part of the job, hold no key, and do not affect
+ * lockrun's exit status. hooks.c decides when to run a hook.
  */
 #ifndef LOCKRUN_HOOK_H
 #define LOCKRUN_HOOK_H

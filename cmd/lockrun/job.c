@@ -29,10 +29,14 @@
  * RETRY_STUCK_AFTER once the surviving processes have been reported. */
 #define RETRY_AFTER hf_span_ms(20)
 #define RETRY_STUCK_AFTER hf_span_ms(1000)
-/* A signal that may have been sent to the job as well is held back for
- * HELD_FOR. It is then forwarded, unless the guardian or the sentinel
- * (job/signal_sentinel.h) received the same signal within the last
- * SAME_SIGNAL_WITHIN, which shows that the job got it too. */
+/*
+ * A signal that may have been sent to the job as well is held back for
+ * HELD_FOR. We then check whether one of our helper processes, the guardian
+ * (job/guardian.h) or the sentinel (job/signal_sentinel.h), received the same
+ * signal within the last SAME_SIGNAL_WITHIN. If so, the sender signalled the
+ * whole job or our process group, and the signal is not forwarded to the
+ * processes that already got it that way.
+ */
 #define HELD_FOR hf_span_ms(50)
 #define SAME_SIGNAL_WITHIN hf_span_ms(1000)
 /* After lockrun was resumed, it waits this long for the guardian to report that
@@ -140,8 +144,8 @@ static void continue_stopped(struct job *job)
 
 /*
  * Remembers a job control stop signal, from ^Z or kill(1). Some programs catch
- * such a signal and then stop themselves with SIGSTOP. We need the first signal
- * to recognise that SIGSTOP as job control.
+ * such a signal and then stop themselves with SIGSTOP. Remembering the caught
+ * signal lets us recognise the later SIGSTOP as job control.
  */
 static void note_stop(struct job *job, int number, struct hf_time now)
 {
@@ -418,7 +422,7 @@ static void reap_changes(struct job *job, struct hf_time now)
 }
 
 /* If the guardian has begun to end the job, the job must end, even if the lease
- * turns out to be good. */
+ * turns out to be still valid. */
 static void follow_guardian(struct job *job, struct hf_time now)
 {
     if (job->was_ended_by_guardian || !guardian_has_intervened(&job->guardian))

@@ -168,8 +168,8 @@ void job_signal(struct job *job, const struct arrived *arrived,
 void job_handle_changes(struct job *job, struct hf_time now);
 /*
  * Begins to send SIGTERM to all processes, in the order of job/termination.h.
- * Does nothing if that has already begun. The caller must call job_kill when
- * the time `left` has passed.
+ * Does nothing if that has already begun. The caller must call job_kill once
+ * the duration `left` has passed.
  */
 void job_terminate(struct job *job, struct hf_span left, struct hf_time now);
 /* Like job_terminate, but job_tick kills the job by itself when the grace

@@ -11,8 +11,11 @@
 #include "base/proc.h"
 #include "cmd/lockrun/job.h"
 
-/* The signal sentinel is started only after this delay, so that the many jobs
- * that end sooner do not pay for it. */
+/*
+ * The sentinel, a process that detects signals sent to our process group, is
+ * started only after this delay, so that the many jobs that end sooner do not
+ * pay for it.
+ */
 #define SENTINEL_AFTER hf_span_ms(50)
 
 /* Whether this run should remove abandoned cgroups. One run in sixteen does,

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Checks the options against the limits of the lock's class before the key is
- * requested, so that the messages can name the offending option. The core
- * checks the limits again, because it also serves other clients.
+ * requested, so that the messages can name the offending option. The lock
+ * service itself (src/core) checks the limits again, because it also serves
+ * other clients.
  */
 #ifndef LOCKRUN_LIMITS_H
 #define LOCKRUN_LIMITS_H

@@ -17,15 +17,18 @@
 #include "cmd/lockrun/run.h"
 #include "cmd/lockrun/say.h"
 
-/* The limit for what lockrun prints instead of running a command. The largest
- * such output is the lists that are generated for the manual. */
+/*
+ * The size limit for output that lockrun prints instead of running a command,
+ * as with --help. The lists that are generated for the manual are the largest
+ * such output.
+ */
 enum { ANSWER_BYTES_MAX = 1 << 20 };
 
 /*
  * If the caller closed one of the descriptors 0 to 2, the next file that we
  * open would get its number, and messages would be written into that file. So
- * we open /dev/null in their place; the job still gets them closed. Returns a
- * bit mask of the descriptors that were closed.
+ * we open /dev/null in their place; in the job, these descriptors are closed
+ * again. Returns a bit mask of the descriptors that were closed.
  */
 static unsigned int fill_standard_descriptors(void)
 {

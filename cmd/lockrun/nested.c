@@ -85,8 +85,8 @@ static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 
 /*
  * Whether the recorded pid really is a lockrun. Somebody with a copy of this
- * host's certificate can also claim any pid. So for a holder that is identified
- * by a certificate, we require something that a remote attacker cannot arrange:
+ * host's certificate can claim any pid. So for a holder that is identified by a
+ * certificate, we require something that a remote attacker cannot arrange:
  * either our LOCK_SESSION names its session, or the process has the same name
  * as ours.
  */

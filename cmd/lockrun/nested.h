@@ -41,8 +41,8 @@ bool nested_look_up(const struct run *run, struct hf_hold_info *outer);
  * Ends a run whose key is held by the outer lockrun `info`. If nested_check
  * refuses, prints the reason and returns the exit status. Otherwise replaces
  * this process with the command, which runs under the outer hold; the function
- * then returns only if that failed, with 126 or 127 after printing the error. A
- * shared hold can be joined only with --shared.
+ * then returns only if that failed, with an exit status after printing the
+ * error. A shared hold can be joined only with --shared.
  */
 int nested_end(struct run *run, const struct hf_hold_info *info);
 

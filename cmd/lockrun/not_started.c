@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records expected runs and runs that could not start; see not_started.h. */
+/* Records how often a job is expected to run, and that its command could not be
+ * started; see not_started.h. */
 #include "cmd/lockrun/not_started.h"
 
 #include <stdio.h>

@@ -133,10 +133,12 @@ static enum hf_err read_cluster_cron(struct lockrun_options *options,
         return refuse(error, "--cluster-cron cannot be used with -w, "
                              "--restart or -s: every host would run the job");
     options->is_try = options->skips = true;
-    /* The default is half of cron's shortest period of a minute. A host whose
-     * clock is up to 30s behind still finds the key taken, and so does not
-     * repeat this run. A host whose clock is up to 30s ahead finds the key free
-     * for the next run. */
+    /*
+     * The default of --hold-min is half of cron's shortest period of a minute.
+     * A host whose clock is up to 30s behind still finds the key taken, and so
+     * does not repeat this run. A host whose clock is up to 30s ahead finds the
+     * key free for the next run.
+     */
     if (!options->hold_min.is_given)
         options->hold_min.span = hf_span_ms(30000);
     return HF_ERR_OK;

@@ -87,8 +87,11 @@ static void explain_status(struct run *run, int status)
                  status, hf_duration_print(ran).text);
 }
 
-/* Tells the collector whether to print the job's output, and waits until it is
- * done or a signal arrives. Returns whether the job has printed anything. */
+/*
+ * Tells the collector process (output.h) whether to print the job's output, and
+ * waits until the collector is done or a signal arrives. Returns whether the
+ * job has printed anything.
+ */
 static bool finish_output(struct run *run, bool has_failed)
 {
     bool has_printed;

@@ -271,9 +271,9 @@ static int find_program(struct run *run)
 }
 
 /*
- * Finishes with the store. We close it properly if lockrun still has to wait
- * for hooks or output, or if another run follows. Otherwise the process exits
- * next, and we leave the closing to the kernel.
+ * Finishes with the store. We close it properly if lockrun may still have to
+ * wait for hooks or output, or if another run follows. Otherwise the process
+ * exits next, and we leave the closing to the kernel.
  */
 static void close_store(struct run *run)
 {

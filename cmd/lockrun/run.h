@@ -60,8 +60,8 @@ struct run {
     struct job job;
     struct output output;
     struct hf_time asked_at; /* when the key was requested */
-    /* How much of the time to wait was used by requests that had to be repeated
-     * because the class had changed. */
+    /* The time already spent waiting in requests for the key that had to be
+     * repeated because the class had changed. */
     int64_t spent_wait_ms;
     /* Why the run was refused or failed; "" if the exit status is all that we
      * know. */
@@ -80,8 +80,8 @@ struct run {
      * stays false for a duplicate, that is, if another host or user is running
      * the same job or has just run it. */
     bool was_refused;
-    /* We have waited for a killed holder to go, and have asked for the key
-     * again. */
+    /* We have waited for the job of a killed holder to end, and have asked for
+     * the key again. */
     bool has_seen_dying;
     /* We have had to wait for the key, and have reported that. */
     bool has_begun_waiting;
@@ -89,7 +89,7 @@ struct run {
     struct hf_span run_time; /* how long the job took */
     bool is_over_max_run;
     struct oom_counter oom_counter; /* for --json */
-    /* We have reported that the guardian ended the job. */
+    /* We have reported that the guardian (job/guardian.h) ended the job. */
     bool has_reported_guardian;
     /* We have recorded in the store that the job has leftover processes. */
     bool has_recorded_leftovers;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the key that a run with --slots requests next: a slot, or a *turn*,
- * whose holder is first in the queue for a slot. See slots.h. */
+/* Chooses the key that a run with --slots requests next: a slot, or a *turn*. A
+ * turn is a key whose holder is first in the queue for a slot. See slots.h. */
 #include "cmd/lockrun/slots.h"
 
 #include <ctype.h>
@@ -409,14 +409,16 @@ int slots_granted(struct run *run, bool *is_held)
             return run_fail(run, &error);
         return run_open_session(run);
     }
-    /* We got a slot, but must release it again in two cases, both with
+    /*
+     * We got a slot, but must release it again in two cases, both with
      * --one-per-host.
      *
-     * First, we are no longer first among the jobs of this host (we have lost
-     * its turn). Another job of this host may then have taken a slot too.
+     * First, we have lost the turn of this host, and so are no longer first
+     * among its jobs. Another job of this host may then have taken a slot too.
      *
      * Second, the slot's number exceeds our own --slots. That can happen if we
-     * requested the slot that an earlier job of this host had. */
+     * requested the slot that an earlier job of this host had.
+     */
     renew_turns(run);
     *is_held =
         !needs_turn_of_host(slots) && hf_key_slot(run->key) <= slots->count;

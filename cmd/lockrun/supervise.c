@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The second part of a run: starts the job, and supervises the job and its
- * lease until both have ended.
+ * lease until both have ended. The *guardian* (job/guardian.h) is the process
+ * that ends the job if lockrun cannot.
  */
 #include "cmd/lockrun/supervise.h"
 
@@ -89,8 +90,8 @@ static struct guardian_limits limits_of(const struct run *run)
 
     /*
      * Give the guardian no deadline if the job runs without a lock or may
-     * continue without one. In the second case we do not wait until the lease
-     * is really lost, because the guardian could then end the job before
+     * continue without one. In the second case we remove the deadline before
+     * the lease is really lost. Otherwise the guardian could end the job before
      * lockrun had told it not to.
      */
     if (run->is_unlocked || unlocked_may_continue(run))

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Handles classes with `quorum_loss: open`, whose jobs run without a lock while
- * no arbiter can grant or refuse the lock, as during an outage. An explicit
- * refusal is always obeyed, for example if the key is taken, the cluster is
- * sealed or permission is denied.
+ * no arbiter can grant or refuse the lock, as during an outage. Jobs with
+ * --restart never do so. An explicit refusal is always obeyed, for example if
+ * the key is taken, the cluster is sealed or permission is denied.
  */
 #ifndef LOCKRUN_UNLOCKED_H
 #define LOCKRUN_UNLOCKED_H

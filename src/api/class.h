@@ -54,9 +54,13 @@ struct hf_class {
     int64_t wait_max_ms;
     /* How long a job may hold a key; 0 means no limit. */
     int64_t hold_max_ms;
-    /* The minimum hold of exclusive grants (core/min_hold.h), or 0. */
+    /* The minimum hold (core/min_hold.h): how long after an exclusive grant the
+     * key stays taken, even if the job ends sooner; or 0. */
     int64_t hold_min_ms;
-    /* The duplicate window (core/min_hold.h), or 0. */
+    /*
+     * The duplicate window (core/min_hold.h): a weaker kind of minimum hold,
+     * which makes a cron line on many hosts run only once; or 0.
+     */
     int64_t duplicate_window_ms;
     /* How many jobs may run under one key, or 0 if the class has no slots. A
      * class with slots locks only slot keys (api/key.h). */
@@ -120,9 +124,10 @@ int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
 uint32_t hf_class_key_digest(const struct hf_class *class);
 
 /*
- * Return a hash of the rules in hf_class_key_digest and of quorum_loss. A
- * client sends it with an ACQUIRE, so that the arbiter notices if these rules
- * have changed since the client read them. It is never 0.
+ * Return a hash of the rules that hf_class_key_digest covers, and of the
+ * setting quorum_loss. A client sends it with an ACQUIRE, so that the arbiter
+ * notices if these rules have changed since the client read them. It is never
+ * 0.
  */
 uint32_t hf_class_digest(const struct hf_class *class);
 

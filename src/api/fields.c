@@ -21,9 +21,9 @@ static const char *const error_names[] = {
 };
 
 /*
- * The fields that say who holds or wants a key. Here and below, `at` is the
- * member prefix of the struct within `type`; in this case of a struct
- * hf_holder.
+ * The fields that say who holds or wants a key. They describe a struct
+ * hf_holder inside `type`. Here and below, `at` is the path to such an inner
+ * struct with its trailing dot, as in `who.`, or empty for `type` itself.
  */
 #define WHO(type, at)                                                          \
     HF_FIELD_AS("host", type, at host, TEXT, OPTIONAL),                        \

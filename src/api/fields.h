@@ -43,8 +43,8 @@ struct hf_wire_problem {
 extern const struct hf_field hf_wire_problem_fields[];
 
 /*
- * The JSON fields for all members of a struct hf_class, used on the wire and in
- * the stored policy.
+ * The JSON fields for all members of a struct hf_class except `digest`, used on
+ * the wire and in the stored policy.
  */
 #define HF_CLASS_MEMBER(name, member, kind)                                    \
     HF_FIELD_AS(name, struct hf_class, member, kind, OPTIONAL)

@@ -269,8 +269,8 @@ enum hf_err hf_key_expand(const char *template,
     }
     filled[f.size] = '\0';
     if (f.full) {
-        /* The key is too long. Keep the whole segments of its first half, and
-         * add a hash of the full text. */
+        /* The key is too long. Keep the whole segments in its first
+         * HF_KEY_BYTES_MAX / 2 bytes, and add a hash of the full text. */
         char hash[17];
 
         hf_hex_number(f.hash, 16, hash);

@@ -92,8 +92,8 @@ bool hf_key_template_for(char *template, size_t room, const char *identity);
 bool hf_key_is_of_other(const char *key, const char *identity);
 
 /*
- * Return the length of the key without a final "line-HASH" segment. That part
- * of the key names the command, whatever its arguments.
+ * Return the length of the key without a final "line-HASH" segment. The key
+ * without that segment names the command, whatever its arguments.
  */
 size_t hf_key_command_size(const char *key);
 

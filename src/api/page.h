@@ -20,8 +20,9 @@ size_t hf_info_bytes(const struct hf_hold_info *info);
 void hf_page_end_at(struct hf_records *page, const char *cursor);
 
 /*
- * Drop the records that lie after that end, exceed the limit of `in`, or do not
- * fit into one answer. Set `more` and `next`, and sort as hf_page_sort does.
+ * Drop the records that lie after the end set by hf_page_end_at, exceed the
+ * limit of `in`, or do not fit into one answer. Set `more` and `next`, and sort
+ * as hf_page_sort does.
  */
 void hf_page_cut(struct hf_records *page, const struct hf_list_in *in);
 

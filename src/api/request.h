@@ -6,9 +6,9 @@
  * that kind.
  *
  * The submitter owns the request, including its answer. It must not move or
- * free the request from submitting it until `next` returns it or `cancel` has
- * returned. hf_request_clear frees the memory of the answer. All texts are
- * NUL-terminated.
+ * free the request from submitting it until the transport's `next` returns it
+ * or the transport's `cancel` has returned. hf_request_clear frees the memory
+ * of the answer. All texts are NUL-terminated.
  *
  * A *session* is a lease together with the holds that are attached to it. A
  * *hold* is a granted lock, and a *share* is a shared hold. The *epoch* is the
@@ -152,9 +152,10 @@ struct hf_session_ref {
     char id[HF_SESSION_ID_SIZE];
     hf_lease_id lease;
     uint64_t revision;
-    /* The outcome of a write in this session was once unknown. That write may
-     * require the session record to be absent, so the record must not be
-     * deleted with the last hold: the write could then commit late. */
+    /* The outcome of a write in this session was once unknown, so that write
+     * may still be on its way to the store. Its condition may be that the
+     * session record is absent. The record must therefore not be deleted with
+     * the last hold, or the write could commit late. */
     bool was_unsure;
 };
 
@@ -167,7 +168,8 @@ struct hf_min_hold {
     /* A keyed hash of the owner's identity and owner id; 0 if nobody owns
      * it. */
     uint64_t owner;
-    /* It is a duplicate window, which blocks only other owners. */
+    /* The minimum hold is a duplicate window: it blocks only other owners, so
+     * that they do not repeat the job. */
     bool is_window;
     /* It has overwritten the duplicate window of an earlier run by the same
      * owner. Other hosts must still be kept from repeating that run, so the
@@ -202,7 +204,7 @@ struct hf_holder {
     /* When the key was granted, or the waiter joined the queue, in ms since
      * 1970. This is for display; programs use age_ms in struct hf_hold_info. */
     int64_t since_wall_ms;
-    /* The same on the steady clock; only core/age.c uses it. */
+    /* The same moment on the steady clock, for core/age.c. */
     int64_t since_steady_ms;
     struct hf_min_hold min_hold;
     /* For a minimum hold: the token of the grant that it came with. */
@@ -421,7 +423,8 @@ struct hf_event {
     struct hf_hold_info info;
     /* Set for FORCE_ASKED, REVOKED, FORCED, FREED and operators' actions. */
     struct hf_force_summary force;
-    /* For RELEASED and HANDED_OVER: how the job ended that had the key. */
+    /* For RELEASED and HANDED_OVER: the result of the job that has given up the
+     * key. */
     struct hf_result result;
     /* The last two members are for audit trails, and are not on the wire. */
     /* RELEASED: a waiter got the key in the same transaction. */
@@ -983,9 +986,9 @@ struct hf_request {
     struct hf_request_box *box; /* the box that owns the request, or NULL */
 
     /* The input; use only the member that belongs to `kind`. A request can be
-     * submitted again, because the service leaves the client's values in it
-     * alone. It only sets a renewal's `is_held` flags, and the members of
-     * `holder` that the client does not fill in. */
+     * submitted again, because the service does not change the values that the
+     * client has set. In the input, the service sets only a renewal's `is_held`
+     * flags, and the members of `holder` that the client does not fill in. */
     union {
         /* The largest member is first, so that an initializer zeroes the whole
          * union. */

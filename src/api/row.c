@@ -115,7 +115,8 @@ static const char *cause_of(const struct hf_event *event)
 
 /*
  * Return when the event happened, or 0 if that is unknown. etcd records no
- * times, but a record that was just put usually contains its own.
+ * times, but a record that was just put usually contains the time at which it
+ * was written.
  */
 static int64_t time_of(const struct hf_event *event)
 {

@@ -20,8 +20,9 @@ enum { HF_AUDIT_LINE_MAX = 16384 };
 enum { HF_AUDIT_SKEW_MS = 1000 };
 
 /*
- * An arbiter's own clock confirms the time of a change only if the bounds that
- * it gives for the change are at most this far apart.
+ * By its own clock, an arbiter knows an earliest and a latest time for a
+ * change. The time of the change counts as confirmed only if these bounds are
+ * at most this far apart.
  */
 enum { HF_AUDIT_CONFIRM_MS = 3 * HF_AUDIT_SKEW_MS };
 
@@ -84,10 +85,11 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
                               const struct hf_audit_position *b);
 
 /*
- * Return the time, in ms since 1970, that an arbiter's rows get at this moment.
- * `offset_ms` is the clock of its earlier rows minus the monotonic clock, or 0
- * if there are none. The result is `wall`, unless the wall clock has stepped
- * since. Then it is the time that the clock would show without the step.
+ * Return the timestamp, in ms since 1970, for a row that an arbiter writes now.
+ * `offset_ms` is how far the wall clock was ahead of the monotonic clock when
+ * the earlier rows were written, or 0 if that is not known. The result is
+ * `wall`, unless the wall clock has stepped since. Then it is the time that the
+ * clock would show without the step.
  */
 int64_t hf_audit_time_ms(int64_t offset_ms, struct hf_time now,
                          struct hf_wall wall);

@@ -76,8 +76,8 @@ extern const struct hf_field hf_run_fields[];
 void hf_run_derive(struct hf_run *run);
 
 /*
- * Return whether the run is a hold of which only the time is known, and not the
- * holder.
+ * Return whether the run is a hold whose time is known, but whose holder is
+ * not.
  */
 bool hf_run_is_anonymous(const struct hf_run *run);
 

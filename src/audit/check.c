@@ -20,16 +20,18 @@ struct hold {
 
 struct key {
     const char *name; /* stored directly after the struct */
-    /* The members up to `bars_shared` are reset after a gap in the history. */
+    /* The members from here to `bars_shared` are reset after a gap in the
+     * history. */
     uint64_t gaps; /* check->gaps at the last change of this key */
     uint64_t revision;
     struct hold exclusive; /* its token is 0 if there is none */
     void *shares;          /* a tree of struct hold */
     /*
-     * The token of the latest grant that conflicts with an exclusive hold (any
-     * grant), and with a shared hold (an exclusive grant). A hold of that mode
-     * with a lower token must have ended before that grant. So if its end comes
-     * later, the two have overlapped.
+     * `bars_exclusive` is the token of the latest grant of any mode, and
+     * `bars_shared` that of the latest exclusive grant. An exclusive hold with
+     * a token below `bars_exclusive`, or a shared hold with a token below
+     * `bars_shared`, must have ended before that grant. If its end comes later,
+     * two conflicting holds have overlapped.
      */
     uint64_t bars_exclusive;
     uint64_t bars_shared;

@@ -34,8 +34,8 @@ struct hf_audit_finding {
 /*
  * Check the next change, and fill in *finding. The changes of a key must come
  * in the order of their revisions, and within one revision the ends of holds
- * must come before the beginnings. After a violation, further findings may only
- * be its consequences. Error: NOMEM.
+ * must come before the beginnings. After a violation, further findings may be
+ * mere consequences of that violation. Error: NOMEM.
  */
 enum hf_err hf_audit_check_step(struct hf_audit_check *check,
                                 const struct hf_audit_change *change,

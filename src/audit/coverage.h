@@ -59,7 +59,7 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);
 /*
- * Find the gap that has swallowed the change at this position, and set *gap to
+ * Find the gap in which the change at this position was lost, and set *gap to
  * its times. For a change before the first row of its store, `first_ms` is 0.
  * Returns false if the position lies after all gaps.
  */

@@ -36,7 +36,7 @@ static struct hf_time now_of(const struct hf_follow *follow)
     return follow->sys->steady(follow->sys);
 }
 
-/* Return the present time, as rows get it. */
+/* Return the present time, on the clock that is used for rows. */
 static int64_t wall_ms_of(const struct hf_follow *follow)
 {
     struct hf_wall wall = follow->sys->wall(follow->sys);
@@ -120,8 +120,8 @@ static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
 }
 
 /*
- * Note that we have all changes that our last read of the store's revision has
- * shown. Any further change happened after that read, which bounds its time
+ * Record that we have all changes up to the revision that we last read from the
+ * store. Any further change happened after that read, which bounds its time
  * more reliably than the times in earlier records do.
  */
 static void note_caught_up(struct hf_follow *follow)
@@ -481,8 +481,8 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
     *is_done = false;
     follow->count = 0;
     /*
-     * Record the offset of the clocks before the first batch, so that a step
-     * during that batch is noticed too.
+     * Record the offset of the clocks before the first batch, so that a step of
+     * the wall clock during that batch is noticed too.
      */
     if (follow->is_live && !follow->offset_ms)
         follow->offset_ms = wall_ms_of(follow) - now_of(follow).ns / 1000000;
@@ -492,8 +492,9 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
         follow->latest.store.exists = false;
         return error->code;
     }
-    /* Note this before the batch, so that the bound on the time survives if the
-     * batch is discarded. */
+    /* Record that we have caught up before the batch begins, so that the lower
+     * bound for the time of the next change survives if the batch is
+     * discarded. */
     if (cursor->after >= store->store_revision)
         note_caught_up(follow);
     start = *cursor;

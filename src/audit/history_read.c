@@ -641,7 +641,8 @@ static void describe_coverage(struct page *page)
     const struct hf_trail_in *in = page->in;
     struct hf_trail_out *out = page->out;
     struct hf_audit_position start = {.epoch = 0};
-    /* A request for changes is not about those that the client already has. */
+    /* In a request for changes, ignore the gaps and steps up to `after`,
+     * because the client already has that part of the trail. */
     const struct hf_audit_position *after =
         in->wants_runs || in->last ? &start : &in->after;
     sqlite3_stmt *select = hf_history_query(

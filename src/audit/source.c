@@ -204,9 +204,10 @@ static bool is_unconfirmed_in(const struct hf_audit_row *row,
 }
 
 /*
- * Count the changes of a page whose times the arbiter could not confirm. In a
- * page of changes, all changes after the first such change count as well,
- * because lockaudit tail wants the trail that it can follow furthest.
+ * Count the changes of a page whose times the arbiter could not confirm. If the
+ * page has rows rather than runs, all rows after the first unconfirmed one
+ * count as well. So the trail whose first unconfirmed change comes latest is
+ * preferred, which is the one that lockaudit tail can follow furthest.
  */
 static size_t count_unconfirmed(const struct hf_request *page)
 {
@@ -609,7 +610,8 @@ static enum hf_err emit_changes(struct reading *reading,
 
 /*
  * Read the changes of the embedded store with WATCH. The store answers at once
- * while it has changes, so a request that would have to wait means the end.
+ * while it has changes, so if a request would have to wait, all changes have
+ * been read.
  */
 static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
 {
@@ -687,8 +689,8 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
                           : read_changes(reading, error);
 
     /*
-     * Do not claim to know the present of a sealed store: it may have lost its
-     * last changes.
+     * Do not report the current holds of a sealed store, because it may have
+     * lost its last changes.
      */
     if (err || !source->is_current || !source->window ||
         reading->epoch.out.epoch.sealed)

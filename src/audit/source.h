@@ -58,10 +58,10 @@ struct hf_source {
      */
     bool needs_certainty;
     /*
-     * These two apply to an arbiter's trail, if there is no window. `from_ms`
-     * is the start of the period of interest, or 0. If `last` is not 0, the
-     * trail returns a summary of each key and that many of its last runs,
-     * instead of changes.
+     * The next two members apply to an arbiter's trail, if there is no window.
+     * `from_ms` is the start of the period of interest, or 0. If `last` is not
+     * 0, the trail returns a summary of each key and that many of its last
+     * runs, instead of changes.
      *
      * A wrong clock can make recent runs look older than `from_ms`, so the
      * reader lowers `from_ms` by the possible error.

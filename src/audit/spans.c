@@ -29,8 +29,9 @@ enum hf_err hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
     bounded = *row;
     if (!row->key[0] && !row->earliest_ms)
         bounded.earliest_ms = reached_ms;
-    /* A new trail has no bound for its first changes, but a sink that has the
-     * earlier changes does. */
+    /* A new trail has no lower bound for the times of its first changes. If a
+     * sink has supplied earlier changes, use the time that those have
+     * reached. */
     if (row->earliest_ms == HF_AUDIT_UNBOUNDED_MS && reached_ms < row->seen_ms)
         bounded.earliest_ms = MAX(reached_ms, row->earliest_ms);
     return hf_history_append(spans->history, &bounded, 1, error);

@@ -6,9 +6,10 @@
 
 /*
  * Is this an exclusive hold of the key that certainly lasted for the whole
- * window? Then the key was held, even if the history has gaps in the window. A
- * hold whose certain part has no length may not have existed at that time at
- * all: its start can be merely the time at which the arbiter read the grant.
+ * window? Then the key was held, even if the history has gaps in the window.
+ * The hold must be certain for more than an instant (sure_since_ms < sure_ms).
+ * Otherwise it may not have existed at that instant at all, because its start
+ * can be merely the time at which the arbiter read the grant.
  */
 static bool covers_window(const struct hf_source *source,
                           const struct hf_audit_span *hold)

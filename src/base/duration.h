@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Durations as people write them and as timeout(1) accepts them: 90,
- * 500ms, 1.5s, 1h30m, 2h, 1d. Options, class files and messages share this
+ * Durations as people write them, in a syntax similar to that of timeout(1):
+ * 90, 500ms, 1.5s, 1h30m, 2h, 1d. Options, class files and messages share this
  * syntax.
  */
 #ifndef HF_BASE_DURATION_H

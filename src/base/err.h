@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Errors: an enum, a table with their names and exit statuses (err.def), and a
- * sentence for people. Outcomes of a request (granted, busy, unknown, lost) are
- * not errors but values in its answer.
+ * sentence for people. The ordinary outcomes of a request, such as granted or
+ * busy, are reported in its answer (enum hf_answer), and not as errors.
  */
 #ifndef HF_BASE_ERR_H
 #define HF_BASE_ERR_H

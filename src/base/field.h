@@ -116,12 +116,13 @@ enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
  * Read a JSON object into `record`. The members that `fields` names are set to
  * zero first, and are zero after an error; all others are left alone.
  *
- * This is strict. USAGE, with a sentence that names the member, for: unknown
- * (see HF_FIELD_IGNORE_OTHERS), duplicate or missing members, wrong types,
- * numbers out of range, text that does not fit or has a NUL, anything after the
- * object, more than HF_FIELD_BYTES_MAX bytes, or nesting deeper than
- * HF_FIELD_DEPTH_MAX. Unknown members are an error on purpose: each record has
- * a version, which its reader checks. NOMEM: out of memory.
+ * The decoder is strict. It returns USAGE, with a sentence that names the
+ * member if there is one, for: unknown (see HF_FIELD_IGNORE_OTHERS), duplicate
+ * or missing members, wrong types, numbers out of range, text that does not fit
+ * or has a NUL, anything after the object, more than HF_FIELD_BYTES_MAX bytes,
+ * or nesting deeper than HF_FIELD_DEPTH_MAX. Unknown members are an error on
+ * purpose: each record has a version, which its reader checks. NOMEM: out of
+ * memory.
  *
  * This function is in a file of its own (field_decode.c), so that programs
  * which only write do not link the parser.

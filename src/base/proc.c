@@ -43,9 +43,9 @@ ssize_t hf_proc_read(const char *path, char *to, size_t room)
 }
 
 /*
- * The line NSpid has our pid in each namespace, from that of /proc down to our
- * own. If it has more than one, /proc belongs to an outer namespace. A kernel
- * without pid namespaces has no such line.
+ * The line NSpid lists our pid in each namespace, from the namespace of /proc
+ * down to our own. If it lists more than one pid, /proc belongs to an outer
+ * namespace. A kernel without pid namespaces has no such line.
  */
 static bool is_our_pid_alone(const char *numbers)
 {
@@ -143,8 +143,8 @@ bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms)
         return true;
     own_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 -
              (int64_t)(about->start * 1000 / (uint64_t)ticks);
-    /* The extra second allows for coarse clock ticks, and for the time that a
-     * request takes. */
+    /* The extra second allows for coarse clock ticks, and for the duration of
+     * the request to the store that returned `age_ms`. */
     return own_ms + 1000 < age_ms;
 }
 

@@ -60,9 +60,10 @@ static int64_t read_clock(clockid_t clock)
 #define FIRST_TIME_NAMESPACE 0xEFFFFFFAU
 
 /*
- * Get the offset of this process's time namespace, 0 on kernels without them.
- * Returns 0 or -errno. The file has the offset of the namespace for children,
- * which differs only if the process called unshare(2) and did not fork since.
+ * Get the offset of this process's time namespace, or 0 if the kernel has no
+ * time namespaces. Returns 0 or -errno. Strictly, timens_offsets describes the
+ * namespace that our children would get. That differs from our own only after a
+ * call of unshare(2).
  */
 static int namespace_offset(const char *clock, int64_t *ns)
 {

@@ -56,7 +56,7 @@ void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
 /*
  * If the earliest timer is due at `now`, stop it and return it. Otherwise
  * return NULL. Pass as `turns` the value of timers->turns from before the loop
- * that handles timers. A timer that was set since then is not returned, so that
+ * that handles timers. A timer that was set since then is not returned, so the
  * loop always ends.
  */
 struct hf_timer *hf_timers_pop_due(struct hf_timers *timers, struct hf_time now,

@@ -43,9 +43,10 @@ struct hf_s3_body {
     const char *tail;
     size_t tail_size;
     /*
-     * Normally -1. The check (fence/s3_check.h) sets a socket here to pause the
-     * upload: after half of the body, one byte is written to the socket, and
-     * the rest of the body is sent only when a byte has been read from it.
+     * Normally -1. The test of a store's conditional writes (fence/s3_check.h)
+     * sets a socket here to pause the upload: after half of the body, one byte
+     * is written to the socket, and the rest of the body is sent only when a
+     * byte has been read from it.
      */
     int pause_fd;
 };

@@ -35,7 +35,8 @@ struct hf_s3_config {
 
 /*
  * Fill in *config. `environment` is a list as in environ(7). Errors: CONFIG (an
- * unknown profile, incomplete or missing keys, or an unreadable file), NOMEM.
+ * unknown profile, incomplete or missing keys, or an error in reading a file),
+ * NOMEM. A file that is missing, or that the user may not read, is skipped.
  * Call hf_s3_config_clear after success.
  */
 enum hf_err hf_s3_config_find(struct hf_sys *sys,

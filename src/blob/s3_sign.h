@@ -49,8 +49,8 @@ struct hf_s3_signer {
 };
 
 /*
- * Append `text`, percent-encoding everything but A-Z a-z 0-9 - . _ ~, and '/'
- * if `keeps_slash`. Errors: NOMEM, USAGE (too long).
+ * Append `text`, percent-encoding everything but A-Z a-z 0-9 - . _ ~. With
+ * `keeps_slash`, '/' is not encoded either. Errors: NOMEM, USAGE (too long).
  */
 enum hf_err hf_s3_encode(struct hf_buf *to, const char *text, size_t size,
                          bool keeps_slash);

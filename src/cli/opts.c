@@ -65,9 +65,9 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
  * Finds the options whose long name begins with `word`. Returns how many there
  * are, and puts the first two into `matches`. `is_shown` selects either the
  * documented options or the refused ones. The caller tries the documented
- * options first, so that the others never make an abbreviation of a documented
- * option ambiguous. Hidden options are never found, so that no message names
- * them and nobody gives one by accident.
+ * options first, so that refused options never make an abbreviation of a
+ * documented option ambiguous. Hidden options are never found, so that no
+ * message names them and nobody gives one by accident.
  */
 static int find_by_prefix(const struct parser *parser, struct hf_opt_name word,
                           bool is_shown, struct hf_opt_match matches[2])

@@ -38,8 +38,9 @@
  *
  * A tool that runs another program sets `ends_at_operand`, so that nothing
  * after the first operand is an option. Other tools accept options anywhere. If
- * an option is repeated, the last one wins. Parsing allocates no memory and
- * prints nothing.
+ * an option is repeated, its last value counts, except that an option of the
+ * kind PAIR collects all its values. Parsing allocates no memory and prints
+ * nothing.
  */
 #ifndef HF_CLI_OPTS_H
 #define HF_CLI_OPTS_H

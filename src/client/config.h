@@ -2,8 +2,8 @@
 /*
  * Reads /etc/holdfast/holdfast.yaml, which says which arbiter the tools on this
  * machine use, and how they authenticate. `arbiter enroll` creates that file.
- * client/open.h decides whether its store is used, since the command line and
- * the environment take precedence.
+ * client/open.h decides whether the store named in that file is used, since the
+ * command line and the environment take precedence.
  */
 #ifndef HF_CLIENT_CONFIG_H
 #define HF_CLIENT_CONFIG_H
@@ -54,10 +54,10 @@ const char *hf_config_file(void);
 /*
  * Read the configuration file `path`. A missing HF_CONFIG_FILE is treated as an
  * empty file, unless it is a dangling symbolic link or holdfast.yml exists
- * instead. Any other missing or unreadable file is an error, because a job that
- * fell back to the locks of its own machine could run on two machines at once.
- * Errors: CONFIG (with line and column where they apply), NOMEM. After an error
- * *config is empty.
+ * instead. A missing file at any other path is an error, and so is an
+ * unreadable file, because a job that fell back to the locks of its own machine
+ * could run on two machines at once. Errors: CONFIG (with line and column where
+ * they apply), NOMEM. After an error *config is empty.
  */
 enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
                            struct hf_config *config, struct hf_error *error);

@@ -204,7 +204,8 @@ struct enrolling {
 
 /*
  * Check that the existing settings allow this enrollment. Sets *is_enrolled if
- * the host already has a certificate for this name and CA that has not expired.
+ * the host already has an unexpired certificate for this name, from the token's
+ * CA.
  */
 static enum hf_err check_existing_settings(struct enrolling *enrolling,
                                            bool *is_enrolled,

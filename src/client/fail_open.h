@@ -10,10 +10,9 @@
 #include "client/session.h"
 
 /* What an error means for a job of an open class. The job may run without a
- * lock only after HF_FAILURE_OUTAGE, which means that no arbiter with a
- * quorum has answered. Every deliberate refusal by an arbiter is
- * HF_FAILURE_REFUSED.
- */
+ * lock only after HF_FAILURE_OUTAGE, which means that no arbiter with a quorum
+ * has answered. A deliberate refusal by an arbiter is always one of the other
+ * two values. */
 enum hf_failure {
     HF_FAILURE_OUTAGE,
     HF_FAILURE_REFUSED,

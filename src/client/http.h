@@ -3,8 +3,8 @@
  * The interface of an HTTP client that sends single requests to an arbiter.
  * socket.c implements it for a Unix socket, and https.c for https in programs
  * that link libcurl. Time limits and retries are in failover.h. A client
- * repeats a request only if it was sent on an idle connection that the arbiter
- * had already closed.
+ * repeats a request only if that request was sent on an idle connection that
+ * the arbiter had already closed.
  */
 #ifndef HF_CLIENT_HTTP_H
 #define HF_CLIENT_HTTP_H

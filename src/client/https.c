@@ -43,8 +43,8 @@ struct https_client {
     /* The setting arbiter_id as it was at the start. It is never reloaded,
      * because open connections point to it. */
     char *arbiter_id;
-    /* The error with which the login provider could not be reached, if any.
-     * Once it is set, hf_login_token does not try the provider again. */
+    /* Why the login provider could not be reached, if that has happened. Once
+     * this error is set, hf_login_token does not try the provider again. */
     struct hf_error provider_trouble;
 };
 

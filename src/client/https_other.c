@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The implementation of https.h for programs that do not link libcurl. It
- * replaces the process with the program NAME-https, which does.
+ * replaces the running program NAME with NAME-https, which does link libcurl.
  */
 #include "client/https.h"
 

@@ -6,9 +6,10 @@
  * stalled. */
 #define LATE hf_span_ms(20)
 /* The bounds for how long a renewal may block. The minimum applies even when
- * SIGTERM is due sooner. It is less than the 100 ms after which the guardian
- * (the process that ends the job if lockrun does not) would send SIGTERM
- * itself. The maximum is short because signals are not handled meanwhile. */
+ * SIGTERM is due sooner. The minimum is below 100 ms because the guardian (the
+ * process that ends the job if lockrun does not) sends SIGTERM itself when that
+ * signal is 100 ms overdue. The maximum is short because signals are not
+ * handled meanwhile. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
 /* After this many slow renewals we conclude that the TTL is too short for this

@@ -17,8 +17,8 @@
 #define FOLDER "/dev/shm"
 #define PREFIX "holdfast-lease-"
 enum { RANDOM_BYTES = 16 };
-/* Only one start in this many searches for stale files, because that search
- * opens the file of every running job. */
+/* On average, only one of this many runs looks for stale files, because that
+ * search opens the file of every running job. */
 enum { SWEEP_ONE_IN = 64 };
 
 /* Remove a file if it belongs to our user and no process has it locked. */

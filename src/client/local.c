@@ -64,7 +64,7 @@ enum hf_err hf_local_open(struct hf_sys *sys,
     int failed = sys->boot_id(sys, boot);
 
     /* The store needs the boot id. Check it here to give a clear message,
-     * because in a sandbox that hides it, everything else works. */
+     * because a sandbox may hide the boot id while everything else works. */
     if (failed)
         return hf_error_set_errno(
             error, HF_ERR_UNAVAILABLE, -failed,

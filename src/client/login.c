@@ -98,9 +98,9 @@ static const struct hf_field login_info_fields[] = {
 
 /* ---- the file ------------------------------------------------------------ */
 
-/* Write the path of the token file to `to`. The file name depends on the store,
- * so that a token is never sent to other arbiters. Returns false if the user
- * has no home directory. */
+/* Write the path of the token file to `to`. The file name depends on `store`,
+ * so that a token is sent only to the arbiters for which the user has logged
+ * in. Returns false if the user has no home directory. */
 static bool path_of(const char *store, char to[PATH_MAX])
 {
     static const uint8_t key[HF_SIPHASH_KEY_SIZE];

@@ -8,8 +8,8 @@
 
 #include "http/curl.h"
 
-/* A POST has the shorter limit because a user is waiting for it. The longer
- * limit mostly applies to the arbiter's background fetch of keys. */
+/* A POST has the shorter time limit because a user is waiting for it. The
+ * longer limit mostly applies to the arbiter's background fetch of keys. */
 enum { FORM_LIMIT_MS = 5000, LIMIT_MS = 20000 };
 
 /* URL-encode the form, and make it the body of the request. Returns false if

@@ -54,7 +54,7 @@ struct remote {
      * when it handles that request. */
     int64_t ttl_ms;
     /* The id of the last session that the arbiter has closed on its own,
-     * because we released the session's last hold. It needs no
+     * because we released the session's last hold. That session needs no
      * SESSION_CLOSE. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request_queue answered;
@@ -153,8 +153,8 @@ static void begin_attempts(struct flight *flight, struct hf_span poll,
     hf_failover_begin(&flight->failover, now);
 }
 
-/* Encode the request as HTTP. This is repeated before each step, because the
- * remaining wait of an ACQUIRE keeps getting shorter. */
+/* Encode the request as HTTP. This is repeated before each hf_failover_step,
+ * because the remaining wait of an ACQUIRE keeps getting shorter. */
 static enum hf_err encode_request(struct flight *flight, struct hf_time now)
 {
     struct hf_request *request = flight->request;
@@ -307,11 +307,11 @@ static bool send_for_grant(struct remote *remote, struct flight *flight,
 
 /*
  * Cancel an ACQUIRE: leave the queue, or release the key if it has just been
- * granted. The RELEASE asks the arbiter that has the request to do this. That
- * arbiter may have lost contact with the store without knowing it yet, so we
- * also send a WITHDRAW, preferably to another arbiter, which makes the store
- * refuse this grant id. The WITHDRAW is skipped if there is only one address,
- * and at most one attempt of the ACQUIRE may still take effect.
+ * granted. The RELEASE asks for this at the arbiter that is handling the
+ * ACQUIRE. That arbiter may have lost contact with the store without knowing it
+ * yet, so we also send a WITHDRAW, preferably to another arbiter, which makes
+ * the store refuse this grant id. The WITHDRAW is skipped if there is only one
+ * address and no more than one attempt of the ACQUIRE can still take effect.
  */
 static void cancel_acquire(struct remote *remote, struct flight *flight)
 {

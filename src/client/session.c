@@ -14,11 +14,11 @@
 enum state {
     NEW,        /* no request sent yet */
     DESCRIBING, /* reading the rules of the class */
-    CHOOSING,   /* waiting for the owner to choose a key */
+    CHOOSING,   /* waiting for the caller to choose a key */
     OPENING,    /* opening the session, which gets a lease */
     ACQUIRING,  /* asking or waiting for the key, while renewing the lease */
     /* The key is granted, but the lease may have expired meanwhile. The job
-     * starts only after a renewal has confirmed it. */
+     * starts only after a renewal has confirmed that we still hold the key. */
     VERIFYING,
     HELD,
     RELEASING,
@@ -564,8 +564,9 @@ static bool check_overdue_renewal(struct hf_session *session)
 /* Check the deadline, and return true if TERM or KILL was queued.
  *
  * With a local store, a hold survives its deadline as long as nobody else asks
- * for the key. So there the caller tries a renewal that is due before it calls
- * this, unless the lease is already in doubt. */
+ * for the key. So with such a store, hf_session_next first sends any renewal
+ * that is due, and only then calls this function. If the lease is already in
+ * doubt, it calls this function first. */
 static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
     if (session->state != HELD ||

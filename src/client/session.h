@@ -74,7 +74,7 @@ struct hf_session_options {
     uint32_t uid;
     /* Random bytes that the owner provides. A session uses 8 of them for its id
      * and 16 for the grant id. A session that replaces a lost session uses the
-     * next 24. */
+     * next 24, wrapping around at the end. */
     uint8_t random[64];
 };
 

@@ -24,13 +24,13 @@ enum hf_acquire_state {
     HF_ACQUIRE_START,
     /* Read the key's records before trying to put the hold. This is done if a
      * quota or freeze applies. On etcd, where a failed try costs a commit, it
-     * is also done unless this is the first try and the store's cache shows the
-     * key as free. */
+     * is also done in all other cases but one: the first try of a key that the
+     * store's cache shows as free. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
-    /* Put our row into the queue. While the client then only waits, it has no
-     * operation; see op_wait.c. */
+    /* Put our row into the queue. Afterwards, a waiting client has an operation
+     * only while it has something to do; see op_wait.c. */
     HF_ACQUIRE_ENQUEUE,
     /* Take the key if it is our turn, and otherwise read the queue. */
     HF_ACQUIRE_POLL,
@@ -79,8 +79,8 @@ void hf_acquire_set_state(struct hf_op *op, enum hf_acquire_state to);
 bool hf_acquire_is_crowded(const struct hf_op *op);
 
 /*
- * Add reads of the epoch, our session and the key's records to one side of the
- * transaction.
+ * Add reads of the epoch, our session and the key's records to one branch of
+ * the transaction (HF_THEN or HF_OTHERWISE).
  */
 void hf_acquire_add_reads(struct hf_op *op, enum hf_side side);
 
@@ -112,8 +112,8 @@ void hf_acquire_put_session(struct hf_op *op, enum hf_side side);
 
 /*
  * Encode our holder record with the current time, and our session record unless
- * that is encoded already. op->request must not be NULL. Without memory, fails
- * the operation and returns false.
+ * that is encoded already. op->request must not be NULL. If out of memory,
+ * fails the operation and returns false.
  */
 bool hf_acquire_encode(struct hf_op *op);
 
@@ -148,9 +148,9 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
 
 /*
  * The key was granted at `revision`: answer GRANTED with the token. If the
- * client has gone, release the key. In an arbiter the hold then stays instead,
- * until its session ends, because the client may have learned of it from
- * another arbiter.
+ * client has gone, a core outside an arbiter releases the key. An arbiter
+ * leaves the hold until its session ends, because the client may have learned
+ * of the grant from another arbiter.
  */
 void hf_acquire_granted(struct hf_op *op, uint64_t revision);
 

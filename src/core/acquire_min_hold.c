@@ -20,9 +20,10 @@ static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
 }
 
 /*
- * Return whether this duplicate window blocks us. It blocks the exclusive
- * requests of other owners if they do not wait. It also blocks them if they
- * bring their own minimum hold, because that record would overwrite the window.
+ * Return whether this duplicate window blocks us. A window (core/min_hold.h)
+ * blocks an exclusive request from another owner if that request does not wait.
+ * It also blocks such a request if the grant would get its own minimum hold,
+ * because that record would overwrite the window.
  */
 static bool is_blocked_by(const struct hf_op *op,
                           const struct hf_holder *window)

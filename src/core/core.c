@@ -29,8 +29,8 @@ static const struct hf_op_kind *const kinds[] = {
 
 /*
  * The room that each operation needs in the output arrays. It sends at most
- * three requests in a step: its own, a read of the epoch, and the watch of the
- * key that it waited for.
+ * three store requests in a step: its own, a read of the epoch, and the watch
+ * of the key that it waited for.
  */
 enum { OUTPUTS_PER_OP = 4 };
 

@@ -6,8 +6,9 @@
  * src/service drives it, from one thread.
  *
  * Each request becomes an operation (struct hf_op, core/op.h): a small state
- * machine that contains its own store request. The service returns the store's
- * answer as an event with the same pointer.
+ * machine that contains its own store request. When the store has answered, the
+ * service passes a pointer to that same store request back to the core as an
+ * event.
  *
  * The core runs either inside a tool such as lockrun, for that one client, or
  * inside an arbiter, the daemon that serves many clients.
@@ -119,8 +120,8 @@ void hf_core_free(struct hf_core *core);
 /*
  * Handle one event and fill `output`. The only error is NOMEM, for a REQUEST
  * that was not accepted. After GONE the core no longer uses the request. If the
- * key is granted later, the core releases it, except in an arbiter, where the
- * hold stays with its session.
+ * store still grants the key to that request, the core releases the key, except
+ * in an arbiter, where the hold stays with its session.
  */
 enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
                          struct hf_output *output);

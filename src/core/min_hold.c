@@ -11,8 +11,9 @@
 
 /*
  * Return the value that identifies the owner in a record. Anybody can read
- * records, so it is a keyed hash of the owner id and the identity. Returns 0,
- * which owns nothing, outside an arbiter or if the client has sent no owner id.
+ * records, so it is a keyed hash of the owner id and the identity. Returns 0
+ * outside an arbiter, or if the client has sent no owner id; 0 matches no
+ * owner.
  */
 static uint64_t hash_owner(const struct hf_op *op,
                            const uint8_t owner_id[HF_OWNER_ID_SIZE])

@@ -68,7 +68,7 @@ extern const struct hf_op_kind hf_op_seal;
 
 /*
  * For op_enrollment.c: the size of a path, and how many other records each
- * write checks for having expired long ago.
+ * write examines in order to delete those that expired long ago.
  */
 enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 
@@ -111,8 +111,9 @@ struct hf_acquire {
     /* The store's revision at our last read. A watch starts there. */
     uint64_t read_revision;
     /* The revision of a duplicate window (core/min_hold.h) that does not block
-     * us: as the last read found it, and as the last try required it to be.
-     * Each is 0 if there was none. */
+     * us. The first member is the revision that the last read found, and the
+     * second is the one that the last try was conditional on. Each is 0 if
+     * there was no such window. */
     uint64_t window_revision;
     uint64_t tried_window_revision;
     /* The lease for our minimum hold is in one of these three members,
@@ -132,7 +133,8 @@ struct hf_acquire {
     /* Seconds that are added between polls because the queue is long. */
     uint8_t extra_poll_s;
     unsigned retries;
-    /* How many of the quick first polls have been made. */
+    /* A new waiter polls at short intervals at first. This counts those
+     * polls. */
     uint8_t early_polls;
     /* The number of rows in `ahead`. */
     uint8_t ahead_count;
@@ -479,9 +481,9 @@ void hf_op_fail(struct hf_op *op, enum hf_err code, const char *format, ...)
 void hf_op_fail_with(struct hf_op *op, const struct hf_error *error);
 
 /*
- * Guess from the store's cache whether this path exists, or a path with this
- * prefix. Returns true if the store has no cache. The guess may be wrong, so
- * use it only to choose the cheaper request.
+ * Guess from the store's cache whether a record exists at this path, or below
+ * it if the path is a prefix. Returns true if the store has no cache. The guess
+ * may be wrong, so use it only to choose the cheaper request.
  */
 bool hf_op_may_exist(const struct hf_op *op, const char *path);
 

@@ -616,11 +616,11 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
 }
 
 /*
- * Take over the session in which an earlier copy of the request got the key.
- * The arbiter that opened that session closes it if it cannot deliver the
- * grant, and puts the record abandoned/SESSION first (op_session.c). We put
- * adopted/SESSION. Each put requires the other record to be absent, so that
- * arbiter never closes a session that we have given to the client.
+ * Take over the session in which an earlier copy of the request got the key. If
+ * the arbiter that opened that session cannot deliver the grant, it puts the
+ * record abandoned/SESSION and then closes the session (op_session.c). We put
+ * adopted/SESSION. Each put requires the other record to be absent. The first
+ * arbiter therefore never closes a session that we have given to the client.
  */
 static void adopt(struct hf_op *op, const struct hf_record *hold,
                   const char *session)
@@ -687,8 +687,8 @@ static bool take_earlier_grant(struct hf_op *op,
 
 /*
  * Return whether our own session holds the key. We must not join the queue
- * then, because we would wait for ourselves. Of the key's shares, only the one
- * that was read is checked.
+ * then, because we would wait for ourselves. If the key has several shared
+ * holds, only the one that was read is checked.
  */
 static bool blocks_itself(const struct hf_op *op,
                           const struct hf_acquire_seen *seen)

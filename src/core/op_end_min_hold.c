@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * END_MIN_HOLD: end a minimum hold (core/min_hold.h) early. Its owner, the
- * client that got the grant, may do that. So may the grant's session; clients
- * use that if the job has not started, which the core does not check. Anybody
- * else needs a force-release (op_force.c).
+ * client that got the grant, may do that. A request in the session that got the
+ * grant may also do it. Clients send such a request if the job has not started,
+ * but the core does not check that. Anybody else needs a force-release
+ * (op_force.c).
  *
  * Each minimum hold has a lease of its own. So revoking the lease of the record
  * that was read removes exactly that record, and never a later minimum hold.

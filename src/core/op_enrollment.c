@@ -322,9 +322,9 @@ static bool is_long_expired(const struct hf_op *op,
 }
 
 /*
- * Each write also checks the next few records for having expired long ago, so
- * that the records of retired hosts do not pile up. Sets `swept` and
- * `revisions` to the records to delete, and returns their number.
+ * Each write also examines the next few records, and deletes those that expired
+ * long ago, so that the records of retired hosts do not pile up. Sets `swept`
+ * and `revisions` to the records to delete, and returns their number.
  */
 static size_t find_expired(struct hf_op *op,
                            uint64_t revisions[HF_ENROLLMENT_SWEPT])

@@ -350,8 +350,8 @@ static void wait_or_advance(struct hf_op *op)
 
 /*
  * Return whether this advance creates the first epoch record of an etcd
- * cluster. The operator must have seen that there is none, so `seen`, the
- * revision from the request, must be 0.
+ * cluster. `seen` is the revision of the epoch record that the operator was
+ * shown. It must be 0, which means that the operator saw no record either.
  */
 static bool may_create(const struct hf_op *op, uint64_t seen)
 {

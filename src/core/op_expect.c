@@ -7,8 +7,9 @@
  *   expector/BY/KEY  empty; counts the jobs that one identity has added
  *   forgot/N         a retired job; N is one of 256 hash values of the key
  *
- * A request that can end the alarm about a job without a real run also writes
- * an action record (core/action.h), so that the history says who sent it.
+ * Some requests can stop a job from being reported as overdue although it has
+ * not run. Such a request also writes an action record (core/action.h), so that
+ * the history says who sent it.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -129,7 +130,8 @@ static void read_runs(struct hf_op *op)
 
 /*
  * Return whether the store shows that the sender runs the job: the sender holds
- * the key, had the last run, or was the first to expect the job.
+ * the key, ran the job last, or sent the first EXPECT for it. Always true
+ * outside an arbiter.
  */
 static bool runs_job(const struct hf_op *op)
 {
@@ -160,9 +162,9 @@ static bool runs_job(const struct hf_op *op)
 
 /*
  * Return whether the sender may retire the job. The last test lets an identity
- * retire the jobs below its own local/IDENTITY/. It only checks that the key
- * belongs to some identity. That is enough, because hf_policy_allows_forget has
- * already refused the key of another identity.
+ * retire the jobs below its own local/IDENTITY/. That test only checks that the
+ * key is below the prefix of some identity. That is enough, because
+ * hf_policy_allows_forget has already refused the key of another identity.
  */
 static bool may_forget(const struct hf_op *op)
 {

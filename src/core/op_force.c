@@ -190,7 +190,7 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
 
 /*
  * Encode the record, and begin a transaction on condition that the hold is
- * unchanged. Without memory, fail the operation and return false.
+ * unchanged. If out of memory, fail the operation and return false.
  */
 static bool begin_write(struct hf_op *op)
 {
@@ -288,7 +288,7 @@ static void ask(struct hf_op *op)
 /* ---- APPROVE ------------------------------------------------------------ */
 
 /*
- * Return how much longer the request can be approved. The request's lease
+ * Return how much longer the force request can be approved. The request's lease
  * starts its TTL again when an arbiter restarts, so it could last too long. The
  * request's age by the wall clock is therefore checked too. Even with a wrong
  * clock, the request ends with its lease.
@@ -319,8 +319,9 @@ static void approved_before(struct hf_op *op)
 }
 
 /*
- * Send the approval: record the event, and delete the hold (fenced) or revoke
- * its session (advisory).
+ * Send the transaction for an approval. It records the event. In a class with a
+ * fence it also deletes the hold; in an advisory class it revokes the hold's
+ * session instead.
  */
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {
@@ -340,8 +341,8 @@ static void carry_out(struct hf_op *op, uint64_t request_revision)
     } else if (hold->kind != HF_MIN_HOLD) {
         put(op, forcing->revoked, hold->lease);
     }
-    /* Delete the minimum hold too, except when forcing a share: then the
-     * minimum hold may belong to another holder. */
+    /* Delete the minimum hold too, except when a shared hold is force-released:
+     * then the minimum hold may belong to another holder. */
     if (hold->kind != HF_SHARE)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_op_send(op, &op->txn.send);

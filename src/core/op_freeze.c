@@ -3,8 +3,9 @@
  * FREEZE, THAW and FREEZE_LIST; see core/freeze.h. A change also rewrites the
  * epoch record. Every grant and hand-off is conditional on that record, so a
  * grant that was decided before the freeze cannot commit after it. The change
- * itself is conditional on the epoch record too. So it can be repeated after an
- * unknown outcome: at most one of the two writes commits.
+ * itself is conditional on the epoch record too. So the change can be repeated
+ * after an unknown outcome: of the first write and its repetition, at most one
+ * commits.
  */
 #include <stdio.h>
 #include <stdlib.h>

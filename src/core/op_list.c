@@ -211,8 +211,8 @@ static bool add_record(struct hf_op *op, const struct hf_record *record)
     enum hf_err err = ended ? hf_last_run_info(NULL, record, info)
                             : hf_record_info(record, info, &error);
 
-    /* Without memory, or for a record of a newer version, fail: a list must not
-     * silently omit a valid record. */
+    /* Fail if memory has run out, or if a newer version wrote the record: a
+     * list must not silently omit a valid record. */
     if (err == HF_ERR_NOMEM ||
         (err && hf_record_check_version(record, &error))) {
         hf_op_fail_with(op, &error);

@@ -118,8 +118,8 @@ static void was_read(struct hf_op *op)
     struct hf_error error;
 
     /* Refresh the cached map if the epoch record has changed. Requests that the
-     * cached map refuses never reach the store, so this is how the core learns
-     * that a move is over. */
+     * cached map refuses never reach the store, so they cannot tell the core
+     * that a move is over. The core learns it here instead. */
     if (!hf_seal_agrees(op->core, epoch))
         hf_seal_forget(op->core);
     if (hf_record_decode_map(hf_txn_record(&op->txn, READ_MAP), &record,

@@ -66,8 +66,8 @@ static void add_reads(struct hf_op *op, enum hf_side side)
 }
 
 /*
- * Encode the last-run record, if the client has reported a result. Without
- * memory for the record, the key is released all the same.
+ * Encode the last-run record, if the client has reported a result. If there is
+ * no memory for the record, the key is still released.
  */
 static void encode_result(struct hf_op *op, const struct hf_holder *who)
 {
@@ -212,8 +212,8 @@ static void update_session(struct hf_op *op)
 
 /*
  * Delete the hold without a hand-off. Unless `even_if_awaited` is set, the
- * transaction requires that nobody waits. If it is set, any waiters find the
- * free key when they poll.
+ * transaction requires that nobody waits. If the flag is set, the hold is
+ * deleted even if clients wait, and they find the free key when they poll.
  */
 static void release_without_handoff(struct hf_op *op, bool even_if_awaited)
 {
@@ -522,8 +522,8 @@ static bool has_no_room_for_result(const struct hf_op *op,
 /*
  * Release without the last-run record. If the job has failed, a plain release
  * would hide that from the history. So if this is the session's last hold,
- * revoke the lease instead: the history then shows a run that died, which
- * raises the same alarm.
+ * revoke the lease instead: the history then shows a run whose holder died,
+ * which counts as a failure too.
  */
 static void release_without_result(struct hf_op *op)
 {

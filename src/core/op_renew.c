@@ -11,8 +11,9 @@
  * the same result.
  *
  * If the read shows that operators have revoked the session, the renewal is
- * refused. The core remembers such a lease and next time reads first, so that a
- * client that keeps asking does not keep the lease alive.
+ * refused. The core remembers such a lease, and at its next renewal reads
+ * before it sends a keepalive, so that a client that keeps asking does not keep
+ * the lease alive.
  */
 #include <string.h>
 
@@ -27,8 +28,8 @@ enum { START, KEEPALIVE, READ, READ_FIRST };
 enum { RETRIES_MAX = 2 };
 enum { READ_EPOCH, READ_SESSION, READ_HOLDS };
 
-/* The most holds that one transaction reads. Large transactions save round
- * trips, during which the client's lease runs down. */
+/* The most holds that one transaction reads. Large transactions need fewer
+ * round trips, and each round trip uses up some of the client's lease. */
 enum { READ_HOLDS_MAX = HF_RENEW_PAGE + HF_TXN_EXTRA_MAX };
 
 static void keepalive(struct hf_op *op)

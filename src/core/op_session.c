@@ -113,8 +113,8 @@ static void revoke_lease(struct hf_op *op)
  * record is absent, so either the job runs or the key is released, never both.
  *
  * The record also tells the history that the hold did not end because a job
- * died (op_watch.c). Without `unless_adopted`, the record is put only for that
- * purpose.
+ * died (op_watch.c). If `unless_adopted` is not set, that is the record's only
+ * purpose, and the put has no condition.
  */
 static void abandon(struct hf_op *op)
 {

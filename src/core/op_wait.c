@@ -47,8 +47,8 @@ enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
 enum { SERVICE_POLLS = 2000 };
 
 /*
- * The waiter at the head of the queue makes its first poll after 25 ms, and
- * doubles that pause for each of its first five polls.
+ * The waiter at the head of the queue makes its first poll after 25 ms. The
+ * pause then doubles from poll to poll, up to the fifth.
  */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
 
@@ -501,9 +501,10 @@ static void continue_after_poll(struct hf_op *op,
     again = seen->wait->changed != acquire->wait_revision;
     acquire->wait_revision = seen->wait->changed;
     acquire->wait_created = seen->wait->created;
-    /* All rows that we knew ahead of us are gone. If their owners were killed,
-     * many more may be dead, so poll again immediately. This loop ends, because
-     * no row is ever added ahead of ours. */
+    /* `moved` means that all rows that we knew to be ahead of ours are gone. If
+     * their owners were killed, many more may be dead, so poll again
+     * immediately. This loop ends, because no row is ever added ahead of
+     * ours. */
     moved =
         !acquire->only_reads && op->txn.branch.held && acquire->ahead_count > 0;
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen->waits);

@@ -49,9 +49,10 @@ struct seen {
 };
 
 /*
- * For the limit on decoding time. Each change is charged NS_PER_CHANGE, about
- * three times what it takes to decode and send it. A watcher need not wait
- * while the backlog is below NS_AT_ONCE.
+ * These constants limit the time that watchers spend on decoding; see
+ * take_turn. Each change is charged NS_PER_CHANGE, about three times what it
+ * takes to decode and send it. A watcher need not wait while the charged time
+ * that has not yet elapsed is below NS_AT_ONCE.
  */
 enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 
@@ -59,10 +60,10 @@ enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 struct step {
     const struct seen *seen;
     size_t count;
-    /* The step contains a result, an abandonment or a force-release. If it does
-     * not, the step is not searched for these records for each event. That
-     * saves much time for an advance of the epoch, which has none of them but
-     * very many changes. */
+    /* The step contains a result, an abandonment or a force-release. If it
+     * contains none, we skip the search for these records that each event would
+     * otherwise need. That saves much time for an advance of the epoch, which
+     * has none of them but very many changes. */
     bool has_details;
     bool advances_epoch;
 };

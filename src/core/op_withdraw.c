@@ -74,9 +74,9 @@ static void release_stray_hold(struct hf_op *op)
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     /* As long as the hold exists, the key's minimum hold is the one that came
-     * with this grant, so it is safe to delete. Keep it if it has replaced the
-     * duplicate window of an earlier run, which other hosts could otherwise
-     * repeat. */
+     * with this grant, so it is safe to delete. But keep the minimum hold if it
+     * has replaced the duplicate window of an earlier run, because other hosts
+     * could otherwise repeat that run. */
     if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = RELEASE;

@@ -376,7 +376,7 @@ bool hf_policy_is_any_operator(const struct hf_op *op)
     return op->request->caller.sees_all;
 }
 
-/* How many of the keys below a prefix a class reserves. */
+/* Whether a class reserves none, some or all of the keys below a prefix. */
 enum reach { NONE, SOME, ALL };
 
 static enum reach reach_of(const struct hf_class *class, const char *prefix)
@@ -448,8 +448,9 @@ bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
 }
 
 /*
- * The operator who asks must be a known person too. An unknown identity could
- * belong to the same person who then approves.
+ * Both the operator who asks and the one who approves must be known persons.
+ * Otherwise one person could ask under an unknown identity, and then approve
+ * the request.
  */
 bool hf_policy_allows_person(struct hf_op *op)
 {
@@ -523,7 +524,7 @@ static bool allows_session(struct hf_op *op, const struct hf_class *class)
 /*
  * Check that the session's TTL is not too long for this class, since the
  * session may have been opened in another class. The session id encodes the
- * TTL, so the store need not be asked.
+ * approximate TTL, so the store need not be asked.
  */
 static bool allows_lease(struct hf_op *op, const struct hf_class *class)
 {
@@ -658,8 +659,7 @@ bool hf_policy_may_retire_any(const struct hf_op *op)
 }
 
 /*
- * A client that is no operator needs a class that would allow it to lock the
- * key.
+ * Unless the client is an operator, some class must allow it to lock the key.
  */
 bool hf_policy_allows_forget(struct hf_op *op)
 {

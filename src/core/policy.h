@@ -16,8 +16,9 @@ struct hf_core;
 struct hf_op;
 
 /*
- * In an arbiter: make the id of a new session. It encodes the lease, the TTL
- * and the epoch, and a keyed hash that proves who opened the session.
+ * In an arbiter: make the id of a new session. The id contains the lease, the
+ * approximate TTL, the epoch, and a keyed hash that proves who opened the
+ * session.
  */
 void hf_policy_make_session_id(const struct hf_op *op, hf_lease_id lease,
                                int64_t ttl_ms, char id[HF_SESSION_ID_SIZE]);

@@ -16,7 +16,8 @@
  */
 enum { RECOUNTS_MAX = 11 };
 
-/* From this many records on, the count of a namespace is reused for a while. */
+/* If a namespace has at least this many records, its count is reused for a
+ * while. */
 enum { LARGE = 1000 };
 
 struct hf_space *hf_space_use(struct hf_core *core, const char *key,
@@ -283,9 +284,9 @@ bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind)
     if (!quota->space)
         return true;
     if (op->state != HF_ACQUIRE_READ) {
-        /* This is the answer to an attempt to put the hold, which another
-         * client has beaten. That transaction did not count the namespace, so
-         * start again with a read that does. */
+        /* We have tried to put the hold, but another client got the key first.
+         * That transaction did not count the namespace, so start again with a
+         * read that does. */
         hf_acquire_next_step(op);
         return false;
     }

@@ -42,8 +42,8 @@ struct hf_space {
     uint64_t answered[2];
     /* `counted` is the result of the store's last count, and `counted_at` is
      * when it arrived. `in_count` is the value that `answered` had when the
-     * count was sent: so many of the admitted writes are certainly reflected in
-     * it. */
+     * count was sent, that is, the number of admitted writes that the count
+     * certainly reflects. */
     uint64_t counted[2];
     uint64_t in_count[2];
     struct hf_time counted_at;
@@ -103,7 +103,7 @@ bool hf_quota_pay(struct hf_op *op, const struct hf_class *class);
 /* ---- for ACQUIRE; these do nothing if the class has no quota ------------ */
 
 /*
- * Attach the operation to its namespace. Without memory, fails the operation
+ * Attach the operation to its namespace. If out of memory, fails the operation
  * and returns false.
  */
 bool hf_quota_begin(struct hf_op *op, const struct hf_class *class);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Helpers with which operations build transactions for the store. Nothing is
- * copied: keys and values must stay valid, normally in the operation, until the
- * store has answered. Exceeding the store's limit on conditions or actions
- * fails an assertion. Private to the core.
+ * Helpers with which operations build transactions for the store. Except in
+ * hf_txn_get_extra, nothing is copied: keys and values must stay valid,
+ * normally in the operation, until the store has answered. Exceeding the
+ * store's limit on conditions or actions fails an assertion. Private to the
+ * core.
  */
 #ifndef HF_CORE_TXN_H
 #define HF_CORE_TXN_H

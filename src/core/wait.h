@@ -15,7 +15,7 @@ struct hf_op;
 
 /*
  * Give the waiter an operation again, which polls, or leaves the queue if the
- * wait is over. Without memory, this is tried again after a second.
+ * wait is over. If out of memory, this is tried again after a second.
  */
 void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter);
 

@@ -59,8 +59,8 @@ struct hf_waiter {
     uint8_t extra_poll_s;
     enum hf_mode mode;
     struct hf_request *request; /* NULL if the client has gone */
-    /* If not NULL, the request may be packed, and `request` is stale until the
-     * box is unpacked. */
+    /* If not NULL, the request may have been packed into this box to save
+     * memory. `request` is then stale until hf_request_unpack is called. */
     struct hf_request_box *box;
     struct hf_session_ref session;
     int64_t since_wall_ms;

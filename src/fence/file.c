@@ -428,8 +428,9 @@ static enum hf_err claim_file(struct hf_fence_file *file,
 
 /*
  * Check the token of a reader, and claim the file: raise the mark to that
- * token. Nothing is checked or claimed if the reader has no token, or a token
- * of another key. A shared holder's token is only checked.
+ * token. Nothing is checked or claimed if the reader has no token, or if its
+ * token is for another key than the mark's. A shared holder's token is only
+ * checked.
  */
 static enum hf_err admit_reader(struct hf_fence_file *file,
                                 const struct hf_fence_holder *holder,

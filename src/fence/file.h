@@ -10,8 +10,8 @@
  * mark, rename the new contents over the file, and fsync the directory. So
  * after a crash or power failure the file has either its old or its new
  * contents, and the mark is at least the token that wrote them. The next write
- * or claim removes the temporary files of an interrupted writer. The next
- * append or claim also undoes a partial append.
+ * removes the temporary files of an interrupted writer. The next append or
+ * claim (see hf_fence_file_read) undoes a partial append.
  *
  * docs/internals/file-fence.md has the format and the reasons.
  */
@@ -88,8 +88,8 @@ enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
  * An exclusive holder first claims the file: an interrupted append is undone,
  * and the mark is raised durably, so that no lower token can write afterwards.
  * A claim does not count as the one write that strict mode allows. The token of
- * a shared holder is only checked. With a token of 0, or a token of another
- * key, the file is opened without any check.
+ * a shared holder is only checked. With a token of 0, or a token for another
+ * key than the mark's, the file is opened without any check.
  *
  * Errors: REJECTED (the file does not exist; it is claimed all the same),
  * STALE, OTHER_SESSION, OTHER_KEY, DAMAGED, NOSPACE, and those of

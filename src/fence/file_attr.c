@@ -58,8 +58,8 @@ static enum hf_err copy_owner(const struct hf_fence_path *location,
 }
 
 /*
- * Is this attribute a hash of the contents? Those are not copied: the kernel
- * computes them for the new file.
+ * Is this attribute a hash of the contents? Such attributes are not copied: the
+ * kernel computes them for the new file.
  */
 static bool is_content_hash(const char *name)
 {

@@ -18,8 +18,8 @@
  */
 enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
 /*
- * A slot is the line "# SUM JSON". The "#" makes programs that read all files
- * of a directory, such as logrotate, skip it as a comment.
+ * A slot is the line "# SUM JSON". Some programs, such as logrotate, read all
+ * files of a directory; the "#" makes them skip the line as a comment.
  */
 enum { SUM_AT = 2, JSON_AT = SUM_AT + SUM_SIZE + 1 };
 enum { LOCK_LIMIT_MS = 60000 };
@@ -166,10 +166,10 @@ static enum hf_err read_slots(const struct hf_fence_path *location,
         if (is_empty(at))
             continue;
         /*
-         * Even turns belong in the first slot, and odd turns in the second.
-         * Treat a mark in the wrong slot as corrupt: if it were the current
-         * mark, the next write would go to the same slot, and a power failure
-         * could then leave no intact copy.
+         * `turn` counts the writes of the mark. Even turns belong in the first
+         * slot, and odd turns in the second. Treat a mark in the wrong slot as
+         * corrupt: if it were the current mark, the next write would go to the
+         * same slot, and a power failure could then leave no intact copy.
          */
         if (!decode(at, &found) || found.turn % SLOTS != (uint64_t)i)
             has_corrupt_slot = true;

@@ -60,8 +60,8 @@ static int open_named(struct hf_fence_stage *stage,
     if (result == 0)
         result = sys->fstat(sys, fd, &stat);
     /*
-     * Another writer may have taken the file for a leftover, and removed it
-     * before we locked it.
+     * Another writer may have mistaken the file for the leftover of a dead
+     * writer, and removed it before we locked it.
      */
     if (result == 0 && stat.st_nlink == 0)
         result = -EAGAIN;

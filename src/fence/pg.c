@@ -90,7 +90,8 @@ static const char *field(const PGresult *result, int code)
 }
 
 /*
- * Does this error say that a schema, function or table of the guard is missing?
+ * Does this error say that a schema, function or table of the guard
+ * (pg_guard.sql) is missing?
  */
 static bool is_not_installed(const char *state, const char *text)
 {

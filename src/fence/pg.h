@@ -68,7 +68,7 @@ enum hf_err hf_pg_run(struct hf_pg *pg, const char *sql,
 
 /*
  * Run one statement with `parameters` as $1, $2 and so on; NULL is an SQL NULL.
- * Clear the rows, also after an error.
+ * The caller must call hf_pg_rows_clear, even after an error.
  */
 enum hf_err hf_pg_query(struct hf_pg *pg, const char *sql, int count,
                         const char *const *parameters, struct hf_pg_rows *rows,

@@ -14,8 +14,8 @@
  *
  * A token comes with a session id: the value of LOCK_SESSION, which names the
  * session that holds the lock. A token that equals the mark is refused if it
- * comes with another session id, in case a store ever issues a token twice. The
- * empty id is compared like any other id.
+ * comes with another session id, in case a store ever issues a token twice. An
+ * empty session id is compared like any other.
  *
  * Token and session id together identify one acquisition of a lock (a grant).
  * That is because a session that takes a key twice gets two tokens, and a store

@@ -14,15 +14,16 @@
 #include "fence/s3_put.h"
 
 /*
- * The number of concurrent writers, and how often they race. Two writers would
- * expose a store that checks the condition and writes in two steps a
- * millisecond apart; more writers also expose shorter gaps.
+ * The number of concurrent writers, and how often they race. The race exposes a
+ * store that checks the condition in one step and writes in another. Two
+ * writers would be enough if the steps are a millisecond apart; more writers
+ * also expose shorter gaps.
  */
 enum { RACERS = 8, RACE_ROUNDS = 3 };
 /*
  * For the case "overtaken": the size of the slow write, which must be small
- * enough to be read back into memory; how long it may take to send half of it;
- * and how long the second writer then waits.
+ * enough to be read back into memory; the time allowed for sending half of that
+ * write; and how long the second writer then waits before it starts.
  */
 enum { SLOW_BYTES = 48 * 1024, HALF_LIMIT_MS = 15000, HEAD_START_MS = 500 };
 

@@ -54,7 +54,7 @@ for_claim_object(const struct hf_fence_holder *holder,
      * If the object has a mark, the holder's lock key is compared only with the
      * key in that mark. The key in the claim object may be outdated, because
      * put --rekey updates only the object. Setting `rekey` turns off the
-     * comparison with it.
+     * comparison with the claim object's key.
      */
     presented.rekey = holder->rekey || object->is_marked;
     presented.strict = false;

@@ -2,14 +2,15 @@
 /*
  * Claims on S3 objects. The holder of a lock claims an object before it reads
  * it, so that older holders cannot overwrite the object afterwards. The claim
- * on FOLDER/NAME is kept in the claim object FOLDER/.NAME.fence. It consists of
- * the token of the newest holder that has read the object, and of the version
- * that this holder has read.
+ * on FOLDER/NAME is kept in the claim object FOLDER/.NAME.fence. The claim
+ * consists of the token of the newest holder that has read the object, and of
+ * the version that this holder has read.
  *
  * A store cannot make a write to one object conditional on another object. So
- * an older holder that checked the claim object just before the claim can still
- * write. The recorded version lets the new holder notice such a write: its own
- * put is then refused, and no update is lost. See docs/internals/s3-fence.md.
+ * an older holder can still write if it checked the claim object just before
+ * the new holder made its claim. The recorded version lets the new holder
+ * notice such a write: the new holder's put is then refused, and no update is
+ * lost. See docs/internals/s3-fence.md.
  */
 #ifndef HF_FENCE_S3_CLAIM_H
 #define HF_FENCE_S3_CLAIM_H

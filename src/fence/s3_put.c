@@ -12,8 +12,8 @@
 /*
  * Each round reads and checks the marks, and then sends one conditional PUT.
  * Several writers with the same token may collide repeatedly, so a put makes up
- * to ROUNDS_MAX rounds. GUARD_MAX is the largest size of a guard object, in
- * bytes.
+ * to ROUNDS_MAX rounds. GUARD_MAX is the largest size, in bytes, of a guard
+ * object, which holds nothing but a mark.
  */
 enum { ROUNDS_MAX = 10, GUARD_MAX = 2048 };
 

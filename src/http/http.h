@@ -53,8 +53,8 @@ enum hf_http_got {
     HF_HTTP_MORE,  /* the message is incomplete: add more bytes */
     HF_HTTP_PART,  /* part of a chunked response; `body` has the new bytes */
     HF_HTTP_WHOLE, /* a complete message, or the last part of a chunked one */
-    /* The message is invalid. Close the connection, after answering a request
-     * with the reader's `status`. */
+    /* The message is invalid. If it is a request, answer with the reader's
+     * `status`. Then close the connection. */
     HF_HTTP_BAD
 };
 

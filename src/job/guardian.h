@@ -95,7 +95,8 @@ bool guardian_has_left_running(const struct guardian *guardian);
 /* Whether the guardian has sent SIGTERM or SIGKILL to the job, because lockrun
  * did not act in time. */
 bool guardian_has_intervened(const struct guardian *guardian);
-/* Whether the guardian has sent SIGKILL to the job for that reason. */
+/* Whether the guardian has sent SIGKILL to the job because lockrun did not act
+ * in time. */
 bool guardian_has_killed(const struct guardian *guardian);
 
 /* Whether `sender` has also sent signal `number` to the guardian since `since`.

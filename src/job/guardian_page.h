@@ -59,7 +59,7 @@ struct guardian_page {
     struct received received;
 
     /* lockrun writes the following members. The times are those of struct
-     * guardian_limits, in nanoseconds of the steady (monotonic) clock. */
+     * guardian_limits, in nanoseconds of the steady clock of struct hf_sys. */
     _Atomic int64_t term_at;
     _Atomic int64_t kill_at;
     _Atomic int64_t expires_at;

@@ -411,8 +411,8 @@ static struct hf_time terminate_at(const struct guard *guard)
     /*
      * The command or the guardian was resumed after SIGTERM had become due.
      * lockrun was probably resumed at the same time, and is about to contact
-     * the store. Give lockrun half of the time until SIGKILL, and leave the
-     * other half for the job to exit.
+     * the store. Give lockrun half of the time until SIGKILL, but at most
+     * TERM_LATE_AFTER, and leave the rest for the job to exit.
      */
     left = hf_time_since((struct hf_time){guard->page->kill_at}, late);
     left.ns /= 2;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The code that runs in the guardian process. guardian.h is the side of
- * lockrun.
+ * The code that runs in the guardian process. lockrun's interface to that
+ * process is guardian.h.
  */
 #ifndef HF_JOB_GUARDIAN_WATCH_H
 #define HF_JOB_GUARDIAN_WATCH_H

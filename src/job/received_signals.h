@@ -20,7 +20,7 @@
 enum { RECEIVED_SIGNALS = 32 };
 
 /* For each signal number: the process that sent the signal last, and when, in
- * nanoseconds of the steady (monotonic) clock. */
+ * nanoseconds of the steady clock of struct hf_sys. */
 struct received {
     _Atomic pid_t from[RECEIVED_SIGNALS];
     _Atomic int64_t at[RECEIVED_SIGNALS];

@@ -51,8 +51,8 @@ void signals_restore(const struct signals *signals);
 bool signals_capture(struct signals *signals);
 /*
  * Reads the next signal into *arrived, without blocking. Returns false if none
- * has arrived. Signals that were ignored when lockrun was started are never
- * reported.
+ * has arrived. Signals that were ignored when lockrun was started are not
+ * reported, except for SIGCHLD.
  */
 bool signals_next(struct signals *signals, struct arrived *arrived);
 

@@ -50,9 +50,10 @@ struct spawn_watch {
      * fails with ETIME. */
     bool (*may_start)(void *context);
     /*
-     * Called in the parent right after it has forked the child. It must return
-     * when `fd` is readable or hung up, which happens when the child's execve()
-     * has failed or succeeded.
+     * Called in the parent right after it has forked the child, but not if the
+     * child shares the parent's memory (see above). It must return when `fd` is
+     * readable or hung up, which happens when the child's execve() has failed
+     * or succeeded.
      */
     void (*watch)(void *context, int fd, pid_t child);
     void *context;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The public functions of libholdfast. Each session has two threads. The worker
- * runs the locks of lib/locks.h, and is the only thread that uses the network.
- * The watchdog calls the program's fence callback. The watchdog waits only for
- * a timer and for the mutex, which the worker does not hold while it uses the
- * network. So the callback is on time even if the worker is blocked. The
- * program and both threads share one entry for each key, under one mutex.
+ * acquires, renews and releases the locks through lib/locks.h, and is the only
+ * thread that uses the network. The watchdog calls the program's fence
+ * callback. The watchdog waits only for a timer and for the mutex, which the
+ * worker does not hold while it uses the network. So the callback is on time
+ * even if the worker is blocked. The program and both threads share one entry
+ * for each key, under one mutex.
  */
 #include "lib/holdfast.h"
 

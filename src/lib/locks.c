@@ -19,7 +19,8 @@ enum {
     /*
      * An acquisition fails when it has been delayed this many times. A delay is
      * a renewal that was answered too slowly to confirm the grant. Once the
-     * wait is over, the loss of the session or of the grant is a delay too.
+     * time that the lock may wait has run out, the loss of the session or of
+     * the grant is a delay too.
      */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
@@ -266,9 +267,9 @@ static void begin_withdrawal(struct hf_lock *lock)
 
 /*
  * Start the acquisition over, after its session or its grant was lost (rule
- * L4). While the lock's wait lasts, there is no limit to such restarts. When
- * the wait is over, or if there is none, each restart is a delay, and the
- * acquisition fails at DELAYS_MAX delays.
+ * L4). Until `wait_until`, there is no limit to such restarts. From then on,
+ * each restart is counted in `delays`, and the acquisition fails when that
+ * count reaches DELAYS_MAX.
  */
 static void restart_acquisition(struct hf_lock *lock)
 {

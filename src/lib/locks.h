@@ -52,7 +52,7 @@ struct hf_locks *hf_locks_new(struct hf_sys *sys,
                               const struct hf_locks_options *options);
 /* Free `locks`, which must be idle (see below) or NULL. */
 void hf_locks_free(struct hf_locks *locks);
-/* Are all locks forgotten, and all sessions closed? */
+/* Have all locks been freed (see hf_lock_forget), and all sessions closed? */
 bool hf_locks_is_idle(const struct hf_locks *locks);
 
 /* Process the answers that have arrived, and send the requests that are due. */

@@ -438,9 +438,9 @@ static enum hf_err check_order(const struct reader *reader, const char *low,
 }
 
 /*
- * Check that the class has a complete waiver exactly if it needs one. An
- * expired waiver is accepted, because no job should stop just because a review
- * is late.
+ * Check that the class has a complete waiver if it has "purpose: correctness"
+ * without a fence, and that it has no waiver otherwise. An expired waiver is
+ * accepted, because no job should stop just because a review is late.
  */
 static enum hf_err check_waiver(const struct reader *reader)
 {
@@ -472,7 +472,8 @@ static enum hf_err check_waiver(const struct reader *reader)
 }
 
 /*
- * A duplicate window is kept on a lease, and no lease is shorter than a second.
+ * Check that `duplicate_window` is 0 or at least a second. The window is timed
+ * by a lease, and no lease is shorter than a second.
  */
 static enum hf_err check_window(const struct reader *reader)
 {

@@ -60,8 +60,8 @@ static enum hf_err cannot_read(struct hf_error *error, int result,
 }
 
 /*
- * Read and parse the file. It reads one byte more than a class file may have,
- * so that the parser notices a file that is too long.
+ * Read and parse the file. This function reads up to one byte more than a class
+ * file may have, so that the parser notices a file that is too long.
  */
 static enum hf_err read_and_parse(struct hf_sys *sys, int fd, const char *path,
                                   const char *name, struct hf_class *class,

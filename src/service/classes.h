@@ -26,8 +26,8 @@
 #define HF_CLASSES_FOLDER "/etc/holdfast/classes.d"
 
 /*
- * The most classes that one process can have read. A tool normally needs one or
- * two.
+ * The maximum number of classes that one process can load. A tool normally
+ * needs one or two.
  */
 enum { HF_CLASSES_MAX = 256 };
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The lock service connects the core (core/core.h) to a store: it passes the
- * core's requests to the store, and the store's answers back. lockrun runs a
- * service on the embedded store, an arbiter one for each cluster, and the
- * simulator many.
+ * core's requests to the store, and the store's answers back. lockrun runs one
+ * service on the embedded store, an arbiter runs one for each etcd cluster, and
+ * the simulator runs many.
  *
  * Use a service from one thread; it never calls back. Submit requests, wait for
  * hf_service_fd or hf_service_wake_at, and then call hf_service_next until it
@@ -47,7 +47,10 @@ void hf_service_cancel(struct hf_service *service, struct hf_request *request,
 struct hf_request *hf_service_next(struct hf_service *service,
                                    struct hf_time now, struct hf_wall wall);
 
-/* Return the decisions since the last call; see hf_core_trace. */
+/*
+ * Return a text that lists the core's decisions since the last call; see
+ * hf_core_trace.
+ */
 const char *hf_service_trace(struct hf_service *service);
 
 /*

@@ -301,7 +301,7 @@ struct hf_change {
  *     removed a lapsed lease can be renewed, and its own handle can put keys on
  *     it.
  *   - A server removes it by itself, some time after the TTL. Until then the
- *     keys of the lapsed lease are in everybody's way.
+ *     keys of the lapsed lease still make ABSENT conditions fail.
  * In both cases the keys exist until the removal. Reading removes nothing, and
  * a transaction never removes a lease that its own handle granted.
  *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A program that uses libholdfast, for library.bats. Each scene is one test,
- * and fails by an assertion.
+ * A program that uses libholdfast, for library.bats. The argument SCENE selects
+ * the checks to run. A check that fails aborts the program with an assertion.
  *
  * usage: library SCENE [ARBITER-PID]
  */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Compares lockrun with similar tools: runs the same jobs under each tool, in
- * interleaved rounds, so that a busy moment affects all tools. Prints Markdown:
- * for each scene the median of each tool, and the median of the ratio to
- * flock(1) in each round, with a 95 % bootstrap interval. No test checks these
- * times.
+ * interleaved rounds, so that a busy moment affects all tools. Prints a
+ * Markdown table. For each scene (a workload) and tool, it shows the median
+ * time, and the median ratio of the tool's time to that of flock(1) in the same
+ * round, with a 95 % bootstrap interval. No test checks these times.
  *
  * usage: bench -d DIRECTORY [-r ROUNDS] [-p FILE] TOOL... [-- SCENE...]
  *   TOOL is NAME=PATH, where NAME is bare, flock, s6-setlock, lockrun (with the
@@ -38,7 +38,10 @@ struct scene {
     int jobs;
     bool at_once;
     bool one_key;
-    /* One round counts as this many, so that a slow scene runs fewer rounds. */
+    /*
+     * The number of rounds (-r) is divided by this, so that a slow scene runs
+     * fewer rounds.
+     */
     int rounds_share;
 };
 

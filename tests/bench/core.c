@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Measures the processor time and the memory that the core needs while very
+ * Measures the elapsed time and the memory that the core needs while very
  * many clients hold or wait for keys, and prints a table. The store is
  * simulated, and its cost is not counted.
  *
@@ -76,7 +76,8 @@ static void acquire_key(struct load *load, struct load_client *client,
 
 /*
  * Measure one scene, print its row, and return the core's memory in bytes.
- * `empty` is that of an idle core, or 0 for the first scene, which measures it.
+ * `empty` is the memory of an idle core. It is 0 for the first scene, whose
+ * result is that value.
  */
 static size_t play(const struct scene *scene, size_t empty)
 {

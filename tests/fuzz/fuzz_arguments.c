@@ -123,7 +123,7 @@ static void is_within(const union filled *filled, const struct hf_opt *row)
     }
 }
 
-/* Write the option as --NAME=VALUE, or as -L if it has no long name. */
+/* Write the option in its long form, --NAME or --NAME=VALUE. */
 static void add_option(struct line *line, const union filled *filled,
                        const struct hf_opt *row)
 {

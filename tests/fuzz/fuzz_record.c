@@ -177,8 +177,8 @@ static void write_epoch(struct fuzz_input *input)
  */
 
 /*
- * If the row is accepted, its key must be the path that its kind and its lock's
- * name lead to.
+ * If the row is accepted, its key in the store must be the path that
+ * hf_paths_make builds for this kind of record and this lock.
  */
 static void read_row(struct hf_bytes key, struct hf_bytes value)
 {

@@ -2,8 +2,8 @@
 /*
  * Fuzzes the lock service with a store into which somebody else has written
  * arbitrary keys and values. Every request must still be answered. A lock may
- * be granted only if it is free according to the keys of the rows, whatever
- * their values are. Whoever gets a lock must be able to release it.
+ * be granted only if no key in the store marks it as taken, whatever the value
+ * of that key is. Whoever gets a lock must be able to release it.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A struct hf_sys with a single file in memory, for fuzz targets that read
- * files. Every path opens that file. The clock does not advance, and no
- * operation on the file fails. All other calls go to the kernel.
+ * files. Every path opens that file. The clock does not advance, and no I/O
+ * errors are injected. The file can grow to FUZZ_MEMORY_MAX bytes. All other
+ * calls go to the kernel.
  */
 #ifndef HF_TESTS_FUZZ_MEMORY_H
 #define HF_TESTS_FUZZ_MEMORY_H

@@ -247,8 +247,8 @@ int main(int argc, char **argv)
     }
     /*
      * Stop the traced process first, unless it is the future command. The
-     * guardian would resume that child, so the others must be stopped before
-     * it.
+     * guardian would resume a stopped command, so in that case the other
+     * processes are stopped first.
      */
     if (whose != COMMAND)
         let_go_stopped(traced);

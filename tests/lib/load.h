@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Drives one core with very many clients, over the simulated store. It counts
- * the core's steps and store requests, and measures the processor time spent
+ * the core's steps and store requests, and measures the time that elapses
  * inside the core only. Used by test_core_load and tests/bench/core.c.
  */
 #ifndef HF_TESTS_LOAD_H
@@ -20,7 +20,7 @@ struct load_counts {
     uint64_t steps; /* The number of events that the core has processed. */
     /* The number of requests that the core has sent to the store. */
     uint64_t requests;
-    int64_t ns; /* The processor time spent in those steps. */
+    int64_t ns; /* The time that has elapsed inside hf_core_step. */
 };
 
 struct load {

@@ -24,7 +24,7 @@
  * allocation; with 0, none fails.
  */
 void nth_malloc_fail(unsigned int n);
-/* Stop failing allocations. Returns whether one was made to fail. */
+/* Stop making allocations fail. Returns whether one was made to fail. */
 bool nth_malloc_end(void);
 /*
  * While paused, allocations always succeed and are not counted. This lets the

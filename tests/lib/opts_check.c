@@ -146,8 +146,8 @@ static bool has_name(const struct hf_opt *row, struct hf_opt_name wanted)
 }
 
 /*
- * Does `row` share a name or a letter with `other`? If both are the same row:
- * does the row repeat a name or a letter?
+ * Return whether `row` shares a name or a letter with `other`. If both are the
+ * same row, return whether that row repeats a name or a letter.
  */
 static bool shares_name(const struct hf_opt *row, const struct hf_opt *other)
 {

@@ -3,8 +3,8 @@
  * A struct hf_sys for tests. The test controls the clocks, boot id and random
  * bytes. Calls are counted by kind; a chosen call fails with a chosen errno;
  * and writes fail after a given number of bytes. Everything else uses the real
- * file system. Pass `&fake.sys` to the code under test; the plain members can
- * be changed at any time.
+ * file system. Pass `&fake.sys` to the code under test; the members from
+ * `steady` to `space` can be changed at any time.
  *
  * To try every failure of an operation:
  *
@@ -104,7 +104,8 @@ void sys_fake_fail(struct sys_fake *fake, enum fake_call call, unsigned int nth,
  */
 void sys_fake_die(struct sys_fake *fake, enum fake_call call, unsigned int nth);
 /*
- * Stop failing calls, but keep the counts. Returns whether a call was failed.
+ * Stop making calls fail, but keep the counts. Returns whether a call was made
+ * to fail.
  */
 bool sys_fake_end(struct sys_fake *fake);
 

@@ -71,8 +71,9 @@ bool sim_admin_may_skip_deadlines(const struct sim_run *run)
 }
 
 /*
- * Does the store need the admin? A sealed server store always does. A local
- * store lifts its seal by itself, unless an unfinished advance has set it.
+ * Does the store need the admin? A sealed server store always does, because it
+ * grants nothing until the admin advances the epoch. A local store lifts its
+ * seal by itself, unless an unfinished advance has set the seal.
  */
 static bool is_needed(const struct sim_run *run)
 {

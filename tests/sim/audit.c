@@ -107,8 +107,8 @@ struct hf_time sim_audit_wake_at(const struct sim_run *run)
 
 /*
  * Must WATCH report every event? Not if the store itself drops changes from its
- * watches: the service then cannot see them all, nor determine the causes of
- * the others.
+ * watches: the service then misses some changes, and cannot determine the
+ * causes of those that it sees.
  */
 static bool must_be_whole(const struct sim_run *run)
 {

@@ -57,7 +57,8 @@ struct sim_process {
     bool over; /* The process has exited normally. */
     bool crashed;
     /*
-     * A restore or an advance with --now may legitimately have ended its lease.
+     * A restore of the store, or an epoch advance with --now, may legitimately
+     * have ended its lease.
      */
     bool may_lose_lease;
 
@@ -125,7 +126,10 @@ const char *sim_process_name(const struct sim_process *process);
 
 /* Return when the next write of a job reaches its register, or NEVER. */
 struct hf_time sim_writes_wake_at(const struct sim_run *run);
-/* Apply the writes that are due to their registers, subject to the fence. */
+/*
+ * Apply each write whose time has come to its register, unless the register's
+ * fence refuses the write's token.
+ */
 void sim_writes_arrive(struct sim_run *run);
 
 #endif

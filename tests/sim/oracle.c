@@ -19,7 +19,7 @@ struct sim_oracle *sim_oracle_new(struct sim_run *run)
 
     (void)run;
     hf_assert(oracle);
-    /* A store without an epoch record counts as sealed. */
+    /* A store without an epoch record counts as sealed: it grants nothing. */
     oracle->sealed = true;
     return oracle;
 }
@@ -159,7 +159,8 @@ static void lease_ended(struct sim_run *run, const struct row *row)
 
 /*
  * A hold was deleted or overwritten, but not by the end of its lease. Check
- * that its owner had released it, or had stopped waiting for it.
+ * that its owner had requested the release, or had stopped waiting without
+ * learning of the grant.
  */
 static void hold_ended(struct sim_run *run, const struct row *row,
                        bool handed_over)

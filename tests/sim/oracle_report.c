@@ -103,8 +103,8 @@ void sim_oracle_granted(struct sim_run *run, struct sim_process *process)
             sim_process_name(process));
     if (grant->restores != run->oracle->restores)
         /*
-         * There was a restore since the grant. The next renewal is checked
-         * instead.
+         * The store has been restored since the grant, so skip the comparison.
+         * sim_oracle_renewed checks the hold at the next renewal.
          */
         return;
     if (grant->token != process->token || grant->key != process->key ||

@@ -131,7 +131,7 @@ void sim_oracle_causes(struct sim_run *run);
 
 /*
  * Accept that the lease of every existing process may end before its deadline.
- * This follows a restore, or an advance with --now.
+ * Call this after a restore, or after an epoch advance with --now.
  */
 void sim_oracle_allow_lost_leases(struct sim_run *run);
 

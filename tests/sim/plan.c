@@ -74,8 +74,9 @@ static uint64_t guess(const void *context, struct hf_bytes key)
 {
     (void)context;
     /*
-     * The key is the prefix of a lock's waiters or shares. Guess 0, 1 or 2000
-     * of them, depending on the last character of the lock's name.
+     * If the key is the prefix of a lock's waiters or shared holds, guess that
+     * there are 0, 1 or 2000 of them, depending on the last character of the
+     * lock's name.
      */
     if (key.size > 2 && key.data[key.size - 2] == '/')
         return (const uint64_t[]){0, 1, 2000}[key.data[key.size - 3] % 3];
@@ -92,8 +93,8 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->traits = (struct hf_store_traits){
         .cheap_conflict = !server, .local = !server, .keeps_epoch = !server};
     /*
-     * Give the store the traits of the etcd store, but with guesses of the
-     * number of records that are often wrong.
+     * Give the store the traits of the etcd store. Its count_seen, which
+     * estimates the number of records, is either absent or often wrong.
      */
     if (server && store->seed % 4) {
         store->traits.shows_all_leases = true;

@@ -60,8 +60,8 @@ struct sim_plan {
     /* The longest time that a job's write takes to arrive. */
     struct hf_span write_max;
     /*
-     * This and the next four are probabilities per process, in units of
-     * 1/65536.
+     * The five members from `shared_chance` to `keep_chance` are probabilities
+     * per process, in units of 1/65536.
      */
     uint32_t shared_chance;
     uint32_t cancel_chance;
@@ -77,7 +77,10 @@ struct sim_plan {
     struct hf_span pause_max;
     int restores;
     int advances;
-    /* After this time there are no faults, and clients begin no new rounds. */
+    /*
+     * After this time there are no faults, and clients schedule no new
+     * processes.
+     */
     struct hf_time faults_end_at;
     /* One clock per client. The last one is for the admin and the auditor. */
     struct hf_sim_clock clocks[SIM_CLIENTS_MAX + 1];

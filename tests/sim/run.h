@@ -122,7 +122,10 @@ struct hf_span sim_random_span(struct sim_run *run, struct hf_span most);
 bool sim_random_chance(struct sim_run *run, uint32_t in_65536);
 /* Return the name of key number `key`, such as "sim/n/k1". */
 const char *sim_key_name(int key);
-/* Return whether the period of faults and of new rounds is over. */
+/*
+ * Return whether the period is over in which faults occur and clients schedule
+ * new processes.
+ */
 static inline bool sim_faults_have_ended(const struct sim_run *run)
 {
     return hf_time_reached(run->plan.faults_end_at, run->now);

@@ -26,7 +26,8 @@
 #include "tests/sim/run.h"
 
 /*
- * A run takes milliseconds, so one that takes HANG_S seconds is taken to hang.
+ * A run takes milliseconds, so a run that uses HANG_S seconds of processor time
+ * counts as hung.
  */
 enum { JOBS_MAX = 64, PRINTED_MAX = 5, HANG_S = 60 };
 

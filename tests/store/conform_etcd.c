@@ -206,7 +206,8 @@ static bool is_busy(const struct handle *handle)
 }
 
 /*
- * Revoke the heartbeat leases of closed handles. The simulated clock runs much
+ * Revoke the heartbeat leases of closed handles. A heartbeat is an etcd lease
+ * that a handle renews to show that it is alive. The simulated clock runs much
  * faster than etcd's, so to the other handles a closed handle would otherwise
  * still seem to be alive.
  */

@@ -11,7 +11,10 @@ struct bench {
     struct hf_time now;
 };
 
-/* Counts the benches, to give each one a different random seed. */
+/*
+ * Counts the stores that make() has created, to give each one a different
+ * random seed.
+ */
 static uint64_t worlds;
 
 static struct bench *make(const struct hf_sim_options *like)

@@ -22,7 +22,10 @@ struct bench {
     char path[256];
 };
 
-/* Counts the benches, to give each one a different random seed. */
+/*
+ * Counts the stores that make() has created, to give each one a different
+ * random seed.
+ */
 static uint64_t benches;
 
 static struct bench *make(void)

@@ -59,7 +59,8 @@ struct adapter {
     /*
      * Run `script` in another process with its own handle, and kill that
      * process when the script returns. The `bytes` bytes at `shared` are copied
-     * back from that process.
+     * back from that process. An adapter may instead run the script in the same
+     * process, and simulate the death.
      */
     void (*die)(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes);

@@ -8,8 +8,8 @@
 #include "tests/store/kit.h"
 
 /*
- * NEARLY_MS is shortly before the expiry. The margin is larger than the time
- * that the requests of a test take.
+ * After NEARLY_MS a lease has nearly expired. The time that then remains is
+ * longer than the time that the requests of a test take.
  */
 enum { TTL_MS = 20000, NEARLY_MS = TTL_MS - 3000 };
 
@@ -73,7 +73,10 @@ static void keys_of_a_lapsed_lease_are_deleted_in_one_revision(void **state)
     assert_false(exists(kit, kit->b, "k/2"));
     watch_begin(&watch, "", before);
     kit_run(kit, kit->b, &watch);
-    /* The put of the new key comes in the watch's next answer. */
+    /*
+     * If this answer has only the two deletions, the put of the new key comes
+     * in the watch's next answer.
+     */
     if (watch.change_count == 2) {
         watch.after = watch.revision;
         assert_true(watch.changes[1].by_lease);
@@ -175,7 +178,10 @@ static void reading_removes_no_lapsed_lease_and_renewing_saves_it(void **state)
     assert_int_equal(request.outcome, HF_OUTCOME_COMMITTED);
     assert_true(request.remaining_ms < 0);
     hf_store_request_clear(&request);
-    /* This transaction has a condition, but neither of its sides writes. */
+    /*
+     * This transaction has a condition, but neither its `then` list nor its
+     * `otherwise` list writes.
+     */
     txn_begin(&txn);
     txn_if_absent(&txn, "k");
     txn_get_else(&txn, "k");

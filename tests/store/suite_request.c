@@ -348,7 +348,10 @@ static void the_largest_transaction_is_taken(void **state)
     hf_store_request_clear(&request);
 }
 
-/* The number of different invalid requests that build_bad can build. */
+/*
+ * The highest `way` of build_bad. Each value from 0 to BAD_WAYS gives a
+ * different invalid request.
+ */
 enum { BAD_WAYS = 15 };
 
 static void build_bad(struct txn *txn, int way)

@@ -329,8 +329,9 @@ static size_t history_max(const struct kit *kit)
 
 /*
  * Commit the largest possible transaction, and add the number of its changes to
- * *changes. Validating it compares all pairs of keys, which takes minutes under
- * sanitizers, so those builds use a smaller transaction.
+ * *changes. The store validates a transaction by comparing all pairs of its
+ * keys. For this test that takes minutes under sanitizers, so those builds use
+ * a smaller transaction.
  */
 static uint64_t change_many(struct kit *kit, size_t *changes)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests how the etcd store expires leases. The handle that last wrote a lease's
- * record is its timekeeper: it alone runs the lease's timer, and deletes the
- * record when the timer fires.
+ * Tests how the etcd store expires leases. A handle is one open store. The
+ * handle that last wrote a lease's record is the timekeeper of that lease: it
+ * runs the lease's timer, and deletes the record when the timer fires.
  *
  * The tests use three handles on the real etcd at HF_ETCD. The clock advances
  * only when a test says so, and a handle that the test does not run behaves
@@ -311,7 +311,7 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
 
 /*
  * While the cache of keys is being refilled, the store does not know how many
- * keys a lease has, and must assume 500.
+ * keys a lease has, and assumes 100 (KEYS_UNKNOWN in lease.c).
  */
 static void few_leases_of_unknown_size_are_revoked_at_once(void **state)
 {
@@ -345,8 +345,9 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
 }
 
 /*
- * Each minimum hold has a fixed-term lease, and one identity may have 100,000
- * of them. Their expiry must not delay that of a session.
+ * A minimum hold keeps a key locked for some time after its grant, with a
+ * fixed-term lease, which is never renewed. One client identity may have
+ * 100,000 such leases. Their expiry must not delay the expiry of a session.
  */
 static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 {
@@ -367,8 +368,9 @@ static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 }
 
 /*
- * Any client may send this request, as often as it likes, so it must not keep
- * the sweep from finishing.
+ * The sweep is the store's periodic scan of etcd. Any client may ask to see all
+ * leases, as often as it likes, so such requests must not keep the sweep from
+ * finishing.
  */
 static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 {
@@ -387,8 +389,10 @@ static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 }
 
 /*
- * A write whose answer is outstanding may have been committed before the seal.
- * So its lease must count towards the longest TTL, for which an advance waits.
+ * After a loss of data the store is sealed, and an advance to the next epoch
+ * waits for the longest TTL. A write whose answer is outstanding may have been
+ * committed before the store was sealed, so the TTL of its lease must count
+ * too.
  */
 static void an_advance_waits_for_a_grant_without_an_answer(void **state)
 {

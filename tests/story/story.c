@@ -6,8 +6,8 @@
  * T2, ... are names for tokens. The lines are:
  *
  *   store local|server|shared the kind of store (first line of a chapter);
- *                             shared: a server, and one service for clients
- *                             with different identities
+ *                             shared: like server, but each service runs as
+ *                             in an arbiter, and checks clients' identities
  *   one service               all clients of this chapter share one service
  *   c1 open [TTL] -> done     opens a session; by default each client has a
  *                             service of its own
@@ -19,12 +19,15 @@
  *   c1 release [T1] [last] -> done | not-held | failed WORD
  *                             releases T1, or else the client's newest grant;
  *                             "last" also ends the session
- *   c1 acquire KEY keep TIME ...  with a minimum hold
- *   c1 acquire KEY batch ...  with a class that has a duplicate window; the
- *                             answer may be "duplicate"
+ *   c1 acquire KEY keep TIME ...  with a minimum hold, which keeps the key
+ *                             locked for TIME, even after a release
+ *   c1 acquire KEY batch ...  with a class that has a duplicate window: the
+ *                             answer is "duplicate" if another owner has just
+ *                             run the same job
  *   c1 on-machine N           sets the owner id of c1 to N, or with 0 to none
  *   c1 ends-min-hold [T1] -> done | not-held | failed WORD
- *                             as the owner of T1, or because its job has not
+ *                             ends a minimum hold: with T1, as the owner of
+ *                             that hold; without, because c1's job has not
  *                             started
  *   c1 acquire KEY two-slots ...  with a class that has two slots
  *   c1 acquire KEY again ...  repeats the acquire with the same grant id

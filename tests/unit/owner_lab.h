@@ -62,7 +62,8 @@ uint64_t owner_put(struct owner_lab *lab, const char *key, hf_lease_id lease);
 enum hf_outcome owner_delete(struct owner_lab *lab, const char *key);
 bool owner_has(struct owner_lab *lab, const char *key);
 /*
- * Run an empty transaction. Its answer has the store's revision and identity.
+ * Run an empty transaction. Returns the answered request, which has the store's
+ * revision and its struct hf_store_identity.
  */
 struct hf_store_request owner_now(struct owner_lab *lab);
 

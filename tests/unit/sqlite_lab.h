@@ -92,7 +92,10 @@ uint64_t lab_changed(struct lab *lab, struct hf_store *store, const char *key);
 bool lab_exists(struct lab *lab, struct hf_store *store, const char *key);
 struct hf_store_identity lab_identity(struct lab *lab, struct hf_store *store);
 uint64_t lab_revision(struct lab *lab, struct hf_store *store);
-/* Put the key "epoch" in a transaction that raises epoch_min to `number`. */
+/*
+ * Put the key "epoch" in a transaction that raises epoch_min, the lowest epoch
+ * that the store allows, to `number`.
+ */
 enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
                                 uint32_t number);
 
@@ -108,7 +111,10 @@ hf_lease_id lab_hold(struct lab *lab, struct hf_store *store, const char *key);
  */
 void lab_check_goes_on(struct lab *lab, struct hf_store *holder,
                        hf_lease_id lease, uint64_t before);
-/* Check that the store has exactly one notice: a line that contains `part`. */
+/*
+ * Check that the store has exactly one notice (a message for the user about a
+ * repair), and that the notice is a single line that contains `part`.
+ */
 void lab_expect_notice(struct hf_store *store, const char *part);
 
 /* ---- files ---- */

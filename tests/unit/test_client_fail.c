@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests a whole client on the embedded store under failures. The client opens
- * the store, acquires a key and releases it. This is repeated so that each
- * system call fails once, each system call is once the last before the process
- * dies, and each allocation fails once.
+ * the store, acquires a key and releases it. This is repeated with one fault at
+ * a time: each system call fails in turn, the process dies at each system call
+ * in turn, and each allocation fails in turn.
  *
  * Whatever the client was told must be true: while it holds the key, no other
  * client gets it; a failure comes with a reason; and after the fault the key
@@ -31,7 +31,8 @@ struct bed {
     /* The system calls of the client under test, which are made to fail. */
     struct sys_fake fake;
     /*
-     * The system calls of all other clients. They show the same time, and work.
+     * The system calls of all other clients. These calls never fail, and their
+     * clocks show the same time as those of `fake`.
      */
     struct sys_fake sound;
     char *folder;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests that the core's work does not grow with the number of waiting clients.
- * It must take the same steps and send the same requests to the store, whether
- * three clients wait or a thousand.
+ * Tests that the work of the core, which implements the rules of the lock
+ * service, does not grow with the number of waiting clients. The core must take
+ * the same steps and send the same requests to the store, whether three clients
+ * wait or a thousand.
  */
 #include <stdlib.h>
 #include <string.h>

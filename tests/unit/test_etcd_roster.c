@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests the roster, the list of the arbiters that use an etcd store. After a
- * loss of data, each of them must report the leases that it remembers.
+ * loss of data, each of these arbiters must report the longest TTL that it
+ * remembers.
  */
 #include "store/etcd/seal/roster.h"
 #include "tests/lib/cmocka_all.h"
@@ -66,8 +67,9 @@ static void an_empty_store_learns_how_many_there_were(void **state)
 }
 
 /*
- * Two containers may have the same host name and the same paths, and so look
- * like the same place.
+ * An arbiter's place is a hash of its host name and the path of its state file.
+ * Arbiters in two containers may have the same host name and the same path, and
+ * so the same place.
  */
 static void two_live_arbiters_in_one_place_both_count(void **state)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests, for every error in err.def, whether it lets a job of a class with
- * quorum_loss: open run without its lock.
+ * Tests which of the errors in err.def allow a job to run without its lock if
+ * the job's class has the setting "quorum_loss: open".
  */
 #include "client/fail_open.h"
 #include "tests/lib/cmocka_all.h"

@@ -243,8 +243,9 @@ static void input_of_another_size_changes_nothing(void **state)
 /*
  * Check the state after an attempt to write "new" with token 7, which returned
  * `err`. Before the attempt the file contained "old", written with token 5. The
- * file must now be wholly old or wholly new, it must not be newer than its
- * mark, and the next write must succeed.
+ * file must now be wholly old or wholly new, unless the mark records an
+ * interrupted append. If the file is new, the mark must have token 7. In every
+ * case, the next write must succeed.
  */
 static void check_after_write(struct fixture *fixture, enum how how,
                               enum hf_err err)
@@ -325,7 +326,10 @@ static void no_kill_leaves_a_partial_write(void **state)
     leave(&fixture);
 }
 
-/* Present `token` and read the file. On success, `found` has its contents. */
+/*
+ * Read the file through the fence, as the holder of `token`. On success,
+ * `found` has the file's contents.
+ */
 static enum hf_err get(struct fixture *fixture, uint64_t token, char found[256],
                        struct hf_error *error)
 {

@@ -437,8 +437,8 @@ static void a_lack_of_memory_is_never_called_a_wrong_record(void **state)
         failed = nth_malloc_end();
         assert_true(err == HF_ERR_OK || (failed && err == HF_ERR_NOMEM));
         /*
-         * If decoding succeeds despite the failed allocation, no digit may be
-         * missing.
+         * If decoding succeeds despite the failed allocation, no digit of the
+         * token may be missing.
          */
         if (!err)
             assert_true(thing.token == 12345678901234567890u);

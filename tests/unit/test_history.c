@@ -232,8 +232,9 @@ static void trim(void)
 }
 
 /*
- * Simulate disk damage with an UPDATE of one run. Only columns without an index
- * are changed, because real damage would not update the indexes.
+ * Simulate disk damage with an UPDATE of one row in the table `runs`. Only
+ * columns without an index are changed, because real damage would not update
+ * the indexes.
  */
 static void damage(void)
 {

@@ -147,7 +147,10 @@ static void long_paths_differ_still(void **state)
     is_a_key(first);
     is_a_key(second);
     assert_string_not_equal(first, second);
-    /* The line hash changes the key too, although there is no room for it. */
+    /*
+     * The hash of the command line changes the key too, although the key has no
+     * room for its segment "line-HASH".
+     */
     words.line_hash = "00ff";
     if (hf_key_expand("local/batch/{command path}", &words, first, &error))
         fail_msg("%s", error.text);

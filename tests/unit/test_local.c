@@ -258,8 +258,8 @@ static void what_is_cancelled_does_not_come_back(void **state)
     assert_ptr_equal(next(bed, bed->transport), asked[0]);
     assert_null(next(bed, bed->transport));
     /*
-     * The cancellations have left the list intact, so it accepts another
-     * request.
+     * Submit another request, to show that the cancellations have left the
+     * transport's list of requests intact.
      */
     submit(bed, bed->transport, asked[2]);
     assert_ptr_equal(next(bed, bed->transport), asked[2]);

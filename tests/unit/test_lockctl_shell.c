@@ -93,8 +93,9 @@ static void too_many_words_are_refused(void **state)
 
 /*
  * Check the completion of the word `text` after `line`. `wanted` lists the
- * offered words, each followed by a blank. `due` is the kind of operand that is
- * offered besides, and `rest`, unless NULL, is the prefix for that.
+ * offered words, each followed by a blank. `due` says which further candidates
+ * the shell must look up: keys, classes, files or none. Unless `rest` is NULL,
+ * it is the expected prefix of those candidates.
  */
 static void offers(const char *line, const char *text, const char *wanted,
                    enum hf_opt_offer due, const char *rest)

@@ -120,8 +120,8 @@ static void the_working_directory_keeps_its_links(void **state)
     assert_true(program_folder(here));
     assert_string_equal(here, link);
     /*
-     * A stale $PWD is ignored. A parent may change directory without updating
-     * it.
+     * A stale $PWD is ignored. A parent process may change directory without
+     * updating $PWD.
      */
     for (size_t i = 0; i < 4; i++) {
         const char *const stale[] = {folder, "/none", ".", ""};

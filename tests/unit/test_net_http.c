@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests which messages http/http.h accepts and refuses. Each message is tried
- * with its bytes split at every position.
+ * Tests which messages http/http.h accepts and refuses. Most messages are tried
+ * with their bytes split at every position.
  */
 #include <stdio.h>
 #include <stdlib.h>

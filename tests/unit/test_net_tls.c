@@ -31,8 +31,8 @@ static struct net_lab lab;
 static struct hf_tls *tls;
 
 /*
- * Return the path of the PEM file `name`. It is overwritten after 32 more
- * calls.
+ * Return the path of the PEM file `name`. The returned string is overwritten
+ * after 32 more calls.
  */
 static const char *file(const char *name)
 {

@@ -145,7 +145,8 @@ static void one_turn_has_an_order(void **state)
 
 /*
  * Check that the keys in the store agree with the answers that the requests
- * got. A put whose outcome was UNKNOWN may appear only after a restart.
+ * got. If the outcome of a put was UNKNOWN, its key must be absent until the
+ * store is restarted. After a restart the key may or may not exist.
  */
 static void check_crowd(struct owner_lab *lab, const struct crowd *crowd,
                         bool is_restarted)

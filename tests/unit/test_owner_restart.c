@@ -270,8 +270,8 @@ static int counted_rename(struct hf_sys *sys, int from_dir, const char *from,
 }
 
 /*
- * In a child process, use the store long enough for a checkpoint or two, and
- * kill the child before its write number `nth`. Returns whether it was killed.
+ * In a child process, open the store, put one key and close the store. Kill the
+ * child before its write number `nth`. Returns whether the child was killed.
  */
 static bool live_until(struct owner_lab *lab, unsigned int nth)
 {
@@ -525,7 +525,8 @@ static void a_missing_database_is_noticed(void **state)
 
 /*
  * The store cannot detect that its whole file system was rolled back. An
- * operator tells it so by deleting the commit record.
+ * operator reports such a rollback by deleting the commit record, the hidden
+ * file in which the store notes its last commit.
  */
 static void a_missing_commit_record_is_a_loss(void **state)
 {
@@ -610,7 +611,9 @@ static void chown_chmod_and_backups_cause_no_pause(void **state)
 
 /*
  * The operator ends the pause by creating the file arbiter.db.resume. The test
- * also shows that a minimum hold of one day does not lengthen the pause.
+ * also shows that the pause is not lengthened by a lease of one day, such as
+ * the lease of a minimum hold (which keeps a key locked after its job has
+ * ended).
  */
 static void an_operator_sees_the_pause_and_can_end_it(void **state)
 {
@@ -621,7 +624,7 @@ static void an_operator_sees_the_pause_and_can_end_it(void **state)
     lease = owner_grant(lab, 86400000);
     (void)owner_put(lab, "kept", lease);
     owner_close(lab);
-    /* A file that was created before the loss must not end the pause. */
+    /* A resume file that was created before the loss must not end the pause. */
     in_data(lab, "touch arbiter.db.resume");
     owner_copy(owner_data(lab), copy_of(lab));
     owner_copy(copy_of(lab), owner_data(lab));
@@ -692,8 +695,8 @@ static void the_stores_refuse_each_other(void **state)
     owner_open(lab);
     (void)owner_put(lab, "k", 0);
     /*
-     * First while the arbiter has the store open, and then after it has closed
-     * it.
+     * Try to open the database as lockrun's store twice: while the arbiter has
+     * it open, and after the arbiter has closed it.
      */
     for (int i = 0; i < 2; i++) {
         assert_int_equal(

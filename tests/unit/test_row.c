@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests api/row.h: what the times in a row of the trail prove. */
+/*
+ * Tests api/row.h: what the timestamps of an audit row prove about when its
+ * change happened.
+ */
 #include "api/row.h"
 
 #include "tests/lib/cmocka_all.h"

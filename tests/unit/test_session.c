@@ -26,14 +26,15 @@ struct script {
     /* The time limit that the last RENEW carried. */
     struct hf_time block_until;
     struct hf_time now;
-    /* How long each call that returns an answer blocks. */
+    /* How long script_next blocks before it returns an answer. */
     struct hf_span stands_for;
     /* The latest time that was passed to the transport or returned from it. */
     struct hf_time latest;
 };
 
 /*
- * Check that the session never passes a time earlier than one that it has seen.
+ * Check that the time `now` is not earlier than any time that the session has
+ * given to the transport or received from it.
  */
 static void pass(struct script *script, struct hf_time now)
 {
@@ -228,8 +229,8 @@ static void renewal_is_asked_for_at_a_third_of_the_ttl(void **state)
 }
 
 /*
- * A regression test. The session once kept using the time from before a
- * blocking call, which turned a single attempt into a wait.
+ * A regression test. After a blocking call, the session once kept using the
+ * time from before that call as the current time.
  */
 static void time_spent_in_a_call_counts_afterwards(void **state)
 {
@@ -403,8 +404,8 @@ static void doubt_is_over_when_a_renewal_succeeds(void **state)
     script.renewal = HF_ANSWER_DONE;
     assert_int_equal(at(&script, session, 3000), HF_SESSION_RENEWED);
     /*
-     * The renewal was late, but came before the deadline, so no stall is
-     * reported.
+     * The renewal was late, but succeeded before SIGTERM was due, so no stall
+     * is reported.
      */
     assert_int_equal(hf_session_stall(session).ns, 0);
     assert_false(hf_session_in_doubt(session));

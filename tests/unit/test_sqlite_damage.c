@@ -60,8 +60,8 @@ static void damage_by_zeros(struct lab *lab)
 }
 
 /*
- * The next two functions each damage one byte of the header for which SQLite
- * reports a different error: the write version, and the schema format.
+ * The next two functions each damage one byte of the header: the write version,
+ * and the schema format. SQLite reports a different error for each.
  */
 static void damage_write_version(struct lab *lab)
 {

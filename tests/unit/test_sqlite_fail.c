@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests the embedded store under failures. A job's requests are repeated so
- * that each system call fails once, each system call is once the last before
- * the process dies, and each allocation fails once. Every answer must still be
- * true.
+ * Tests the embedded store under failures. A job's requests are repeated with
+ * one fault at a time: each system call fails in turn, the process dies at each
+ * system call in turn, and each allocation fails in turn. Every answer must
+ * still be true.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -119,8 +119,8 @@ static void check(struct lab *lab, const struct trace *trace)
 }
 
 /*
- * Create the store with one key, so that the test does not begin with a new
- * one.
+ * Create the store with one key, so that the test begins with a store that
+ * already exists.
  */
 static void make_first(struct lab *lab)
 {
@@ -557,8 +557,9 @@ static void a_copy_does_not_bring_back_a_revoked_key(void **state)
 }
 
 /*
- * A new client that arrives during a repair. The repair deletes its session
- * file, which is still empty, and the repairing process then dies.
+ * A new client that arrives during a repair. open_for_repair acts as if the
+ * repair deleted this client's session file, which is still empty, and then
+ * lets the repairing process die.
  */
 static struct {
     struct lab *lab;
@@ -594,9 +595,9 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
     hf_lease_id lease;
 
     /*
-     * Let a process die in the middle of a commit. It still holds its liveness
-     * lock when its store lock is released, which makes the next process repair
-     * the store.
+     * Let a process die in the middle of a commit. Its store lock is released
+     * while it still holds its liveness lock, the kernel lock that shows which
+     * revision it relies on. That makes the next process repair the store.
      */
     make_first(lab);
     dying = lab_open(lab);

@@ -202,7 +202,7 @@ static int take_from_the_dead(struct lab *lab)
 
 /*
  * Start with no free space, and free more until the key can be taken. Each
- * failure must be reported, and must leave nothing behind.
+ * failure must be reported as a lack of space, and must not damage the store.
  */
 static int begin_on_a_full_disk(struct lab *lab)
 {

@@ -44,7 +44,9 @@ static void a_taken_lease_is_known_to_have_ended(void **state)
     assert_int_equal(hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended),
                      0);
     assert_false(has_ended);
-    /* A lease that has merely expired ends only when somebody takes its key. */
+    /*
+     * A lease that has merely expired ends only when somebody asks for its key.
+     */
     lab->fake.steady.ns += INT64_C(1000000) * (TTL_MS + 1);
     assert_int_equal(hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended),
                      0);
@@ -120,8 +122,8 @@ static void the_phase_of_the_job_counts_when_its_client_is_dead(void **state)
 }
 
 /*
- * The state that the lock hooks below share. They act on an expired lease
- * between two attempts of another handle to take its key.
+ * The state that the lock hooks below share. The hooks act on an expired lease
+ * while another handle makes repeated attempts to take the key of that lease.
  */
 static struct {
     struct lab *lab;
@@ -135,15 +137,18 @@ static struct {
 static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                             struct hf_span limit)
 {
-    /* Each attempt takes two locks, so this is the end of the third attempt. */
+    /*
+     * Each attempt takes two locks, so the sixth lock belongs to the third
+     * attempt.
+     */
     if (++late.locks == 6)
         must(!hf_sqlite_job_phase(sys, late.fd, HF_PHASE_GONE));
     return late.lock(sys, fd, mode, limit);
 }
 
 /*
- * On a busy machine, the guardian process may still be killing the job when the
- * lease expires.
+ * The guardian is the process that kills a job whose lease is lost. On a busy
+ * machine, it may still be killing the job when the lease expires.
  */
 static void
 the_next_holder_waits_for_a_running_job_but_not_forever(void **state)

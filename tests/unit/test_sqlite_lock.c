@@ -311,8 +311,8 @@ static int64_t real_ms(void)
 }
 
 /*
- * The request's time limit also applies to SQLite's own lock. Later requests
- * without a limit wait for the full time again.
+ * The request's time limit also applies to SQLite's own lock. A later request
+ * without a limit waits for that lock for the usual 2 s again.
  */
 static void
 another_program_is_waited_for_as_long_as_the_store_lock(void **state)
@@ -486,8 +486,8 @@ static int note_mkdir(struct hf_sys *sys, int folder, const char *name,
 }
 
 /*
- * Without the store lock, another process could see the directory before it is
- * complete, and would refuse it.
+ * If the directory DB.run were created without the store lock, another process
+ * could see the directory before it is complete, and would refuse it.
  */
 static void a_session_folder_is_made_inside_the_store_lock_alone(void **state)
 {
@@ -537,7 +537,7 @@ static int lstat_then_replace(struct hf_sys *sys, int folder, const char *name,
     struct hf_store *other;
 
     /*
-     * Act on the second lstat of the database. The first is before the
+     * Act on the second lstat of the database. The first lstat comes before the
      * transaction.
      */
     if (strcmp(name, lab->path) != 0 || ++meanwhile.looks != 2)
@@ -643,8 +643,8 @@ static void a_reader_changes_nothing(void **state)
     assert_int_equal(lab_release(lab, look, "held"), HF_OUTCOME_FAILED);
     lab_close(store);
     /*
-     * Simulate a reboot. A reader reports the holder as dead, but does not
-     * remove it.
+     * Simulate a reboot. A read-only handle reports the holder as dead, but
+     * does not remove the holder's key.
      */
     lab->fake.boot_id[1] ^= 1;
     lab->fake.steady.ns = 5;
@@ -697,7 +697,8 @@ static void die_in_commit(struct lab *lab, void *argument)
         if (!sys_fake_end(&lab->fake))
             abort();
         /*
-         * The next round closes this handle, as the death of its process would.
+         * If no hot journal was left, the next iteration closes this handle, as
+         * the death of its process would.
          */
     }
     (void)argument;

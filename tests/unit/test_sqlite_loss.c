@@ -268,8 +268,9 @@ static void the_holder_puts_its_session_file_back(void **state)
     lab_remove_tree(lab_file(lab, ".run"));
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     /*
-     * The restored session file has the same inode, contents and lock as
-     * before, and its cache of keys is complete.
+     * The holder has created a new session file under the old descriptor
+     * number. The new file has the client's data, is locked, and has the
+     * complete cache of keys.
      */
     assert_int_equal(pread(fd, text, 6, 0), 6);
     assert_string_equal(text, "client");
@@ -534,8 +535,9 @@ static void nobody_reclaims_after_the_end_of_the_lease(void **state)
 }
 
 /*
- * A renewal is recorded only in the session file. The three rounds overwrite
- * that file with an older copy, replace it with one, and delete it.
+ * A renewal is recorded only in the session file. The first iteration
+ * overwrites that file with an older copy, the second replaces it with a new
+ * file that has the older contents, and the third deletes it.
  */
 static void a_renewal_outlasts_its_session_file(void **state)
 {

@@ -275,8 +275,8 @@ static void what_a_stranger_made_is_refused(void **state)
         assert_int_equal(chown(name, STRANGER, STRANGER), 0);
         store = lab_try_open(lab);
         /*
-         * A foreign journal is noticed only by the first transaction, not by
-         * the open.
+         * A journal that belongs to another user is noticed only by the first
+         * transaction, not by the open.
          */
         if (store) {
             assert_int_equal(lab_try_take(lab, store, "b", 0, NULL, NULL),

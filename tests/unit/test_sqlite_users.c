@@ -272,9 +272,10 @@ static void wait_as_first(struct lab *lab, void *argument)
 }
 
 /*
- * A hand-over makes the second user write to the first user's session file. The
- * first user has not seen the new key yet, so after the database is lost, it
- * must still be found waiting.
+ * The second user hands a key over to the first user, and so writes to the
+ * first user's session file. The first user has not seen the new key yet. So
+ * after the database is lost, the repair must restore the first user's key
+ * "waits".
  */
 static void a_waiter_survives_a_loss_after_another_users_hand_over(void **state)
 {

@@ -110,7 +110,7 @@ static void a_writer_wakes_a_watcher(void **state)
         expect_woken(lab, waiter, &request, "hold/a");
         after = request.revision;
         /*
-         * The watcher stays registered once, however often it resumes its
+         * The watcher has only one registration, however often it resumes its
          * watch.
          */
         assert_int_equal(count_registrations(lab), 1);
@@ -365,7 +365,10 @@ static void without_wakeups_the_store_is_checked_every_second(void **state)
     lab_close(writer);
 }
 
-/* If nothing was committed, a poll costs only two system calls. */
+/*
+ * If nothing was committed, a poll needs only two system calls to find that
+ * out.
+ */
 static void a_poll_without_changes_is_cheap(void **state)
 {
     struct lab *lab = *state;
@@ -379,7 +382,8 @@ static void a_poll_without_changes_is_cheap(void **state)
         sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
         assert_null(next(lab, waiter));
         /*
-         * The third call draws a random number for the time of the next poll.
+         * A third system call draws a random number for the time of the next
+         * poll.
          */
         assert_true(lab->fake.count[FAKE_ANY] <= 3);
     }

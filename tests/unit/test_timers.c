@@ -30,7 +30,7 @@ static void timers_fire_in_the_order_of_their_times(void **state)
     assert_false(hf_timers_reserve(&timers, MANY));
     for (i = 0; i < (size_t)3 * MANY; i++) {
         /*
-         * The first third of the rounds sets every timer, the second third
+         * The first third of the iterations sets every timer, the second third
          * moves random timers, and the last third stops random timers.
          */
         random = random * 1103515245 + 12345;

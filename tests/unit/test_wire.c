@@ -306,8 +306,8 @@ static void an_answer_of_something_else_is_a_failure(void **state)
 }
 
 /*
- * If an allocation fails, the request either stays in its current form, or
- * loses only its list of blockers.
+ * If an allocation fails, either the request stays as it was (packed or
+ * unpacked), or it loses only its list of the records that block it.
  */
 static void a_packed_request_comes_back_the_same(void **state)
 {

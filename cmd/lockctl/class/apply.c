@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl policy apply` has an arbiter read its class files and its
- * configuration, and store them as the policy of all arbiters. It prints what
- * has changed.
+ * `lockctl policy apply` asks an arbiter to read its class files and its
+ * configuration, and to store them as the policy of all arbiters. The command
+ * prints what has changed.
  */
 #include <inttypes.h>
 #include <string.h>

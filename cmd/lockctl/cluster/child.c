@@ -137,9 +137,9 @@ enum hf_err child_run(struct child *child, const char *const *argv,
 
 /*
  * The cleaner is a shell that removes the folder when its pipe from lockctl is
- * closed, which also happens if lockctl is killed. It tries a second time if
- * necessary, because the children of a killed lockctl may still be writing
- * files for a moment.
+ * closed, which also happens if lockctl is killed. The cleaner tries a second
+ * time if necessary, because the children of a killed lockctl may still be
+ * writing files for a moment.
  */
 enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error)
 {

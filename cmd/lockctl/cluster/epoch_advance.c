@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl epoch advance --why TEXT` starts a new epoch, which ends all holds.
- * It first shows what would end, and continues only after the user has typed
- * the number of the current epoch. `lockctl cluster init NAME` uses the same
- * code to advance an empty cluster to its first epoch.
+ * Unless --yes is given, it first shows what would end, and continues only
+ * after the user has typed the number of the current epoch. `lockctl cluster
+ * init NAME` uses the same code to advance an empty cluster to its first epoch.
  */
 #include "cmd/lockctl/cluster/epoch_advance.h"
 
@@ -44,8 +44,8 @@ struct advancing {
     int64_t own_wait_ms;
     /* The arbiter has carried out our own advance. */
     bool is_advanced;
-    /* In a restore, the highest epoch that the witnesses knew while the cluster
-     * was down, or 0. */
+    /* In a restore, the highest epoch that the witnesses (records of the used
+     * epochs, kept outside etcd) knew while the cluster was down, or 0. */
     uint32_t lost_epoch;
 };
 
@@ -81,8 +81,8 @@ static void print_min_holds(const struct hf_records *list, struct hf_buf *to)
     }
 }
 
-/* Appends the plan for people: what the advance would end, and how long it
- * would wait. */
+/* Appends the plan as text: what the advance would end, and how long it would
+ * wait. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
     const struct hf_epoch_info *info = &advancing->show.out.epoch;
@@ -172,8 +172,9 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     hf_json_end_line(&json);
 }
 
-/* Shows the plan on standard error, and has the user confirm it by typing the
- * number of the current epoch, or the cluster's name for `cluster init`. */
+/* Unless --yes is given, shows the plan on standard error, and has the user
+ * confirm it by typing the number of the current epoch, or the cluster's name
+ * for `cluster init`. */
 static enum hf_err confirm(const struct advancing *advancing,
                            struct hf_error *error)
 {
@@ -220,10 +221,10 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 }
 
 /*
- * Asks whether a cluster has been opened with a higher epoch since the plan was
- * made. If so, *now describes that epoch. An arbiter that cannot be asked
- * counts as "no". The question has a connection of its own, because our advance
- * may be pending on ctl->transport.
+ * Asks the arbiter whether the cluster is now unsealed, with a higher epoch
+ * than when the plan was made. If so, *now describes that epoch. An arbiter
+ * that cannot be asked counts as "no". The question has a connection of its
+ * own, because our advance may be pending on ctl->transport.
  */
 static bool is_overtaken(const struct advancing *advancing,
                          struct hf_epoch_info *now)
@@ -328,9 +329,9 @@ static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
 
 /*
  * Waits, unless --now was given, for leases that the arbiters may not know.
- * Then reserves the next epoch at the witnesses, and makes the request ask the
- * arbiter for that epoch. Does nothing if there are no witnesses, or if the
- * last epoch is unknown.
+ * Then reserves the next epoch at the witnesses, and sets up our EPOCH_ADVANCE
+ * request to ask the arbiter for that epoch. Does nothing if there are no
+ * witnesses, or if the last epoch is unknown.
  */
 static enum hf_err reserve_next_epoch(struct advancing *advancing,
                                       struct hf_time end,
@@ -606,8 +607,8 @@ enum hf_err epoch_reopen(struct lockctl *ctl,
     init(&advancing, ctl);
     advancing.config = config;
     advancing.lost_epoch = lost_epoch;
-    /* Our own advance must pass that epoch too, even if the witness that knew
-     * it has failed since. */
+    /* Our own advance must choose an epoch above `lost_epoch`, even if the
+     * witness that knew `lost_epoch` has failed since. */
     if (ctl->options.above.number < lost_epoch)
         ctl->options.above.number = lost_epoch;
     snprintf(advancing.advance.in.advance.why,

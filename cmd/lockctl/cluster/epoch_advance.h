@@ -18,8 +18,9 @@ void epoch_describe_operator(char to[HF_HOST_SIZE]);
 
 /*
  * Advances the epoch as the last step of a restore from `snapshot`, without
- * asking for confirmation. Does nothing if somebody else has already done so,
- * or does so while we wait for the leases. Puts the resulting epoch into *info.
+ * asking for confirmation. If somebody else has already advanced the epoch, or
+ * advances it while we wait for the leases, it is not advanced again. Puts the
+ * resulting epoch into *info.
  *
  * `lost_epoch` is the highest epoch that the witnesses knew while the cluster
  * was down, or 0 if that is not known. Errors: those of an advance; NOT_HELD if

@@ -2,9 +2,9 @@
 /*
  * `lockctl cluster move` brings all etcd clusters to the arbiter's shard map,
  * which assigns keys to clusters. The command keeps no state of its own. In
- * each round it reads all clusters and takes one step, on condition that the
- * cluster has not changed since. So it can be killed at any moment and run
- * again.
+ * each round it reads all clusters, and then takes one step in one cluster, on
+ * condition that this cluster has not changed since it was read. So the command
+ * can be killed at any moment and run again.
  *
  * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
  * records the new map, and so refuses new requests for the keys that move away.
@@ -359,8 +359,9 @@ static uint32_t epoch_of_others(const struct move *move,
     return most;
 }
 
-/* If the cluster has witnesses, reserves the next epoch above *above at them,
- * and raises *above to just below the reserved epoch. */
+/* If the cluster has witnesses (records of the used epochs, kept outside etcd),
+ * reserves an unused epoch greater than *above at the witnesses. Sets *above to
+ * the reserved epoch minus 1. */
 static enum hf_err reserve_epoch(struct move *move,
                                  const struct cluster *cluster, uint32_t *above)
 {
@@ -384,8 +385,9 @@ static enum hf_err reserve_epoch(struct move *move,
 static enum hf_err finish_cluster(struct move *move,
                                   const struct cluster *cluster)
 {
-    /* The cluster is drained, that is, it has no holds left. So the advance
-     * need not wait for leases. */
+    /* The epoch is advanced only in a cluster that gains keys. Such a cluster
+     * has no holds left once it is drained, so the advance need not wait for
+     * leases. */
     struct hf_request advance = {
         .kind = HF_REQUEST_EPOCH_ADVANCE,
         .in.advance = {.now = true,

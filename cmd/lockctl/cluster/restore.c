@@ -41,8 +41,9 @@ enum { REVISIONS_PER_MS = 60 };
  * still be running. */
 #define ONE_AT_A_TIME "exec 9<.; flock 9\n"
 /* The mark file says which restore produced a member's data. It is renamed to
- * FINISHED_MARK when that restore has finished. Its one line has the name of
- * the snapshot, and the revision, lost_epoch and id of struct restore. */
+ * FINISHED_MARK when that restore has finished. The file has one line: the name
+ * of the snapshot, followed by the members `revision`, `lost_epoch` and `id` of
+ * struct restore. */
 #define MARK "member/holdfast-restore"
 #define FINISHED_MARK "member/holdfast-restored"
 /* Tests that etcd is not running, by taking the lock that etcd holds on its
@@ -525,8 +526,9 @@ static enum hf_err perform_restore(struct command *command,
         return error->code;
     err = epoch_reopen(restore->ctl, &command->config, &command->snapshot,
                        restore->lost_epoch, &command->epoch, error);
-    /* NOT_HELD means that somebody has interfered. Check the origin in that
-     * case too: if another restore was the cause, we report that instead. */
+    /* NOT_HELD means that somebody else has changed the epoch record or
+     * reserved an epoch. Call check_origin in that case too: if another restore
+     * was the cause, we report that instead. */
     if (err && err != HF_ERR_NOT_HELD)
         return err;
     if (check_origin(restore, error) || err)

@@ -26,8 +26,10 @@ static void name_file(const char *cluster, uint32_t number,
     snprintf(to, BLOB_NAME_SIZE, "%s/epochs/%" PRIu32, cluster, number);
 }
 
-/* Reads the last file of a witness without listing its files: doubles the file
- * number until a file is absent, and then bisects. */
+/*
+ * Finds and reads the witness's file with the highest number, without listing
+ * its files: doubles the file number until a file is absent, and then bisects.
+ */
 static void read_witness(struct witness *witness, const char *cluster)
 {
     uint32_t absent = 0;

@@ -4,7 +4,7 @@
  * which epochs a cluster has used. Witnesses keep a restored cluster from using
  * an epoch, and so its fencing tokens, a second time.
  *
- * Each witness has the files NAME/epochs/1, 2, 3 and so on, which contain
+ * Each witness has the files CLUSTER/epochs/1, 2, 3 and so on, which contain
  * rising epochs. To *reserve* an epoch is to create the next file, which only
  * one writer can do. Readers and writers both need more than half of the
  * witnesses, so every reader sees every reservation.
@@ -62,8 +62,8 @@ enum hf_err witnesses_check(const struct witnesses *witnesses,
  */
 enum hf_err witnesses_reserve(struct witnesses *witnesses, uint32_t epoch,
                               struct hf_error *error);
-/* Records an epoch that is already in use at the witnesses that do not know it
- * yet. Errors: as for witnesses_reserve. */
+/* Writes `epoch`, which the cluster already uses, to each witness that does not
+ * know it yet. Errors: as for witnesses_reserve. */
 enum hf_err witnesses_record(struct witnesses *witnesses, uint32_t epoch,
                              struct hf_error *error);
 

@@ -105,8 +105,8 @@ int lockctl_host_enroll(struct lockctl *ctl)
     if (ctl->options.group && gid == (gid_t)-1)
         return lockctl_failf(HF_ERR_USAGE, "/etc/group has no group \"%.64s\"",
                              group);
-    /* Only root can give a file to a group that it does not belong to. So other
-     * users do not get the default group. */
+    /* Only root can give a file to any group it likes. So the credentials file
+     * gets the default group only if we run as root. */
     if (!ctl->options.group && geteuid() != 0)
         gid = (gid_t)-1;
     if (choose_name(ctl, name, &error) ||

@@ -42,8 +42,8 @@ static int wait_for_failure(pid_t child)
     return status > 0 ? status : hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
-/* Executes lockrun with the keeper as its job, preferring the lockrun that is
- * installed next to this program. Returns only on failure. */
+/* Executes lockrun with the keeper (see acquire.h) as its job, preferring the
+ * lockrun that is installed next to this program. Returns only on failure. */
 static int exec_lockrun(const struct lockctl_options *options, const char *key)
 {
     char note[HF_NOTE_SIZE];
@@ -103,8 +103,8 @@ static bool is_stderr_captured(void)
 
 /*
  * Leaves the caller's terminal, so that ^C and ^Z reach only the script. Closes
- * all of the caller's descriptors except standard error, unless that is
- * captured too.
+ * the caller's descriptors. Only standard error stays open, and only if it is
+ * not the same pipe as standard output.
  */
 static bool detach(int owner, int out)
 {

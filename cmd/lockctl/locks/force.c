@@ -177,9 +177,10 @@ static enum hf_err complete_key(struct lockctl *ctl, const char *given,
 }
 
 /*
- * Looks for the force-release whose id is the operand, among those for keys
- * with this prefix. Copies its key and id into the APPROVE `request`. If the
- * list is too long, searches again with the key of --key as the prefix.
+ * Looks for the force-release whose id is the operand, among the force-releases
+ * of keys that start with `prefix`. Copies its key and id into the APPROVE
+ * `request`. If the id is not found and the arbiter has truncated the list,
+ * searches again with the key of --key as the prefix.
  */
 static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
                                 struct hf_request *request,
@@ -226,7 +227,7 @@ static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
 }
 
 /*
- * Has the approver confirm the key and the last six digits of the token,
+ * Makes the approver confirm the key and the last six digits of the token,
  * through options or at the terminal. The key is compared here, and the digits
  * by the arbiter.
  */

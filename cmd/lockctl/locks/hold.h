@@ -49,8 +49,11 @@ struct phrase age_print(int64_t ms);
  * the user. */
 struct phrase user_print(uint32_t uid);
 
-/* Formats the time at which the minimum hold `info` (the record that keeps a
- * key locked after its job, as for --hold-min) ends, as in RFC 3339. */
+/*
+ * Formats the end time of the minimum hold `info`, as in RFC 3339. A minimum
+ * hold is the record that keeps a key locked after its job has ended, as for
+ * --hold-min.
+ */
 struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
                                    struct hf_wall now);
 
@@ -78,10 +81,10 @@ void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
  * nothing if nobody did. */
 void hold_force_json(struct hf_json *json,
                      const struct hf_force_summary *force);
-/* Returns the same as "alice and bob: REASON", not escaped; or "" if nobody
- * forced the release. */
+/* Returns who forced the release and why, in the form "alice and bob: REASON".
+ * The text is not escaped, and is "" if nobody forced the release. */
 struct phrase hold_force_text(const struct hf_force_summary *force);
-/* Returns the name of a kind of event for people, such as "released" or "ended:
+/* Returns the readable name of a kind of event, such as "released" or "ended:
  * expired or died". */
 const char *hold_event_text(enum hf_event_kind kind);
 

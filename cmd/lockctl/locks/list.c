@@ -13,8 +13,8 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 
-/* The number of records in each part of list_read_parts, which take about 7
- * MB. */
+/* list_read_parts passes on a part once it has read this many records. They
+ * take about 7 MB. */
 enum { PART_RECORDS = 5000 };
 
 /* On a narrow terminal, the columns with the highest `drop` are left out
@@ -434,8 +434,8 @@ static int64_t weight_of(const struct list_line *line, enum list_order order)
     return INT64_MAX;
 }
 
-/* Compares two lines by weight. Among equals the address of the record decides,
- * which keeps them sorted by key. */
+/* Compares two lines by weight. Lines of equal weight are ordered by the
+ * addresses of their records, which keeps those lines sorted by key. */
 static int by_weight(const void *a, const void *b, void *order)
 {
     const struct list_line *left = a, *right = b;

@@ -78,12 +78,13 @@ void list_sort(struct list *list, enum list_order order);
  * holds before waiters; then by the order of creation. */
 int list_compare(const void *a, const void *b);
 
-/* Appends the list to ctl->out as a table of `width` columns, or of any width
- * if that is 0. A failure is recorded in ctl->out. */
+/* Appends the list to ctl->out as a table that is fitted to `width` characters,
+ * or has no limit if `width` is 0. A failure is recorded in ctl->out. */
 void list_text(struct lockctl *ctl, const struct list *list, size_t width);
 /* Appends the list to ctl->out as one JSON document. */
 void list_json(struct lockctl *ctl, const struct list *list);
-/* Adds only the items of that document's array "holds", for output in parts. */
+/* Adds only the items of the array "holds" that list_json prints. This is for
+ * printing a long list in parts. */
 void list_json_items(struct hf_json *json, const struct list *list);
 
 #endif

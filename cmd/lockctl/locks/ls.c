@@ -15,8 +15,8 @@
 #include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
 
-/* Tells the user which store was searched in vain, because the lock that they
- * expect may be in another user's store. */
+/* If the list is empty, tells the user which store was searched, because the
+ * lock that they expect may be in another user's store. */
 static void explain_empty_list(const struct lockctl *ctl, const char *prefix)
 {
     const char *others = ctl->transport->path

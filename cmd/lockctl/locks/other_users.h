@@ -11,8 +11,8 @@
 
 #include "cmd/lockctl/report/history_reader.h"
 
-/* A function that runs in the child. It adds what the open store has about
- * history->key to history->runs. */
+/* A function that runs in the child. It reads the records for history->key from
+ * the open store, and adds them to history->runs. */
 typedef enum hf_err others_read_fn(struct lockctl *ctl, struct history *history,
                                    struct hf_error *error);
 

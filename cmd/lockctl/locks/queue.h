@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists the jobs that wait for a key, in the order of the queue, for `lockctl
- * ls
- * --waiting` and `lockctl show`. */
+ * ls --waiting` and `lockctl show`. */
 #ifndef LOCKCTL_QUEUE_H
 #define LOCKCTL_QUEUE_H
 

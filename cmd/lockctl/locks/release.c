@@ -4,7 +4,8 @@
  * refuses if the kernel reports that the job is alive, because a running job
  * must not lose its lock. The store checks the token again when it commits the
  * release. If the job has already ended, the same command ends its minimum
- * hold, which keeps the key locked for the time of --hold-min.
+ * hold, the record that would otherwise keep the key locked until --hold-min
+ * has passed.
  */
 #include <inttypes.h>
 #include <stdlib.h>

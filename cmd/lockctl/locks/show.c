@@ -37,8 +37,8 @@ struct shown {
     struct list list;
     struct list below;      /* the keys below this one, among them its slots */
     struct history history; /* the past holds of this key */
-    /* For root: the keys that begin with this one, in the stores of all
-     * users. */
+    /* For root: the keys that begin with the requested key, in the stores of
+     * all users. */
     struct list all;
     struct history refused;
     struct hf_wall wall;

@@ -208,9 +208,10 @@ void history_note_gaps(const struct history *history)
 }
 
 /*
- * Merges a present hold or waiter, or the record of a key's last run, into the
- * history. Such a run may have begun before the oldest change that the history
- * has. Also, only the present record shows whether a holder is alive.
+ * Merges a current hold or waiter, or the record of a key's last run, into the
+ * history. The past changes alone are not enough: such a run may have begun
+ * before the oldest of them, and only the current record shows whether a holder
+ * is alive.
  */
 static void add_current(struct history *history,
                         const struct hf_hold_info *info)
@@ -257,9 +258,9 @@ static bool is_loss_unexplained(const struct history_run *run)
 
 /*
  * Finds out which of the runs that have lost their lock were revoked. The
- * record of a run says only that the lock was lost. The revocation is in the
- * trail, unless the trail was lost or has a gap; but the store keeps every
- * approval too.
+ * record of a run says only that the lock was lost. The arbiter's trail of past
+ * runs normally has the revocation, but the trail may have been lost or have a
+ * gap. So we also read the approved force-releases from the store.
  */
 static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
                                    struct hf_error *error)

@@ -31,8 +31,8 @@ struct history_run {
     /* When the run ended, in ms since 1970; 0 if it has not ended or the time
      * is unknown. */
     int64_t ended_ms;
-    /* The run had certainly ended by this time, or 0. That is later than
-     * `ended_ms` if the arbiter could not confirm that time. */
+    /* A time by which the run had certainly ended, or 0 if none is known. It is
+     * later than `ended_ms` if the arbiter could not confirm `ended_ms`. */
     int64_t latest_ms;
     /* For sorting: the run's start, or a later time if a run of the same key
      * with a lower token seems to have started later. */
@@ -63,11 +63,12 @@ struct history {
      * `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
-    bool skips_former_clusters; /* ignore clusters that had the keys before */
+    /* Ignore the etcd clusters that had the keys before a `cluster move`. */
+    bool skips_former_clusters;
     /* With `is_whole`, also include the runs of the key's slots. */
     bool with_slots;
     /* Runs that ended before this time may be left out; 0 asks for all runs.
-     * Reading lowers the value if the arbiter's clock is or was behind. */
+     * history_read lowers the value if the arbiter's clock is or was behind. */
     int64_t from_ms;
     /*
      * Allows an arbiter to return only the last run of each key. The arbiter
@@ -123,8 +124,8 @@ int history_compare_jobs(const struct history_run *a,
 uint64_t history_token(const struct history_run *run);
 /* Sorts the runs by their job, and the runs of a job by history_token. */
 void history_sort_by_job(struct history_runs *runs);
-/* Whether the run's end, as far as it is known, can have been at or after `ms`,
- * which is in ms since 1970. */
+/* Whether the run may have ended at or after `ms`, in ms since 1970. This goes
+ * by the later of `ended_ms` and `latest_ms`. */
 bool history_may_have_ended_since(const struct history_run *run, int64_t ms);
 /* Whether the run is a hold whose job is known to have failed, died or lost its
  * lease. */

@@ -45,7 +45,7 @@ struct job {
     /* A run that is in progress, or NULL. */
     const struct history_run *running;
     struct hf_due due;       /* all zero without --expect-every */
-    struct hf_due forgotten; /* all zero unless the job was forgotten */
+    struct hf_due forgotten; /* all zero unless `lockctl forget` was used */
     /* The last known run succeeded, but a later run may be missing because the
      * arbiter's history (its trail) has a gap. Also set if the job may be
      * overdue, but the clocks disagree about that. */
@@ -82,9 +82,11 @@ static bool is_outlasted(const struct history_run *run,
            run->ended_ms && run->ended_ms < by->ended_ms;
 }
 
-/* Whether `run` could not start its command while `holder` had the key, and
- * `holder` failed afterwards. `holder` is then the job's last run, although its
- * token is lower. */
+/*
+ * Whether `run` is a failed attempt to start the command, made while `holder`
+ * had the key, and `holder` failed afterwards. `holder` is then the job's last
+ * run, although its token is lower.
+ */
 static bool precedes_failure(const struct history_run *run,
                              const struct history_run *holder)
 {
@@ -250,10 +252,11 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 }
 
 /*
- * Returns for how long the job has had no success, by our own clock and by the
- * end of its last run in the trail. This is a second opinion: an arbiter
- * decides whether a job is overdue by its own clock and by that of the arbiter
- * that recorded the last success, and either of them may be wrong.
+ * Returns the time since the job's last success, measured with our own clock.
+ * If the arbiter's trail of past runs shows that the last run ended before the
+ * recorded time of that success, we count from the end of that run. This
+ * cross-checks the arbiter, which compares its own clock with that of the
+ * arbiter that recorded the success; either clock may be wrong.
  */
 static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 {

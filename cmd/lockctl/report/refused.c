@@ -31,7 +31,8 @@ static void add_count(struct history *to, size_t first,
 
 /*
  * Reads the counts from one store or arbiter. The entries of `to` before index
- * `first` come from other users' stores, and are not merged with the new ones.
+ * `first` come from other users' stores, so the new counts are not added to
+ * them.
  */
 static enum hf_err read_counts(struct lockctl *ctl,
                                struct hf_transport *transport,

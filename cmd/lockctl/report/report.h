@@ -57,8 +57,11 @@ struct report {
     int64_t keys_least;
     size_t rows_most;
 
-    /* The classes that need a fence but have only a waiver, by which somebody
-     * accepts that risk until some date. They are sorted by that date. */
+    /*
+     * The classes that need a fence but have only a waiver, sorted by the
+     * waiver's expiry date. With a waiver, somebody accepts the risk of having
+     * no fence until that date.
+     */
     struct hf_class *risks;
     size_t risk_count;
     size_t overdue;

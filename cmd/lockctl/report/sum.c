@@ -149,8 +149,8 @@ static int by_key_count(const void *left, const void *right)
     return order ? order : by_key(a->first, b->first);
 }
 
-/* Returns how many runs at the start of the list are equal to the first in
- * `order`. `count` must be at least 1. */
+/* Returns how many runs at the start of the list compare equal to the first
+ * run, according to the function `order`. `count` must be at least 1. */
 static size_t count_equal(const struct history_run *runs, size_t count,
                           order_fn *order)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Splits a line of `lockctl shell` into words at blanks. Single or double
- * quotes join words, and outside of single quotes a backslash escapes any
- * character. Nothing is expanded.
+ * Splits a line of `lockctl shell` into words at blanks. Blanks inside single
+ * or double quotes do not split, and outside of single quotes a backslash
+ * escapes any character. Nothing is expanded.
  */
 #ifndef LOCKCTL_SHELL_WORDS_H
 #define LOCKCTL_SHELL_WORDS_H

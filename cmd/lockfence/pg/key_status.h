@@ -17,7 +17,8 @@
 
 struct key_status {
     bool is_held;
-    uint64_t token;  /* the holder's; the highest of several shared holders */
+    /* The holder's token. With several shared holders, the highest token. */
+    uint64_t token;
     uint64_t issued; /* no token above this one was ever issued */
 };
 

@@ -119,10 +119,10 @@ static const char other_keys_sql[] =
     "HAVING NOT bool_or(key = $1::text)";
 
 /*
- * Fail if all guarded tables have other keys, because they will refuse the
- * token. Reporting it here is better than leaving it to the statements: psql
- * may continue after their errors and exit with 0. A database without guarded
- * tables is accepted, because its functions may call holdfast.guard.
+ * Fail if all guarded tables are guarded by other keys than ours, because they
+ * will refuse the token. We report this before the command starts, because psql
+ * may continue after a refused statement and exit with 0. A database without
+ * guarded tables is accepted, because its functions may call holdfast.guard.
  */
 static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
                               const struct hf_fence_holder *holder)
@@ -284,9 +284,8 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
 
 /*
  * Find out whether the guard has refused one of the command's transactions, and
- * return STALE if so. That there is a newer holder is no failure in itself,
- * because the command may have committed all of its work before that holder's
- * claim.
+ * return STALE if so. A newer holder alone does not mean failure, because the
+ * command may have committed all of its work before that holder's claim.
  *
  * The guard remembers only the last eight tokens that it has refused. If it has
  * refused more since the command started, our token may have dropped out of
@@ -324,7 +323,8 @@ static enum hf_err check_refusals(const struct lockfence_run *run,
 
 /*
  * After the command has exited, check that its writes were fenced and accepted.
- * Its exit status does not show that, because it may have ignored a refusal.
+ * The command's exit status does not show that, because the command may have
+ * ignored a refusal.
  */
 static enum hf_err check_after_command(const struct lockfence_run *run,
                                        const struct hf_fence_holder *holder,

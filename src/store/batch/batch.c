@@ -73,8 +73,8 @@ struct group {
     TAILQ_ENTRY(group) entry;
     enum purpose purpose;
     struct members members;
-    /* Writes that conflict with this group. After its commit they are first
-     * sent without their writes (see enum purpose). */
+    /* Writing requests that conflict with this group. After the group's commit,
+     * each of them first gets a dry run (see enum purpose). */
     struct members rivals;
     size_t count; /* the number of members, including cancelled ones */
     size_t reads;
@@ -193,8 +193,8 @@ static bool fits_in_group(const struct group *group,
 }
 
 /*
- * Returns whether the member conflicts with a writing group. If it does, and it
- * may have a dry run, it is moved to the group's `rivals`.
+ * Returns whether the member conflicts with a writing group. A conflicting
+ * member that is allowed a dry run is moved to the group's `rivals`.
  */
 static bool defer_if_conflicting(struct member *member, struct group *group)
 {

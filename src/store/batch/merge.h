@@ -34,9 +34,9 @@ bool hf_merge_conflicts(const struct hf_store_request *a,
 bool hf_merge_add(struct hf_merged *merged,
                   const struct hf_store_request *from);
 /*
- * Copy its part of the combined answer to `to`, the request whose branches
- * begin at the index `place`. If memory runs out, the outcome of `to` is
- * UNKNOWN.
+ * Give the request `to` its own part of the combined answer. `place` is the
+ * index of its first branch in the combined transaction. If memory runs out,
+ * the outcome of `to` is UNKNOWN.
  */
 void hf_merge_answer(const struct hf_merged *merged, size_t place,
                      struct hf_store_request *to);

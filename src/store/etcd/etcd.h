@@ -39,8 +39,8 @@ struct hf_etcd_options {
     /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;
     /* The name of this machine, or NULL. If a new state file has the same host
-     * and path as an earlier one, its arbiter counts as the replacement of the
-     * earlier arbiter (seal/roster.h). */
+     * and path as an earlier state file, the arbiter with the new file counts
+     * as the replacement of the earlier arbiter (seal/roster.h). */
     const char *host;
 
     /* The remaining members are used only by hf_etcd_open. */
@@ -95,9 +95,9 @@ enum { HF_ETCD_SECRET_SIZE = 16 };
 
 /*
  * Return the store's secret: random bytes that all handles of one store share.
- * If the cluster turns out to have other data, the bytes are replaced in place
- * before any request is answered from that data. They may be outdated while
- * traits.is_connected returns false.
+ * If the data in etcd turns out to have a different secret, the bytes are
+ * replaced in place before any request is answered from that data. The bytes
+ * may be outdated while traits.is_connected returns false.
  */
 const uint8_t *hf_etcd_secret(const struct hf_store *store);
 

@@ -118,9 +118,9 @@ void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
 /*
  * Start a compaction if one is due, and return when the next one is due. Only
  * the arbiters compact etcd. Each compaction goes up to the revision that was
- * current at the previous one, so the changes of the last minutes are kept. It
- * is skipped while this handle's watches are interrupted, because they still
- * need the history.
+ * current at the previous one, so the changes of the last minutes are kept. A
+ * compaction is skipped while this handle's watches are interrupted, because
+ * they still need the history.
  */
 static struct hf_time compact_if_due(struct hf_etcd *etcd)
 {

@@ -53,8 +53,10 @@ void hf_db_finish(struct hf_db *db, struct hf_store_request *request);
  */
 void hf_db_check_watches(struct hf_db *db, uint32_t tag);
 
-/* Forget a request that is answered or is a waiting watch. This is the function
- * `cancel` of struct hf_store_ops. */
+/*
+ * Remove a request from the list of answered requests, or from the list of
+ * waiting watches. This is the function `cancel` of struct hf_store_ops.
+ */
 void hf_db_cancel(struct hf_store *store, struct hf_store_request *request);
 
 /* Append a message to the notice that hf_sqlite_notice returns next. */

@@ -157,7 +157,8 @@ bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,
         return true;
     events = open_file(sq, path, "cgroup.events", O_RDONLY);
     /* Do not kill if other users can write the session file. They could have
-     * entered the cgroup of any job of the file's owner. */
+     * written into it the path of any cgroup that belongs to a job of the
+     * file's owner. */
     if (!(file->st_mode & (S_IWGRP | S_IWOTH)))
         fd = open_file(sq, path, "cgroup.kill", O_WRONLY);
     if (fd >= 0) {

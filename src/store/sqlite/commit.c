@@ -39,10 +39,10 @@ static void announce(struct hf_sqlite *sq)
                 hf_sqlite_session_announce(sq, leases[i], revision);
         }
     }
-    /* Skip the update while this handle is writing its keys back after a
-     * recovery. The update would move our liveness lock to the new revision,
-     * and other processes take that as a sign that our keys are back. So the
-     * keys must be committed first. */
+    /* Do not update the key caches while this handle is writing its keys back
+     * after a recovery. The update would move our liveness lock to the new
+     * revision, and other processes take that as a sign that our keys are back.
+     * So the keys must be committed first. */
     if (sq->reclaimed == sq->recovery)
         hf_sqlite_cache_update(sq);
     hf_sqlite_wake(sq);
@@ -97,10 +97,11 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
             own->has_keys |= own->cache.size != 0;
         return false;
     }
-    /* If this write fails, the next process can still see that the commit is
-     * complete. But a copy of the database from before the commit would then
-     * pass its checks too. That copy still has the leases that have just ended,
-     * so their session files are kept as proof of their end. */
+    /* If the commit record cannot be written, the next process can still see
+     * that the commit is complete. But a copy of the database from before the
+     * commit would then pass that process's checks too. That copy still has the
+     * leases that have just ended, so their session files are kept as proof of
+     * their end. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

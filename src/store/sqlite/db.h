@@ -55,8 +55,8 @@ struct hf_db_meta {
     /* The next three members are used only in embedded mode. */
     /* The grace period ends early once every running holder has written its
      * keys back. A holder shows that by moving its liveness lock
-     * (liveness_lock.h) to this revision or a later one. With 0 it does not end
-     * early. */
+     * (liveness_lock.h) to this revision or a later one. If this member is 0,
+     * the grace period does not end early. */
     uint64_t grace_from;
     uint64_t watchers; /* the number of rows in the table `watcher` */
     /* When `watchers` reaches this number, the rows of dead processes are

@@ -116,9 +116,9 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
     uint64_t before = sq->liveness;
 
     /* Nothing has to be refreshed if the caches are current, or if our leases
-     * have no keys, because other processes then do not know them. But after a
-     * failed commit (`cached` is 0) the caches may be empty although the keys
-     * still exist. */
+     * have no keys, because other processes then do not know of those leases.
+     * But after a failed commit (`cached` is 0) the caches may be empty
+     * although the keys still exist. */
     if ((!before && (sq->cached || !sq->leases)) ||
         sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);
@@ -203,8 +203,8 @@ bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
 
 /*
  * The keys of an expired lease are not written back, because other processes
- * may have been granted locks that conflict with its keys. If two leases write
- * back the same key, the record with the later revision wins.
+ * may have been granted locks that conflict with those keys. If two leases
+ * write back the same key, the record with the later revision wins.
  */
 void hf_sqlite_reclaim_keys(struct hf_sqlite *sq,
                             const struct hf_sqlite_lease *lease)

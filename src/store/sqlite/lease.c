@@ -115,8 +115,8 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
                                     .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
-    /* This is the first lease of the handle, so there are no keys to write
-     * back. The call only marks the last recovery as handled. */
+    /* If this is the only lease of the handle, there are no keys to write back,
+     * and hf_sqlite_reclaim only marks the last recovery as handled. */
     if (!sq->leases && sq->reclaimed != sq->recovery)
         hf_sqlite_reclaim(sq);
     sq->leases = own;
@@ -330,9 +330,9 @@ void hf_sqlite_lease_locked(struct hf_sqlite *sq,
 }
 
 /*
- * Create a placeholder: a session file that stands in for the lost one of
- * another process. The time of its last renewal was lost with the file, so the
- * placeholder expires a whole TTL from now.
+ * Create a placeholder: a session file that stands in for another process's
+ * lost session file. The time of that lease's last renewal was lost with the
+ * file, so the placeholder expires a whole TTL from now.
  */
 static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
 {

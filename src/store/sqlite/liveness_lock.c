@@ -163,10 +163,11 @@ struct search {
 };
 
 /*
- * Handle an error while examining a process. Unless the process is gone, it may
- * hold the highest lock, so we assume that it does. But most machines have
- * processes that even their own user cannot examine, such as ssh-agent. So
- * after EACCES we assume it only if the name of the process contains "lockrun".
+ * Handle an error while examining a process. A process that still exists may
+ * hold the highest lock, so we normally assume that it does. The exception is
+ * EACCES, because most machines have processes that even their own user cannot
+ * examine, such as ssh-agent. After EACCES we make the assumption only if the
+ * name of the process contains "lockrun" or cannot be read.
  */
 static void handle_search_error(struct search *search, int errnum)
 {
@@ -267,7 +268,8 @@ static void search_process(struct search *search, long pid)
  * Like highest_locked, but ignore locks that are known to belong to other
  * users. Anybody who can read a directory can lock it, and a lock does not show
  * its owner. But a private store has only one user. So if we can see all
- * processes of that user and none of them holds a lock, the lock is not ours.
+ * processes of that user and none of them holds a given lock, that lock belongs
+ * to another user.
  */
 static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
                                 uint64_t at, uint64_t end)

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A liveness lock is a kernel lock on the store's directory by which a running
- * holder shows which revision it relies on, and its TTL. No copy of the files
- * carries these locks, so they reveal that the database was replaced by an
- * older copy while jobs are running. embedded.h explains the terms, and how
- * errors are reported.
+ * holder shows which revision it relies on, and its TTL. These locks are not
+ * copied or restored with the store's files, so they reveal that the database
+ * was replaced by an older copy while jobs are running. embedded.h explains the
+ * terms, and how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_LIVENESS_LOCK_H
 #define HF_STORE_SQLITE_LIVENESS_LOCK_H

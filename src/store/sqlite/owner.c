@@ -19,8 +19,9 @@ enum {
      * process has stalled. */
     TICK_MS = 250,
     STALL_MS = 1000,
-    /* A lease is extended at most this often because of stalls. Otherwise a
-     * disk that is always slow could keep a dead holder's keys for ever. */
+    /* Between two renewals, a lease is extended at most this many times because
+     * the process has stalled. Otherwise a disk that is always slow could keep
+     * a dead holder's keys for ever. */
     EXTENSIONS_MAX = 3
 };
 
@@ -341,8 +342,8 @@ static int64_t lease_ttl_ms(struct hf_db *db, hf_lease_id id)
 }
 
 /*
- * During a grace period, allow only keys without a lease. They grant no lock,
- * and the arbiter cannot start without writing some.
+ * During a grace period, allow a new key only if it has no lease. Such keys
+ * grant no lock, and the arbiter must write some of them in order to start.
  */
 static bool admits(struct hf_db *db, const struct hf_action *put)
 {

@@ -19,7 +19,7 @@ struct hf_owner_lease {
     hf_lease_id id;
     int64_t ttl_ms;
     struct hf_time expires;
-    /* How often the lease was extended since its last renewal because this
+    /* How many times since its last renewal the lease was extended because this
      * process had stalled. */
     unsigned int extensions;
     bool is_ending; /* the open transaction removes this lease */

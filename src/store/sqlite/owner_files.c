@@ -25,8 +25,8 @@
 
 enum {
     /* How far the epoch is raised if the original commit record is lost. A copy
-     * of the database cannot know how often the epoch was advanced after the
-     * copy was made. */
+     * of the database cannot know how many times the epoch was advanced after
+     * the copy was made. */
     EPOCH_MARGIN = 20,
     PAGE_BYTES = 4096,
     SPACE_MIN = 128 * PAGE_BYTES, /* free space kept in the database file */
@@ -321,8 +321,8 @@ static bool load_database(struct hf_owner *owner, int64_t *longest_ms)
 
 /*
  * Begin a grace period, in which no new lock is granted. `is_new` is false if a
- * restart has interrupted an earlier grace period. That one then begins again
- * in full, but the epoch is not raised again.
+ * restart has interrupted an earlier grace period. That grace period then
+ * begins again in full, but the epoch is not raised again.
  */
 static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
                         bool is_new)

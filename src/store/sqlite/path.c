@@ -78,8 +78,8 @@ void hf_sqlite_close_fd(struct hf_sys *sys, int *fd)
 /* ---- messages ---- */
 
 /*
- * The hints must not advise another path for just one job, because that job
- * would then have a lock that excludes nobody.
+ * The hints in these messages must not advise another store path for just one
+ * job, because that job would then have a lock that excludes nobody.
  */
 bool hf_sqlite_check_call(struct hf_db *db, ssize_t got, const char *what,
                           const char *path)
@@ -122,8 +122,8 @@ bool hf_sqlite_distrust(struct hf_db *db, const char *path,
 }
 
 /*
- * On btrfs the process is never found, because stat(2) reports another device
- * number there than /proc/locks does.
+ * On btrfs the process that holds the lock is never found, because stat(2)
+ * reports another device number there than /proc/locks does.
  */
 const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
                                   char who[HF_SQLITE_HOLDER_SIZE])

@@ -34,9 +34,10 @@ enum {
  */
 struct plan {
     bool super_ok;
-    bool commit_ok; /* the commit record is undamaged, of whichever boot */
-    /* The commit record is also from this boot and this store, so it knows
-     * every revision that was issued. */
+    /* The commit record is undamaged. It may be from an earlier boot. */
+    bool commit_ok;
+    /* The commit record is undamaged and belongs to this boot and this store,
+     * so it knows every revision that was issued. */
     bool commit_now;
     bool db_ok;
     bool is_current;   /* the database has everything that was committed */
@@ -61,7 +62,8 @@ struct plan {
     /* The commit record was last used with a database in another directory, as
      * with a unit that has PrivateTmp. */
     bool has_other_folder;
-    uint64_t files;  /* the sum of the lease ids of session files with keys */
+    /* The sum of the lease ids of all session files that list keys. */
+    uint64_t files;
     uint64_t living; /* the same sum without leases that are proved dead */
     /* how many of those leases have got their keys back */
     unsigned int reclaimed;
@@ -186,8 +188,9 @@ static void find_live(struct hf_sqlite *sq, struct plan *plan)
         !(plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
           plan->live <= sq->db.meta.revision))
         plan->live = hf_sqlite_trusted_revision(sq, has_moved);
-    /* The highest lock is our own, left by a commit that failed. We rely only
-     * on the revision `seen`, so look at the locks below ours. */
+    /* The highest lock may be our own, left by a commit that failed. This
+     * handle relies only on the revision `seen`, so in that case look at the
+     * locks below ours. */
     if (!sq->cached && plan->live == sq->liveness && sq->liveness > sq->seen)
         plan->live = hf_sqlite_live_revision(sq, has_moved, sq->liveness);
     plan->has_hidden_holders =
@@ -223,8 +226,8 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
         plan->db_ok && sq->db.meta.revision >= sq->seen &&
         sq->db.meta.revision >= plan->live && !plan->has_hidden_holders &&
         (!plan->commit_now || sq->db.meta.revision >= sq->commit.revision);
-    /* The store counts as new even if some files exist. They may remain from a
-     * creation that was interrupted before its last step, which writes the
+    /* The store can count as new even if some files exist. They may remain from
+     * a creation that was interrupted before its last step, which writes the
      * superblock. */
     plan->is_first = sq->super_state == HF_SQLITE_MISSING && !plan->known &&
                      !plan->live && !sq->has_quarantined;
@@ -239,13 +242,14 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
  * all issued revisions, or else the epoch is raised.
  *
  * A jump to the bound puts revisions ahead of the clock. If a copy from before
- * the jump were restored later, it would continue below them. So that jump is
- * made only if the clock is in doubt.
+ * the jump were restored later, that copy would continue below the revisions
+ * that were issued after the jump. So that jump is made only if the clock is in
+ * doubt.
  *
- * The epoch is also raised if the database is from before an earlier raise,
- * because one revision could otherwise name two different changes. And it is
- * raised if all files were deleted and created again, as soon as a process that
- * remembers a higher epoch uses the store.
+ * The epoch is also raised if the database is a copy from before the epoch was
+ * last raised, because one revision could otherwise name two different changes.
+ * And it is raised if all files were deleted and created again, as soon as a
+ * process that remembers a higher epoch uses the store.
  */
 static void find_floor(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -564,9 +568,9 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     update_commit_record(sq, plan);
     /* A new store gets its superblock last. So a partly created store has none,
      * and is not mistaken for a store that has lost data. The inode number of a
-     * replaced directory is also recorded last. Once it is recorded, the
-     * liveness locks on the parent are ignored, and a repeated repair would
-     * need them. */
+     * replaced directory is also recorded last. Once that number is recorded,
+     * the liveness locks on the parent directory are ignored, but a repair that
+     * is interrupted and repeated still needs those locks. */
     super = sq->super;
     if (plan->is_first) {
         update_superblock(sq, plan);

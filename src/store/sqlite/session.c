@@ -139,9 +139,9 @@ static bool may_have_job(struct hf_sqlite *sq,
 }
 
 /*
- * A free file lock alone does not prove that the job is dead, because programs
- * may close the descriptors that they inherit. So the phase or the cgroup must
- * confirm it.
+ * An unlocked session file alone does not prove that the job is dead, because
+ * programs may close the descriptors that they inherit. So the lease's phase, a
+ * reboot or an empty cgroup must confirm the job's death.
  */
 void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
                                struct hf_sqlite_evidence *found)

@@ -95,8 +95,8 @@ enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
  * the file is damaged. -ESTALE means that the file was deleted without being
  * marked as ended, so that it proves nothing.
  *
- * hf_sqlite_lease_has_ended sets *has_ended if the lease was revoked, or if
- * another process has asked for its keys since it lapsed.
+ * hf_sqlite_lease_has_ended sets *has_ended if the lease was revoked or
+ * removed, or if another process has asked for its keys since it lapsed.
  */
 int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd,
                               bool *has_ended);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The store lock is a flock on the database, followed by a flock on the commit
- * record; see store_lock.h. The first alone would not be enough. Somebody may
- * replace the database while a process still writes the old file. Two processes
- * would then write the commit record, and the slower one would overwrite the
- * newer contents. Each process that takes the store lock checks the store.
+ * record; see store_lock.h. The flock on the database alone would not be
+ * enough. Somebody may replace the database while a process still writes the
+ * old file. Two processes would then write the commit record, and the slower
+ * one would overwrite the newer contents. Each process that takes the store
+ * lock checks the store.
  */
 #include "store/sqlite/store_lock.h"
 
@@ -23,8 +24,8 @@
 #include "store/sqlite/wake.h"
 
 enum {
-    /* How often to start again because the files have changed, before giving
-     * up. */
+    /* How many times to start again because the files have changed, before
+     * giving up. */
     TRIES_MAX = 12,
     /* How long to wait for other programs that hold SQLite's own locks. */
     BUSY_MS = 2000,
@@ -74,8 +75,8 @@ static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
     if (got != -ETIMEDOUT)
         return !got || fail_locks(sq, path, -got);
     /* Name the process that holds the lock only if the request had no time
-     * limit of its own. Finding it slows down all processes, which would happen
-     * too often with short waits. */
+     * limit of its own. Finding that process slows down all processes, which
+     * would happen too often with short waits. */
     return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
                       "%s could not be locked within %s: %s holds the lock; if "
                       "it is stopped, resume or kill it",

@@ -54,10 +54,11 @@ static bool condition_holds(struct hf_db *db,
 }
 
 /*
- * Returns whether a grace period forbids this put. A put that creates a key, or
- * moves it to another lease, grants a lock, and a forgotten holder may still
- * hold that lock. A transaction that starts an epoch is allowed: it grants
- * nothing, and no lease can be renewed without the epoch's record.
+ * Returns whether a grace period forbids this put. After a loss of data, a
+ * holder that the store no longer knows of may still be running. So a put that
+ * creates a key, or moves a key to another lease, is forbidden unless
+ * mode->admits allows it. A transaction that starts an epoch is always allowed:
+ * it grants nothing, and no lease can be renewed without the epoch's record.
  */
 static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)
 {

@@ -28,8 +28,8 @@ static const ProtobufCMessageDescriptor *const answer_types[ETCD_METHODS] = {
     [ETCD_RANGE] = &hf__range_response__descriptor,
     [ETCD_TXN] = &hf__txn_response__descriptor,
     /*
-     * The store reads only the header of these three answers, so one type
-     * serves.
+     * The store reads only the header of these three answers, so one message
+     * type can decode them all.
      */
     [ETCD_COMPACT] = &hf__lease_revoke_response__descriptor,
     [ETCD_LEASE_GRANT] = &hf__lease_revoke_response__descriptor,
@@ -401,7 +401,8 @@ static void compare_watch(struct comparison *run,
     if (answers == 1 && request->create->start_revision <= run->member.revision)
         (void)cancel_watch(run, request->create->watch_id);
     /*
-     * The generator cancels only the last two watches, so cancel the older one.
+     * The generator cancels only the two newest watches, so cancel the third
+     * newest here.
      */
     if (request->create->watch_id > 2)
         (void)cancel_watch(run, request->create->watch_id - 2);

@@ -186,8 +186,8 @@ static Hf__Op **new_ops(struct generator *generator, int depth, size_t *count)
         ops[i] = new_op(generator, depth, is_wide && i > 0);
         if (is_wide && i > 0)
             /*
-             * With so many random revisions, one would always make the request
-             * fail.
+             * Read the current revision. Among so many random revisions, one
+             * would nearly always be invalid and make the request fail.
              */
             ops[i]->range->revision = 0;
     }

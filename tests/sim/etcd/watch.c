@@ -10,7 +10,10 @@ struct watcher {
     Hf__WatchRequest *request;
     /* The first revision whose events have not been sent. */
     int64_t next_revision;
-    /* The watch starts at a past revision, and has not sent its events yet. */
+    /*
+     * The watch starts at a past revision, and its past events have not been
+     * sent yet.
+     */
     bool is_catching_up;
     /*
      * A compaction has ended the watch. The watcher stays in its stream until

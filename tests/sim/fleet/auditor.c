@@ -157,9 +157,10 @@ static int64_t wall_at_start(void)
 
 /*
  * Read the whole timeline of a key, and set *at to a time at which it shows a
- * job that did not hold the key then. Returns false if there is no such time. A
- * timeline may be wrong where it also shows a gap, so only the answer of `who`
- * about that time decides.
+ * job that did not hold the key then. Returns false if there is no such time.
+ * Such a time is not yet a failure, because a timeline may be wrong where it
+ * also shows a gap in the history. The caller asks `who` about that time, and
+ * checks that answer.
  */
 static bool find_misplaced_hold(struct tool_place place, const char *key,
                                 int64_t *at)
@@ -303,10 +304,10 @@ static const json_t *job_in(const struct jobs_result *result)
 }
 
 /*
- * Check the answers of `lockctl jobs` and of `jobs --check`. A successful
- * --check is wrong only if the failed run was the last one, and had ended, for
- * the whole time that --check ran. So the jobs are listed both before and after
- * it.
+ * Check the answers of `lockctl jobs` and of `jobs --check`. An exit status of
+ * 0 from --check is wrong only if, for the whole time that --check ran, the
+ * last run was one that had failed and ended. So the jobs are listed both
+ * before and after --check.
  */
 static void ask_jobs(struct tool_place place, struct job_record about)
 {
@@ -339,7 +340,7 @@ static void ask_jobs(struct tool_place place, struct job_record about)
 /*
  * Choose the job to ask `lockctl jobs` about. Prefer a recent job that failed
  * without releasing its key: the tool is most likely to get that case wrong,
- * and the next run of the line soon hides it.
+ * and the next run of the same command line soon hides the failure.
  */
 static struct job_record pick_for_jobs(void)
 {

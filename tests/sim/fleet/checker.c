@@ -65,7 +65,11 @@ static bool has_asking_run(const struct line *line)
     return false;
 }
 
-/* Does this run set a duplicate window, and respect those of other hosts? */
+/*
+ * Does this run set a duplicate window, and respect those of other hosts? A
+ * duplicate window is a period after a grant in which other hosts must not
+ * start the same job.
+ */
 static bool uses_window(const struct run *run)
 {
     return run->line->plan->class == CLASS_BATCH && !run->wait &&
@@ -378,8 +382,8 @@ static void check_min_hold(const struct run *run)
 
 /*
  * A run whose job did not start sets no minimum hold and no duplicate window.
- * But if its host may already have owned a window, the grant has restarted that
- * window.
+ * However, its host may already have owned a window, and in that case the grant
+ * has restarted that window.
  */
 void checker_job_not_started(struct run *run)
 {

@@ -139,8 +139,8 @@ void checker_stray_request(struct line *line, bool may_take_key);
 void checker_grant_sent(const char *path);
 /*
  * Report that an advance has begun `epoch` in `cluster`. `has_waited` is true
- * for an advance without --now, which must outlast all holders of earlier
- * epochs.
+ * for an advance without --now, which must not finish while a job of an earlier
+ * epoch is running.
  */
 void checker_advanced(const struct cluster *cluster, uint32_t epoch,
                       bool has_waited);
@@ -167,7 +167,7 @@ void checker_job_unlocked(struct run *run, const struct hf_error *why);
  * suspended for any length of time before the write.
  */
 void checker_job_writes(struct run *run);
-/* Report that a renewal has succeeded, which was sent at the time `sent_at`. */
+/* Report the success of a renewal that was sent at the time `sent_at`. */
 void checker_renewed(const struct run *run, int64_t sent_at);
 /* Report that the client tells its job to stop, because of `why`. */
 void checker_job_stopped(const struct run *run, const struct hf_error *why);

@@ -22,8 +22,8 @@ enum { MEMBERS_MAX = 3 };
 
 struct member {
     /*
-     * Applies the leader's latest writes. Must be the first member of the
-     * struct.
+     * The event that applies the leader's latest writes to this member. Must be
+     * the first member of the struct.
      */
     struct event catch_up;
     struct cluster *cluster;

@@ -81,7 +81,8 @@ static int renew(struct script *script, int64_t limit)
 /*
  * Suspend the job and keep trying to renew. The HTTP API allows a script to
  * pause its work while renewals fail, and to continue when one returns 200.
- * Returns false if the session has ended (410), or at the time `until`.
+ * Returns false if the session has ended (410), or if no renewal has succeeded
+ * by the time `until`.
  */
 static bool pause_until_renewed(struct script *script, int64_t until)
 {

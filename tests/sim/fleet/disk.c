@@ -120,7 +120,7 @@ static bool worker_park(struct arbiter_worker *base)
     task_wake(worker->loop);
     while (worker->is_parked && !task_is_killed())
         task_wait(NEVER);
-    /* A real worker writes to the disk only in some of its rounds. */
+    /* A real worker does not write to the disk each time it is resumed. */
     if (one_in(&worker->disk->random, 4))
         task_sleep(draw_write_time(worker->disk));
     return !task_is_killed();

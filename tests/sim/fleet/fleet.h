@@ -32,7 +32,10 @@ struct host {
 
 struct fleet {
     struct plan plan;
-    /* The directory for the trails, which are real SQLite files. */
+    /*
+     * The directory for the trails (the arbiters' history files), which are
+     * real SQLite files.
+     */
     const char *folder;
     struct cluster clusters[CLUSTERS_MAX];
     struct server servers[SERVERS_MAX];

@@ -34,7 +34,8 @@ static const struct hf_error *error_of(const struct process *process)
 
 /*
  * Wait for the next event of the session. Returns "no event" at the time
- * `until`, or if the process gets a signal.
+ * `until`, if the process is killed, or if it gets SIGTERM while it is
+ * requesting its key.
  */
 static enum hf_session_event next_event(struct process *process, int64_t until)
 {

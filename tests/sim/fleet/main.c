@@ -56,8 +56,9 @@ static _Noreturn void die(const char *what)
 /* ---- one run ------------------------------------------------------------- */
 
 /*
- * Create the directory for the trails. Prefer a file system in memory, because
- * the trails are synced after each change.
+ * Create the directory for the trails, which are the arbiters' history files.
+ * Prefer a file system in memory, because the trails are synced after each
+ * change.
  */
 static void make_folder(void)
 {
@@ -115,8 +116,8 @@ static void start_run(struct slot *slot, uint64_t seed, uint64_t parts,
     if (detail)
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
     /*
-     * Limit processor time, not real time, so that a busy machine fails no
-     * seed.
+     * Limit processor time, not real time, so that a busy machine does not make
+     * a seed fail.
      */
     (void)setrlimit(RLIMIT_CPU, &(struct rlimit){RUN_LIMIT_S, RUN_LIMIT_S});
     world_begin(seed, detail);

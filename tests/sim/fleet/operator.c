@@ -19,7 +19,10 @@
 
 static bool is_set_up;
 static struct etcd_data *first_snapshots[CLUSTERS_MAX];
-/* The highest epoch seen so far. At a real site, the witnesses record it. */
+/*
+ * The highest epoch seen so far. At a real site, the witnesses record it. They
+ * keep it outside etcd, so that it survives a restore.
+ */
 static uint32_t highest_epoch;
 /*
  * Operators coordinate with each other: only one freeze is in progress at a
@@ -134,8 +137,9 @@ static void advance_until_done(struct hf_sim_random *random,
 
             /*
              * The data was lost, but no arbiter can distinguish this from a new
-             * cluster. So lockctl itself waits for the old leases to expire,
-             * for the time longest_ttl of lockctl-cluster(8).
+             * cluster. So lockctl itself waits until the old leases have
+             * expired. The length of that wait is longest_ttl in
+             * lockctl-cluster(8).
              */
             if (is_set_up && !epoch.epoch && !epoch.checks.failed[0]) {
                 auditor_all_is_lost();
@@ -189,7 +193,8 @@ void operator_advance(struct fault *fault)
 /* ---- moves --------------------------------------------------------------- */
 
 /*
- * The state of one cluster, as `lockctl cluster move` reads it in each round.
+ * The state of one cluster, as `lockctl cluster move` reads it before each
+ * step.
  */
 struct cluster_view {
     const struct cluster *cluster;

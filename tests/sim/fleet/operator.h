@@ -19,7 +19,10 @@ bool operator_has_set_up(void);
 void operator_apply(struct fault *fault);
 /* Revoke the certificate of a random host. */
 void operator_revoke(struct fault *fault);
-/* Freeze the key of a random line for the duration of the fault. */
+/*
+ * Freeze the key of a random command line (plan.h) for the duration of the
+ * fault.
+ */
 void operator_freeze(struct fault *fault);
 /* Force the release of a random hold, with a second operator's approval. */
 void operator_force(struct fault *fault);

@@ -45,13 +45,14 @@ void paths_end_allowance(enum allowance allowance);
 int64_t paths_reachable_since(const struct host *host);
 /*
  * Return the time since which `host` has had a healthy path while `allowance`
- * was not in effect. The result is in the future, or NEVER, if that is not so
- * now.
+ * was not in effect. If the host has no healthy path now, or the allowance
+ * still applies, the result is a future time or NEVER.
  */
 int64_t paths_promised_since(const struct host *host, enum allowance allowance);
 /*
  * Return the time since which all links, servers and disks have been free of
- * faults. The result is in the future, or NEVER, if that is not so now.
+ * faults. During a fault and shortly after it, the result is a future time or
+ * NEVER.
  */
 int64_t paths_fault_free_since(void);
 /*

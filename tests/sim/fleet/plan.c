@@ -37,8 +37,9 @@ static void draw_fleet(struct plan *plan)
 }
 
 /*
- * Turn a line into a service: one host leads for as long as it can, and the
- * others stand by. So every fault meets a holder, and most meet a waiter.
+ * Turn a command line into a long-running service: one host holds the key for
+ * as long as it can, and the others stand by. So when a fault begins, the key
+ * normally has a holder, and often has a waiter.
  */
 static void make_service(struct line_plan *line, bool has_curl)
 {

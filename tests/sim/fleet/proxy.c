@@ -50,8 +50,8 @@ static void await_answer(struct socket *socket)
 
 /*
  * Can the arbiters recognize this duplicate as stale? The client does not know
- * of the duplicate, so it has not withdrawn it. But the arbiters remember the
- * jobs that they have seen end.
+ * of the duplicate, and so has not withdrawn that request. But the arbiters
+ * remember the jobs that they have seen end.
  */
 static bool is_known_to_be_late(const struct copy *copy)
 {

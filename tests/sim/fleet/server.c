@@ -23,7 +23,10 @@
 /* How long systemd waits before it restarts a unit that has failed. */
 #define RESTART_AFTER (2 * SECOND)
 
-/* The index of the policy's state file. It follows one file per cluster. */
+/*
+ * The index of the policy's state file. The lower indexes are the state files
+ * of the clusters.
+ */
 enum { POLICY_FILE = CLUSTERS_MAX };
 
 static struct server *server_of(struct arbiter_platform *platform)

@@ -54,9 +54,9 @@ void server_stop(struct server *server);
 void server_start(struct server *server);
 
 /*
- * Delete some old rows from each trail of the server, as the arbiter does when
- * a trail has outgrown --trail-size. This has to be forced, because no
- * simulation is long enough to reach the smallest allowed size.
+ * Delete some old rows from each trail (history file) of the server, as the
+ * arbiter does when a trail has outgrown --trail-size. This has to be forced,
+ * because no simulation is long enough to reach the smallest allowed size.
  */
 void server_trim_trails(const struct server *server);
 

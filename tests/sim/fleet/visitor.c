@@ -207,7 +207,9 @@ static void send_flood(void *argument)
  */
 void visitor_flood(struct fault *fault)
 {
-    /* A dozen floods at once would use up the processor time of a run. */
+    /*
+     * A dozen floods at once would exceed a simulation's processor time limit.
+     */
     enum { FLOODS_MAX = 4 };
     struct flood *flood;
 

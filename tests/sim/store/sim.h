@@ -19,8 +19,8 @@
 
 /*
  * The faults of the store. The numbers are probabilities per request, in units
- * of 1/65536. The contract in store/store.h allows the faults of the first
- * group.
+ * of 1/65536. The contract in store/store.h allows the faults up to and
+ * including `expiry_max`.
  */
 struct hf_sim_faults {
     /* The request is executed, but answered with UNKNOWN. */
@@ -74,8 +74,8 @@ struct hf_sim_options {
     struct hf_sim_faults faults;
     uint64_t first_revision; /* The revision of the first commit; 0 means 1. */
     /*
-     * Each commit raises the revision by a random step from 1 to this; 0 means
-     * 1.
+     * Each commit raises the revision by a random step from 1 to this value. A
+     * value of 0 is treated as 1.
      */
     uint64_t revision_step_max;
     /* The store's clock runs at (1 + rate_ppm/10^6) times the world's. */
@@ -125,8 +125,8 @@ void hf_sim_set_clock(struct hf_store *handle, struct hf_sim_clock clock);
 /*
  * Simulate the death of the handle's process. Its outstanding requests may or
  * may not still be executed. The handle accepts no more requests, but must
- * still be closed. `tree_dead` says that the process's job, if it has started
- * one, has died too.
+ * still be closed. `tree_dead` says that any job which the process has started
+ * has died too.
  *
  * If traits.local is set, the store then reports a proof for the process's
  * leases, as the SQLite store does with the kernel's help:

@@ -162,17 +162,17 @@ enum hf_lease_proof sim_lease_proof(const struct sim_state *state,
 int64_t sim_lease_remaining_ms(const struct sim_state *state,
                                const struct sim_lease *lease);
 /*
- * May `process` remove the lease? Only in a store that leaves this to its
- * clients, and only a lease of another process that has expired or whose holder
- * is provably dead.
+ * May `process` remove the lease? The store must be one that leaves the removal
+ * to its clients. The lease must belong to another process, and either the
+ * lease has expired or its holder is provably dead.
  */
 bool sim_lease_may_be_removed(const struct sim_state *state,
                               const struct sim_lease *lease, uint32_t process);
 /* Remove the leases whose `removal` time has come. */
 void sim_leases_due(struct sim_state *state);
 /*
- * Remove the leases of the ended `process` that have no keys, unless the store
- * expires leases by itself.
+ * `process` has ended. Remove those of its leases that have no keys, unless the
+ * store expires leases by itself.
  */
 void sim_leases_orphaned(struct sim_state *state, uint32_t process);
 /* Insert a copy of a lease, without its keys; for restores. */

@@ -26,7 +26,8 @@ void sim_watch_unlink(struct hf_sim_world *world, struct sim_op *op)
 }
 
 /*
- * Return the number of the first log entry above `revision` that watches see.
+ * Return the number of the first log entry whose revision is above `revision`,
+ * among the entries that have not been compacted.
  */
 static uint64_t entry_above(const struct sim_log *log, uint64_t revision)
 {

@@ -193,7 +193,7 @@ struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc)
 
 static struct hf_time ping_at(const struct hf_grpc *grpc)
 {
-    /* While calls are open, the answer to a ping may take longer, because
+    /* While calls are open, allow more time for the answer to a ping, because
      * grpc_failover.c then finds out whether the member is slow or dead. */
     struct hf_span limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
 
@@ -202,8 +202,9 @@ static struct hf_time ping_at(const struct hf_grpc *grpc)
 }
 
 /*
- * limit_of gives up such a call early. etcd may have forwarded it to the old
- * leader, and would then take 7 s to report the failure.
+ * limit_of sets a short time limit for a call that started before the leader
+ * changed. etcd may have forwarded that call to the old leader, and would then
+ * take 7 s to report the failure.
  */
 bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,
                             const struct hf_rpc *call)

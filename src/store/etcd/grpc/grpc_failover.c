@@ -22,8 +22,9 @@
 /*
  * A member lags while its probes take at least LAGGING_PROBE. After it has
  * lagged for LAGGING_LIMIT, we switch to a member whose probe takes at most
- * QUICKER_PERCENT of that time. If the leader is far from its followers, the
- * leader qualifies: it needs one round trip for an answer, and they need two.
+ * QUICKER_PERCENT of the time of the lagging member's probe. If the leader is
+ * far from its followers, the leader qualifies: it needs one round trip for an
+ * answer, and they need two.
  */
 enum { QUICKER_PERCENT = 60 };
 #define LAGGING_PROBE hf_span_ms(1000)

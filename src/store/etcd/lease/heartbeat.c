@@ -21,8 +21,8 @@
 
 #define BEAT_EVERY hf_span_ms(500)
 enum {
-    /* This TTL only makes etcd remove the heartbeat lease of a dead handle
-     * eventually. */
+    /* The only purpose of this TTL is that etcd eventually removes the
+     * heartbeat lease of a dead handle. */
     HEARTBEAT_TTL_S = 60 * 60,
     /* The most heartbeats in flight. A heartbeat does not wait for the answer
      * to the previous one, so that a handle on a slow link does not look
@@ -34,8 +34,8 @@ enum {
 };
 
 /*
- * The result is even, so it cannot collide with the id of a backing lease,
- * which is odd.
+ * The id of a heartbeat lease is even, so it cannot collide with the id of a
+ * backing lease, which is odd.
  */
 int64_t hf_etcd_heartbeat_id(uint64_t name)
 {

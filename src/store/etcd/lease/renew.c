@@ -100,8 +100,8 @@ static void answer_show(struct hf_etcd *etcd, struct hf_task *task,
 }
 
 /*
- * The answer is the longest TTL in full, plus 1 % for clock drift, because
- * another handle may just have renewed any lease.
+ * The remaining time that is reported is the whole of the longest TTL, plus 1 %
+ * for clock drift, because another handle may just have renewed any lease.
  */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 {

@@ -5,8 +5,8 @@
  * key is on a backing lease that has no lease record, an arbiter has died while
  * it was ending that lease, and the sweep revokes the backing lease.
  *
- * All pages are read at one revision. Otherwise a lease that was created
- * between two pages would look like such a leftover.
+ * All pages are read at one revision. Otherwise the keys of a lease that was
+ * created between two pages would seem to have no lease record.
  */
 #include "store/etcd/lease/sweep.h"
 

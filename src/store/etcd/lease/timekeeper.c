@@ -43,8 +43,8 @@ enum { HAND_OVER_PAGES_MAX = 50 };
 #define FAILURE_LASTS hf_span_ms(1500)
 /*
  * Every handle runs a timer for a fixed-term lease, which is one that is never
- * renewed. The handles that have not granted the lease end it this much later,
- * so that etcd usually gets only one revocation.
+ * renewed. All other handles end the lease this much later than the handle that
+ * granted it, so that etcd usually gets only one revocation.
  */
 #define FIXED_STAGGER hf_span_ms(500)
 
@@ -337,8 +337,9 @@ static struct hf_timer *take_fired_timer(struct hf_etcd *etcd)
 }
 
 /*
- * Only one page is in flight at a time, so that renewals never wait behind many
- * expiries. Handling a timer late is safe: the lease only lasts longer.
+ * Only one transaction of expiries and adoptions is in flight at a time, so
+ * that renewals never wait behind many expiries. Handling a timer late is safe:
+ * the lease only lasts longer.
  */
 struct hf_time hf_etcd_timers_tick(struct hf_etcd *etcd)
 {
@@ -478,8 +479,9 @@ static Hf__Op *build_hand_over(struct hf_build *build,
 }
 
 /*
- * Send one page of the hand-over, beginning at the position *at in the table of
- * leases. Returns false if no further page is needed.
+ * Send one transaction of the hand-over, for up to HF_ETCD_PAGE_OPS_MAX leases
+ * from the position *at in the table of leases. Returns false if no further
+ * transaction is needed, or if memory ran out.
  */
 static bool hand_over_page(struct hf_etcd *etcd, size_t *at)
 {

@@ -38,8 +38,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
 /*
  * Note that the lease had no record at `revision`. This handle then forgets the
  * lease, unless it knows a newer record, or is just creating or deleting the
- * record. It also keeps a lease of its own that has no keys, because such a
- * lease needs no record.
+ * record. The handle also keeps a lease that it has granted and that has no
+ * keys, because such a lease needs no record.
  */
 void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
                           uint64_t revision);

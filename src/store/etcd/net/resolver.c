@@ -13,8 +13,9 @@
 #include <unistd.h>
 
 /*
- * Names are also looked up periodically. A member that is not in use may change
- * its address, and no failed connection would reveal that.
+ * Names are looked up every INTERVAL, and not only after a failure. A member
+ * that is not in use may change its address, and no failed connection would
+ * reveal that.
  */
 #define INTERVAL hf_span_ms(30000)
 #define INTERVAL_MIN hf_span_ms(1000)

@@ -22,7 +22,8 @@
 
 #define ROUND_EVERY hf_span_ms(5000)
 /*
- * How long requests get the error of an alarm. This is longer than it takes to
+ * After an alarm of etcd has aborted a round of checks, requests fail with the
+ * error for that alarm for at most this long. This is longer than it takes to
  * try each member.
  */
 #define REFUSAL_LASTS hf_span_ms(10000)
@@ -33,8 +34,9 @@
  */
 #define QUORUM_LASTS hf_span_ms(4000)
 /*
- * How often the canary key is written. That key takes over as evidence of a
- * rollback when our last put has been compacted. So this must be much less than
+ * How often the canary key (see cluster.h) is written. Once etcd has compacted
+ * the revision of our last put, that put can no longer be checked, and the
+ * canary key reveals a rollback instead. So this period must be much less than
  * the five minutes of history that compaction leaves.
  */
 #define CANARY_EVERY hf_span_ms(60000)
@@ -51,8 +53,8 @@
 enum { CALL_BUFFER_SIZE = 16 * HF_BUILD_OP };
 
 /*
- * Abort the round of checks. If requests are waiting for it, also switch to
- * another member.
+ * Abort the round of checks. If the handle may not send requests until a round
+ * has passed, also switch to another member.
  */
 static void abort_round(struct hf_etcd *etcd, const char *why)
 {
@@ -158,8 +160,9 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 /*
  * Send the first read of a round. A member reports its status and the member
  * list from its local state, however far it lags. So this linearizable read
- * comes first, and makes the member catch up. A read need only show what was
- * acknowledged before it was sent, so the values to compare with are noted now.
+ * comes first, and makes the member catch up. Such a read is only guaranteed to
+ * show the writes that were acknowledged before it was sent. So the newest
+ * known revision and our last put, which the round checks, are noted now.
  */
 static void ask_first(struct hf_etcd *etcd)
 {
@@ -390,8 +393,8 @@ static void compare_members(struct hf_etcd *etcd)
 }
 
 /*
- * A handle without a state file writes no canary key. It has no lasting
- * name, so each start would leave another key behind in etcd.
+ * A handle without a state file writes no canary key. Such a handle has no
+ * lasting name, so each start would leave another key behind in etcd.
  */
 static bool is_canary_due(const struct hf_etcd *etcd)
 {

@@ -95,8 +95,9 @@ void hf_etcd_require_round(struct hf_etcd *etcd);
 /*
  * Make sure that no transaction in flight can be executed later. The store
  * record is written again before any further request is sent. Every writing
- * transaction compares the revision of that record, so the older ones then
- * fail.
+ * transaction compares the revision of that record, so the older transactions
+ * then fail. This function does nothing while etcd has its NOSPACE alarm,
+ * because etcd then accepts no put.
  */
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd);
 /*

@@ -42,8 +42,8 @@ struct hf_etcd_memory {
     struct hf_etcd_commit commit; /* our newest acknowledged put */
     int64_t ttl_ms; /* the longest TTL in use in the last minute or two */
     /* The longest TTL that this arbiter has ever granted. It is saved before
-     * the grant, so it replaces `ttl_ms` after a crash, when `ttl_ms` may be
-     * outdated. */
+     * the grant. After a crash the saved `ttl_ms` may be outdated, so `ttl_ms`
+     * is then raised to this value. */
     int64_t ttl_max_ms;
     bool is_closed; /* the arbiter has stopped cleanly */
     /* The largest number of arbiters in the roster (roster.h) in the last
@@ -93,8 +93,8 @@ struct hf_time hf_etcd_last_seen_tick(struct hf_etcd *etcd);
 
 /*
  * Remember a put that etcd has acknowledged at `revision`, if it is the newest
- * one and its key is printable ASCII. The key consists of `area` and `key`, and
- * its value begins with `value`.
+ * one and its key is printable ASCII. The full key is `area` followed by `key`,
+ * and the stored value begins with `value`.
  */
 void hf_etcd_last_seen_put(struct hf_etcd *etcd, const char *area,
                            struct hf_bytes key, struct hf_bytes value,

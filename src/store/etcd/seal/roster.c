@@ -35,9 +35,10 @@ bool hf_roster_report(struct hf_roster *roster, uint64_t name,
 {
     struct hf_roster_entry *entry;
 
-    /* Join without a place, so that no earlier arbiter is marked as replaced.
-     * That flag would promise that the data has all leases of the earlier
-     * arbiter, but the data may have been restored and may lack some. */
+    /* Join with a `place` of 0, so that no earlier arbiter is marked as
+     * replaced. The flag `is_replaced` would promise that the data has all
+     * leases of the earlier arbiter, but the data may have been restored and
+     * may lack some. */
     (void)hf_roster_join(roster, name, 0);
     entry = find(roster, name);
     if (!entry || entry->has_reported)

@@ -3,8 +3,8 @@
  * The roster lists the arbiters that have used the store in its current epoch.
  * Each of them may have granted a lease that no other arbiter has seen. So
  * after a loss of data, the longest TTL is known only when all of them have
- * reported what they remember. The roster is part of the store record. This
- * module does no I/O, and is only for src/store/etcd.
+ * reported the longest TTL that they remember. The roster is part of the store
+ * record. This module does no I/O, and is only for src/store/etcd.
  */
 #ifndef HF_STORE_ETCD_SEAL_ROSTER_H
 #define HF_STORE_ETCD_SEAL_ROSTER_H
@@ -40,8 +40,9 @@ struct hf_roster {
 };
 
 /*
- * Add the arbiter `name`, unless it is listed or the roster is full. Other
- * entries with the same nonzero `place` are marked as replaced. Returns whether
+ * Add the arbiter `name`, unless it is listed or the roster is full. When it is
+ * added, other entries with the same nonzero `place` are marked as replaced. If
+ * it is listed already, its own flag `is_replaced` is cleared. Returns whether
  * the roster has changed.
  */
 bool hf_roster_join(struct hf_roster *roster, uint64_t name, uint64_t place);

@@ -228,8 +228,8 @@ static const char *check_memory(const struct hf_etcd *etcd,
 }
 
 /*
- * Fail if the cluster has another store than the one that this handle
- * remembers, and that store is unsealed and has a later epoch. The cluster may
+ * Fail if the store in the cluster is not the one that this handle remembers,
+ * is unsealed, and has a later epoch than the remembered store. The cluster may
  * have been rebuilt while the handle was away, but the former store may just as
  * well still be in use, and only an operator can know. If the epoch of the
  * other store is not later, check_memory seals that store instead.

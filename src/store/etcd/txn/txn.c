@@ -320,7 +320,8 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
  * disturbed: a transaction has changed its keys in a way that its client must
  * learn of (rule 6 in etcd-store.md). It puts the lease record again,
  * unchanged, so that the timekeeper finds a new revision. The put is skipped if
- * this handle is still the timekeeper, because it knows of the change anyway.
+ * this handle is still the timekeeper, because this handle knows of the change
+ * anyway.
  */
 static Hf__Op *touch_lease_record(struct hf_build *build,
                                   const struct hf_etcd_use *use)
@@ -358,9 +359,9 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 /*
  * Build the operation that deletes the lease record, provided that no other
  * handle has put a key on the lease (there is no marker under more/). A branch
- * with `is_weak` may fail although its own conditions hold. So there this
- * condition is added to the branch itself, which saves etcd two nested
- * transactions.
+ * with `is_weak` may fail although its own conditions hold. So for such a
+ * branch, the condition that there is no marker is added to the branch itself,
+ * which saves etcd two nested transactions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

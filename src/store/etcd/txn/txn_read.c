@@ -126,8 +126,8 @@ static int by_age(const void *left, const void *right)
 /*
  * Sort the result of a list by age, and cut it to `limit`. etcd returns keys
  * that were created in the same revision in no particular order, so txn.c asks
- * for more keys than the user wants. Returns false if even those are too few to
- * tell which keys come first.
+ * for more keys than the user wants. Returns false if even the extra keys are
+ * too few to tell which keys come first.
  */
 static bool read_list(struct hf_action_result *result, uint32_t limit,
                       uint64_t count)

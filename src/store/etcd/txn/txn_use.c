@@ -134,8 +134,9 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
 
 /*
  * Record that the branch `index` changes a lease in a way that its client must
- * learn of (`disturbs` in store.h). No second use is added if the transaction
- * already writes the lease record, because etcd allows only one write of a key.
+ * learn of (`disturbs` in store.h). No further entry is added to task->uses if
+ * the transaction already writes the lease record, because etcd allows only one
+ * write of a key.
  */
 static void use_for_disturb(struct hf_etcd *etcd, struct hf_task *task,
                             size_t index)

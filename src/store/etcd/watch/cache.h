@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A cache of which keys exist and which leases they are on. It may be outdated,
- * so it only serves to choose the cheaper request, never to decide one. Only
- * for src/store/etcd.
+ * so it is used only to choose the cheaper kind of request, and never decides
+ * the result of a request. Only for src/store/etcd.
  */
 #ifndef HF_STORE_ETCD_WATCH_CACHE_H
 #define HF_STORE_ETCD_WATCH_CACHE_H

@@ -4,10 +4,10 @@
  * buffer of its latest changes (feed.h). All feeds share one gRPC stream.
  *
  * Nearly always there is only one feed, the live feed. It receives every change
- * below the store's prefix, and also passes the changes to cache.c. It never
- * falls behind or pauses: after an interruption, a new live feed begins near
- * the newest revision. A request that begins further back gets a separate feed,
- * until that feed has caught up.
+ * below the store's prefix, and also passes the changes to cache.c. The live
+ * feed is never paused and never has a long backlog to read: after an
+ * interruption, a new live feed begins near the newest revision. A request that
+ * begins further back gets a separate feed, until that feed has caught up.
  */
 #include "store/etcd/watch/watch.h"
 
