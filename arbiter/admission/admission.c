@@ -18,9 +18,9 @@
 #include "arbiter/identity/identity.h"
 #include "core/record.h"
 
-/* The budget of each priority. Each gets a share of the time rather than strict
- * precedence, because otherwise the renewals of one identity could keep all
- * other identities from getting a lock. */
+/* The budget of each priority. Each priority gets a share of the time. If
+ * urgent requests always came first, the renewals of one identity could keep
+ * all other identities from getting a lock. */
 static const struct {
     int64_t share_ms; /* its time in each turn of the event loop */
     unsigned int seats;
@@ -102,9 +102,10 @@ struct account {
     unsigned int connections;
     /* Until this time, each SHOW of the identity costs as much as a list. */
     struct hf_time scans_until;
-    /* Until this time, each grant of the identity costs COUNT_SEATS, because it
-     * uses a namespace that is near its quota, where each grant makes etcd
-     * count all keys of the namespace. */
+    /* Until this time, each grant of the identity costs at least COUNT_SEATS.
+     * The reason is that the identity uses a namespace that is near its quota.
+     * In such a namespace, each grant makes etcd count all keys of the
+     * namespace. */
     struct hf_time counts_until;
     /* A flow holds the identity's requests of one priority. The extra flow at
      * the end is for costly urgent requests. */
@@ -401,10 +402,10 @@ static bool has_load(const struct admission *admission)
 /*
  * Detect overload from the latency of a renewal. As in CoDel (RFC 8289), one
  * slow moment, such as a leader election, is not an overload. The arbiter is
- * overloaded if a renewal that began after a slow one is slow too, with no fast
- * renewal in between. In addition, the arbiter must be busy with requests
- * (has_load). If it is not, only the store is slow, and refusing requests would
- * not help.
+ * overloaded only if two conditions hold. First, two renewals were slow, the
+ * second began after the first was answered, and no fast renewal came in
+ * between. Second, the arbiter is busy with requests (has_load). If the arbiter
+ * is not busy, only the store is slow, and refusing requests would not help.
  */
 static void measure_renewal(struct admission *admission,
                             const struct admission_ticket *ticket,
@@ -416,8 +417,8 @@ static void measure_renewal(struct admission *admission,
     if (took.ns < SLOW_MIN.ns ||
         took.ns < hf_span_ms(ttl_ms).ns / SLOW_TTL_DIVISOR) {
         /* End the series of slow renewals only if this renewal took less than
-         * SLOW_MIN. One that is merely fast enough for its long TTL says
-         * nothing about renewals with shorter TTLs. */
+         * SLOW_MIN. A longer delay may be harmless for this session's long TTL,
+         * but still be too long for sessions with shorter TTLs. */
         if (took.ns < SLOW_MIN.ns)
             admission->slow_until = admission->context->now;
         return;
@@ -507,7 +508,7 @@ static void classify(const struct admission *admission,
 /*
  * Return the per-identity limit that this request exceeds, or NULL. An identity
  * that has reached its limit of connections can still renew and release on
- * further connections, but each of those is closed after the answer. The
+ * further connections, but each such connection is closed after the answer. The
  * connections of a proxy are not counted against any identity.
  */
 static const struct identity_limit *
@@ -636,8 +637,9 @@ static void unseat_waiting(struct level *level, struct hf_time now)
         } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
                                    now)) {
             /*
-             * Keep counting these seats against the identity. Otherwise, the
-             * slower its requests are, the more of them it could run at once.
+             * For a query or a costly request, keep counting the seats against
+             * the identity. Otherwise, an identity could run more requests at
+             * once by making them slower.
              */
             if (ticket->priority == HF_PRIORITY_QUERY || ticket->is_costly)
                 ticket->overdue_seats = ticket->seats;
@@ -681,7 +683,8 @@ static bool next_of_priority(struct admission *admission,
     return false;
 }
 
-/* Start the time share of this priority. HF_PRIORITIES ends the turn. */
+/* Start the time share of this priority. Passing HF_PRIORITIES as the priority
+ * ends the turn. */
 static void begin_share(struct admission *admission, enum hf_priority priority)
 {
     struct hf_time now = admission->context->now;

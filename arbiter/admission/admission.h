@@ -37,8 +37,9 @@ struct admitted {
 };
 
 /* Create the admission control. Its limits come from the settings and from
- * `connections`, the server's limit of connections. All pointer arguments must
- * outlive it. Returns NULL if out of memory. */
+ * `connections`, the server's limit of connections. The objects that the
+ * pointer arguments refer to must outlive the admission control. Returns NULL
+ * if out of memory. */
 struct admission *admission_new(const struct arbiter_context *context,
                                 const struct shard_list *shards,
                                 struct policy *policy,

@@ -27,8 +27,8 @@ struct charge {
     uint64_t id;
     struct usage_account *account;
     uint64_t amounts[USAGES];
-    /* LAG_MS after this arbiter last changed the session's holds. From then on,
-     * the store's count is reliable. */
+    /* The time from which the store's count of keys is reliable. This is LAG_MS
+     * after this arbiter last changed the session's holds. */
     struct hf_time settled_at;
 };
 
@@ -205,9 +205,9 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
 
 /*
  * Charge a record that has a lease of its own, such as a minimum hold. Each
- * such record gets a new lease, even for the same key, and so a new charge. The
- * charge is dropped after `ms`, or later if the store still has the record
- * then.
+ * such record gets a new lease, even if its key is the same as before. So each
+ * record is a separate charge. The charge is dropped after `ms`, or later if
+ * the store still has the record then.
  */
 static void add_fixed_lease(struct usage *usage, struct usage_account *account,
                             hf_lease_id lease, int64_t ms)

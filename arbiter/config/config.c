@@ -16,8 +16,9 @@
 #include "base/words.h"
 
 enum { LIST_BYTES_MAX = 4096 };
-/* The size of the buffer for the file. It has room for a NUL and for one byte
- * more than is allowed, so that the parser detects a file that is too long. */
+/* The size of the buffer for the file. It has room for the longest allowed
+ * file, one extra byte and a NUL. The extra byte lets the parser detect a file
+ * that is too long. */
 enum { FILE_ROOM = HF_YAML_BYTES_MAX + 2 };
 
 enum kind { TEXT, LIST, NUMBER, PERSONS, READERS };

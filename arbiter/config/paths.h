@@ -24,8 +24,8 @@ enum hf_err arbiter_database(const struct arbiter_options *options,
  * store is not etcd. The result points into `options`. */
 const char *arbiter_cluster(const struct arbiter_options *options);
 /* Write the path of the folder of the built-in CA to `to`. The folder is next
- * to the database, or, with etcd, next to the default path of the database.
- * Error: USAGE. */
+ * to the SQLite database. If the store is etcd, the folder is where it would be
+ * with the default database, ARBITER_DATABASE. Error: USAGE. */
 enum hf_err arbiter_tls_folder(const struct arbiter_options *options,
                                char to[PATH_MAX], struct hf_error *error);
 /* Does the arbiter use its built-in CA? It does unless the settings name

@@ -31,9 +31,10 @@ enum hf_err arbiter_persons_check(const struct hf_yaml *yaml,
 enum hf_err arbiter_readers_check(const struct hf_yaml *yaml,
                                   const struct hf_yaml_node *readers,
                                   struct hf_error *error);
-/* Convert the two settings into an array with one entry for each identity. Each
- * setting must have passed its check, or be NULL. *count must be 0 on entry.
- * The caller frees *list. Returns false if out of memory. */
+/* Convert the settings "persons" and "readers" into an array with one entry for
+ * each identity. Each setting must have passed its check, or be NULL. *count
+ * must be 0 on entry. The caller frees *list. Returns false if out of
+ * memory. */
 bool arbiter_members(const struct hf_yaml_node *persons,
                      const struct hf_yaml_node *readers,
                      struct arbiter_member **list, size_t *count);

@@ -24,11 +24,12 @@ enum hf_err arbiter_check_listen(const struct arbiter_options *options,
                                  struct hf_error *error);
 
 /*
- * Listen on the sockets that systemd has passed, whose number is `handed`, and
- * on all addresses in the options. If there are neither, listen on the default
- * Unix socket. *tls is set if any of them needs TLS. The caller frees *tls
- * after closing the server, even after an error. Errors: USAGE, and those of
- * hf_server_listen_* and arbiter_tls.
+ * Listen on the sockets that systemd has passed, and on all addresses in the
+ * options. `handed` is how many sockets systemd has passed. If there are no
+ * such sockets and no addresses, listen on the default Unix socket. *tls is set
+ * if any socket needs TLS. The caller frees *tls after closing the server, even
+ * after an error. Errors: USAGE, and those of hf_server_listen_* and
+ * arbiter_tls.
  */
 enum hf_err arbiter_listen(struct hf_server *server, int handed,
                            const struct arbiter_options *options,

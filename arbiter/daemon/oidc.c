@@ -18,8 +18,8 @@
 
 #define FETCH_EVERY hf_span_ms(5 * 60000)
 #define FETCH_AFTER_FAILURE hf_span_ms(60000)
-/* The minimum time between two fetches, however many tokens with an unknown key
- * arrive. */
+/* The minimum time between two fetches. A token with an unknown signing key
+ * triggers an early fetch, but never sooner than this. */
 #define FETCH_PAUSE hf_span_ms(10000)
 /* Fetched keys expire after this time. Otherwise an attacker who blocks our
  * access to the issuer could keep a withdrawn key valid. */
@@ -191,12 +191,11 @@ enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
         if (err != HF_ERR_SUSPENDED)
             return err;
         cluster->fetch_at = cluster->not_before;
-        /* The token names a signing key that we do not have. Returning the
-         * identity that the token claims would let the pod go on renewing its
-         * session. That is meant only for an outage of the issuer, because
-         * anybody can forge such a token. For example, a pod whose real token
-         * has expired could do so. So return no identity while we can fetch the
-         * issuer's keys. */
+        /* The token names a signing key that we do not have. If we return the
+         * identity that the token claims, the pod can go on renewing its
+         * session. But anybody can forge such a token, including a pod whose
+         * real token has expired. So we return the claimed identity only while
+         * we cannot fetch the issuer's keys. */
         if (usable_keys(cluster, sys) && !cluster->has_failed)
             identity[0] = '\0';
         return err;

@@ -29,16 +29,17 @@ enum { FILES_RESERVE = 64 };
 /* The longest time that a graceful shutdown waits for clients to read their
  * last answers. */
 #define DRAIN_LIMIT hf_span_ms(5000)
-/* How often the certificate files are checked for changes, and how long a
- * failure to load them must last before it is logged. The certificate and its
- * key are replaced one after the other, so they may briefly not match. */
+/* The certificate files are checked for changes every TLS_CHECK_EVERY. A
+ * failure to load them is logged only after it has lasted for TLS_SETTLE_LIMIT,
+ * because a certificate and its key are replaced one after the other and may
+ * briefly not match. */
 #define TLS_CHECK_EVERY hf_span_ms(1000)
 #define TLS_SETTLE_LIMIT hf_span_ms(5000)
 
 /* ---- start --------------------------------------------------------------- */
 
-/* Open one store and add it to the node. In `options`, `store` and
- * `shards.name` are set for this store. */
+/* Open one store and add it to the node. The caller has set options->store and
+ * options->shards.name to the values for this store. */
 static enum hf_err add_shard(struct daemon *daemon,
                              const struct arbiter_options *options,
                              struct hf_error *error)

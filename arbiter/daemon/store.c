@@ -112,8 +112,9 @@ static bool is_same_file(const char *a, const char *b)
            of_a.st_dev == of_b.st_dev && of_a.st_ino == of_b.st_ino;
 }
 
-/* Fail if the state directory remembers another database than `database`, or
- * if we cannot read which one it remembers. */
+/* The state directory has a file that names the database that this arbiter has
+ * served. Fail if that file names a database other than `database`, or if the
+ * file exists but cannot be read. */
 static enum hf_err check_same_database(const struct arbiter_options *options,
                                        const char *database,
                                        struct hf_error *error)
@@ -276,8 +277,8 @@ static bool was_used(const struct arbiter_options *options,
 {
     char path[MARKER_SIZE];
 
-    /* The state file can still be found when the database's volume, which holds
-     * the markers, is not mounted. */
+    /* Check the state file first. The marker files are on the same volume as
+     * the database, so they cannot be found if that volume is not mounted. */
     if (database_state_file(options, path) && access(path, F_OK) == 0)
         return true;
     for (size_t i = 0; marker_folders[i]; i++) {
@@ -444,8 +445,8 @@ enum hf_err arbiter_policy_files(const struct arbiter_options *options,
 }
 
 /* The trail (the history file) is next to the database or the etcd state file.
- * An arbiter that has neither puts the trail into the user's XDG state
- * directory, under a name derived from its settings. */
+ * An arbiter on etcd that has no state directory puts the trail into the user's
+ * XDG state directory, under a name derived from its settings. */
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE])
 {

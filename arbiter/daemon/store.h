@@ -16,9 +16,10 @@
  * Check that the settings have not switched the arbiter to another store by
  * accident. This fails if the arbiter has state files of etcd clusters, and
  * none of them belongs to a cluster in `options`. (The etcd store itself checks
- * that a cluster matches its state file.) It also fails if `options` name
- * another SQLite database than the state directory remembers. Nothing is
- * modified. Errors: CONFIG, whose message names the file to remove; USAGE.
+ * that a cluster matches its state file.) It also fails if `options` name a
+ * SQLite database other than the one that is recorded in the state directory.
+ * Nothing is modified. Errors: CONFIG, whose message names the file to remove;
+ * USAGE.
  */
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error);
@@ -37,9 +38,10 @@ void arbiter_store_mark_used(const struct arbiter_options *options);
  * `is_cluster` says whether the store is on etcd. */
 void arbiter_store_notice(bool is_cluster, const char *label,
                           struct hf_store *store);
-/* Get the key that signs session ids from the store, and put it into `to`. This
- * blocks for a few seconds at most. An etcd cluster that is merely unreachable
- * is not an error. The errors are those of hf_secret_need. */
+/* Read from the store the key with which session ids are signed, and put the
+ * key into `to`. This blocks for a few seconds at most. An etcd cluster that is
+ * merely unreachable is not an error. The errors are those of
+ * hf_secret_need. */
 enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
                                  struct hf_sys *sys, struct shard_setup *to,
                                  struct hf_error *error);

@@ -6,8 +6,9 @@
 #include "arbiter/platform/platform.h"
 
 /* Run `function` on a new thread, which inherits the caller's signal mask.
- * `event` is an eventfd that becomes readable each time the worker parks.
- * Returns NULL if out of memory or threads. */
+ * `event` is an eventfd that becomes readable each time the worker parks, that
+ * is, pauses until the event loop resumes it. Returns NULL if out of memory or
+ * threads. */
 struct arbiter_worker *worker_start(arbiter_worker_function *function,
                                     void *argument, int event);
 

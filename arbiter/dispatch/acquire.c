@@ -17,23 +17,25 @@
  * or to reconnect. */
 #define RECONNECT_LIMIT hf_span_ms(2000)
 /*
- * How long a wait is kept for the next long poll if the client's connection is
- * still open. If the TTL of its session is known, a third of the TTL is used
- * instead.
+ * If a client's connection is still open, its wait is kept for a third of its
+ * session's TTL while the next long poll is late. This constant is the limit if
+ * that TTL is unknown.
  */
 #define LATE_POLL_LIMIT hf_span_ms(10000)
 /* How long a wait is kept after we have told its client to try the other
  * arbiters. */
 #define FAILOVER_LIMIT hf_span_ms(8000)
 /*
- * If a waiter comes back after we told it to try other arbiters, then for this
- * long a slow store is no reason to send it away again.
+ * When our store is slow, we send a waiter away, that is, we tell it to try
+ * other arbiters. If the waiter comes back, we do not send it away for slowness
+ * again during STAY_TIME.
  *
- * This must be longer than FAILOVER_LIMIT. When we next send the waiter away,
- * the other slow arbiters have then forgotten it. They treat it as new and send
- * it on, so it returns to this arbiter, which has its place in the key's queue.
- * An arbiter that still remembered the waiter would treat it as returning, and
- * keep it.
+ * STAY_TIME must be longer than FAILOVER_LIMIT, so that the other arbiters have
+ * forgotten the waiter by the time we next send it away. If they are slow too,
+ * they then treat the waiter as new and send it away as well. So the waiter
+ * returns to this arbiter, which holds the waiter's place in the key's queue.
+ * An arbiter that still remembered the waiter would treat it as having come
+ * back, and would keep it.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -315,8 +317,8 @@ static void open_session(struct dispatcher *dispatcher,
 /*
  * The client has repeated an ACQUIRE that is still in progress here. Move the
  * exchange of the repetition, `again`, to the existing request. We must never
- * run two operations for one grant id, because cancelling the first would
- * release the key that the second has got.
+ * run two operations for one grant id, because cancelling the first operation
+ * would release the key that the second operation was granted.
  */
 static void resume_acquire(struct dispatcher *dispatcher,
                            struct pending_request *pending,
@@ -434,10 +436,10 @@ void acquire_withdraw(struct dispatcher *dispatcher,
     if (waiting) {
         if (waiting->exchange)
             reply_still_waiting(dispatcher, waiting);
-        /* Release the key only if the session belongs to the client. A session
-         * that the arbiter has opened is closed instead, which undoes the
-         * grant, since a release would appear in the history as a job that
-         * ran. */
+        /* Release the key only if the session belongs to the client. If the
+         * arbiter has opened the session, it undoes the grant by closing the
+         * session. This avoids a release, which would appear in the history as
+         * a job that ran. */
         if (waiting->stage == PENDING_GRANTED && !waiting->has_own_session)
             release_grant(dispatcher, waiting);
         take_back_own_session(dispatcher, waiting, false);
@@ -489,10 +491,11 @@ static bool is_surely_not_granted(const struct hf_request *request)
 }
 
 /*
- * If the session that the arbiter has just opened is already lost, open
- * another, once. This happens if the epoch was advanced and this arbiter did
- * not know yet. The client has never seen the lost session, so it need not be
- * told. Returns true if a new session is being opened.
+ * If the session that the arbiter has just opened is already lost, open another
+ * session, but only once for each request. The first session is lost if this
+ * arbiter opened it before learning that the epoch had been advanced. The
+ * client has never seen the lost session, so the client need not be told.
+ * Returns true if a new session is being opened.
  */
 static bool reopen_session(struct dispatcher *dispatcher,
                            struct pending_request *pending)

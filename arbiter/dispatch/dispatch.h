@@ -37,8 +37,9 @@ void dispatch_request(struct dispatcher *dispatcher,
  * not use the exchange afterwards. */
 void dispatch_disconnect(struct dispatcher *dispatcher,
                          struct hf_exchange *exchange);
-/* Handle the timers that are due, and all answers from the shards, their trails
- * and the policy. Returns when to call this again at the latest. */
+/* Handle the timers that are due, and all answers from the shards, from their
+ * trails (history files) and from the policy module. Returns when to call this
+ * again at the latest. */
 struct hf_time dispatch_tick(struct dispatcher *dispatcher);
 /* Return the number of requests in progress. */
 size_t dispatch_count(const struct dispatcher *dispatcher);

@@ -17,7 +17,8 @@
 /*
  * Certificates are backdated by this much, for arbiters whose clocks are
  * behind. Backdating cannot make a certificate escape a revocation, because a
- * revocation covers all certificates whose validity began before it.
+ * revocation covers all of the host's certificates whose validity began before
+ * the time of the revocation.
  */
 #define BACKDATE_MS INT64_C(300000)
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The arbiter's part in the requests JOIN_TOKEN_* and HOST_*. It prepares their
- * input, and signs certificates after the lock service has changed their
- * records (src/core/op_enrollment.c). This module is private to
- * arbiter/dispatch. See docs/internals/enrollment.md.
+ * The arbiter's part in the requests JOIN_TOKEN_* and HOST_*. This module
+ * prepares the input of such a request. The lock service then updates the
+ * records of join tokens and hosts (src/core/op_enrollment.c). After that, this
+ * module signs a certificate if the request needs one. This module is private
+ * to arbiter/dispatch. See docs/internals/enrollment.md.
  */
 #ifndef ARBITER_DISPATCH_ENROLLMENT_H
 #define ARBITER_DISPATCH_ENROLLMENT_H

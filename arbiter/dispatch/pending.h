@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A pending request is a request that the arbiter is working on. This header
- * also defines the dispatcher, which owns them all. It is private to
- * arbiter/dispatch.
+ * also defines the dispatcher, which owns all pending requests. The header is
+ * private to arbiter/dispatch.
  */
 #ifndef ARBITER_DISPATCH_PENDING_H
 #define ARBITER_DISPATCH_PENDING_H
@@ -64,8 +64,9 @@ struct pending_request {
      * SESSION_OPEN. */
     struct hf_acquire_in *asked;
     struct hf_timer timer; /* ends the long poll, or cancels the wait */
-    /* The connection on which the last 202 was sent, and when. The number is 0
-     * if we do not expect another poll on that connection. */
+    /* The connection on which the last 202 was sent, and when.
+     * last_poll_connection is 0 if we do not expect another poll on that
+     * connection. */
     uint64_t last_poll_connection;
     struct hf_time last_poll_at;
     /* Until this time, a slow etcd is no reason to send the client to another
@@ -100,9 +101,9 @@ void pending_cancel(struct dispatcher *dispatcher,
 /*
  * Submit a follow-up request on behalf of the client of `from`: a RENEW,
  * SESSION_CLOSE or END_MIN_HOLD for `session`, or a RELEASE of the hold that
- * `from` was granted. Its answer is not sent to anyone. The new request takes
- * over the ticket of `from`. If out of memory, nothing is submitted, and the
- * lease eventually expires.
+ * `from` was granted. The answer to the follow-up request is not sent to
+ * anyone. The new request takes over the ticket of `from`. If out of memory,
+ * nothing is submitted, and the lease eventually expires.
  */
 void pending_submit_for(struct dispatcher *dispatcher,
                         struct pending_request *from, enum hf_request_kind kind,

@@ -78,8 +78,9 @@ static int authenticate(const struct arbiter_context *context,
     if (exchange->pod.state != HF_POD_UNCHECKED)
         return status;
     /* The pod's token is unverified, so only its session can prove its
-     * identity. A RELEASE without a fencing token is therefore refused too: it
-     * cancels a wait, and that involves no check of the session. */
+     * identity. So refuse every request whose session would not be checked.
+     * This includes a RELEASE without a fencing token, which only cancels a
+     * wait. */
     if (!identity_is_proved_by_session(request->kind) ||
         !request->session.id[0] ||
         hf_is_zero(request->secret, HF_SECRET_SIZE) ||

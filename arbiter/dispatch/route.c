@@ -40,9 +40,10 @@ static struct shard *by_key(struct shard_list *shards, struct shard *from,
 
         if (is_for_all(request))
             return from;
-        /* While keys are being moved between clusters, a list must ask this
-         * shard in any case. It may still have holds on keys that our map
-         * assigns to another shard. */
+        /* While keys are being moved between clusters, a request that merges
+         * the answers of several shards, such as a LIST, must ask this shard
+         * whatever our map says. The shard may still have holds on keys that
+         * our map assigns to another shard. */
         if (route_is_merged(request) && !probe_report(from->probe)->is_settled)
             return from;
         if (is_prefix ? hf_map_may_own(&config->map, config->name, request->key)
@@ -97,9 +98,10 @@ static bool has_other_map(const struct shard_list *shards,
     return false;
 }
 
-/* Can we be sure that a session which no shard recognizes does not exist? Not
- * if a cluster is unreachable, or if a move may have added clusters that this
- * arbiter does not know. */
+/* If no shard recognizes a session, can we conclude that the session does not
+ * exist? We cannot if a cluster is unreachable. We also cannot while keys are
+ * being moved between clusters, because the new shard map may have clusters
+ * that this arbiter does not know. */
 static bool can_check_all_sessions(const struct shard_list *shards,
                                    struct hf_error *error)
 {

@@ -27,9 +27,10 @@ struct shard *route_to_former_owner(struct shard_list *shards,
  * a LIST does? */
 bool route_is_merged(const struct hf_request *request);
 /*
- * Merge the answer of `shard` to such a request into *sum. Returns the next
- * shard to ask, or NULL if the request now contains its final answer. *sum must
- * be NULL before the first call, and the caller clears and frees it in the end.
+ * For a request for which route_is_merged is true, add the answer that `shard`
+ * has given to the combined answer in *sum. Returns the next shard to ask, or
+ * NULL if the request now contains its final answer. *sum must be NULL before
+ * the first call, and the caller clears and frees it in the end.
  */
 struct shard *route_to_next_shard(struct shard_list *shards,
                                   struct shard *shard,

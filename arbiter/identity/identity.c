@@ -223,7 +223,7 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
     enum hf_request_kind kind = request->kind;
 
     /* Anonymous clients may send only the requests that the web page needs. The
-     * answers to these requests omit reserved keys. */
+     * answers to these requests omit the keys that a class has reserved. */
     if (strcmp(identity, ARBITER_ANONYMOUS) == 0) {
         if (kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
             kind == HF_REQUEST_EXPECT_LIST || kind == HF_REQUEST_FORCE_LIST ||
@@ -231,9 +231,9 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
             return HF_ERR_OK;
         return hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     }
-    /* A reader may still renew, release and close a session. It can only have
-     * opened that session before it became a reader, and the job should keep
-     * its lock. */
+    /* A reader may still renew, release and close a session. Readers cannot
+     * open sessions, so the session dates from before the identity was made a
+     * reader, and its job should keep its lock. */
     if (hf_request_row(request)->effect != HF_EFFECT_WRITES ||
         kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_SESSION_CLOSE ||
         !arbiter_is_reader(policy->members, policy->member_count, identity))

@@ -33,8 +33,9 @@ static bool is_journal(void)
 }
 
 /* Write a line if that is possible without blocking. A line is shorter than
- * PIPE_BUF, so it fits whenever poll reports any room. We cannot set O_NONBLOCK
- * instead, because other processes may share the open file description. */
+ * PIPE_BUF, so it fits whenever poll reports any room. We use poll because
+ * O_NONBLOCK would also affect other processes that share the open file
+ * description. */
 static bool write_line(enum arbiter_priority priority, const char *text)
 {
     struct pollfd log = {.fd = STDERR_FILENO, .events = POLLOUT};

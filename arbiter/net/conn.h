@@ -21,8 +21,9 @@ void hf_conn_set_ready(struct hf_conn *conn);
 /* Recompute the state of the connection, and move it to the list for that
  * state. */
 void hf_conn_update_state(struct hf_conn *conn, struct hf_time now);
-/* Close the socket immediately. If the caller still has the exchange,
- * hf_server_next will report it as GONE. */
+/* Close the socket immediately. If the user of the server has not answered the
+ * connection's exchange yet, hf_server_next will report the exchange as
+ * GONE. */
 void hf_conn_close(struct hf_conn *conn);
 /* Send bytes, and buffer what the socket does not accept at once. An error
  * closes the connection. */

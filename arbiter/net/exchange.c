@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Sends answers: those of the server's caller (hf_exchange_* in server.h), and
- * those that the server gives by itself (exchange.h).
+ * Sends HTTP answers. Most come from "the caller", which is the code that uses
+ * the server (hf_exchange_* in server.h). The server gives the others by itself
+ * (exchange.h).
  */
 #include "arbiter/net/exchange.h"
 

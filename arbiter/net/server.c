@@ -68,7 +68,8 @@ enum hf_err hf_server_new(const struct hf_server_options *options,
 }
 
 /* Dequeue the next connection that has work to do. Queues that have used up
- * their budget for this turn are skipped. Returns NULL if there is none. */
+ * their budget for this turn are skipped. Returns NULL if the remaining queues
+ * are empty. */
 static struct hf_conn *next_ready(struct hf_server *server)
 {
     for (int rank = 0; rank < HF_RANKS; rank++) {
@@ -376,7 +377,8 @@ static void poll_all(struct hf_server *server, struct hf_time now)
 
     server->polls = count < EVENTS_MAX ? TURN_POLLS : server->polls + 1;
     /* Handle the events of connections first. Accepting a client can close
-     * other connections, whose events must have been seen by then. */
+     * another connection to make room, and the choice of that connection must
+     * take these events into account. */
     for (int i = 0; i < count; i++) {
         struct hf_conn *conn = events[i].data.ptr;
 

@@ -32,10 +32,10 @@ struct hf_tls;
 struct hf_server_options {
     struct hf_http_limits limits;
     /*
-     * The limit of open connections. At this limit the server closes another
-     * connection to make room for a new client, such as an idle one or the
-     * oldest long poll; docs/internals/net.md gives the order. If no connection
-     * may be closed, the new client waits in the kernel's backlog.
+     * The limit of open connections. At this limit the server makes room for a
+     * new client by closing another connection, such as an idle connection or
+     * the oldest long poll; docs/internals/net.md gives the order. If no
+     * connection may be closed, the new client waits in the kernel's backlog.
      */
     unsigned int connections_max;
     /* How many of the connections_max connections are never given to long
@@ -94,7 +94,7 @@ int hf_server_inherited_sockets(void);
 
 /*
  * Do the I/O that is possible without blocking, and return the next exchange
- * that has an event, or NULL. Call this until it returns NULL. That happens
+ * that has an event, or NULL. Call this until it returns NULL. It returns NULL
  * after a bounded amount of work, whatever the clients send; we call such a
  * series of calls a "turn".
  */

@@ -57,12 +57,12 @@ struct hf_conn {
 };
 
 /*
- * The queue in which a connection with work to do waits. A TLS handshake costs
- * as much as a hundred requests, and happens before we know who the client is.
- * So each queue has its own budget in every turn of the event loop: KNOWN is
- * for connections that have sent a request, NEW for those that have not, and
- * CROWD for new connections from a user or IP address that has HF_CROWD or more
- * new connections.
+ * Each connection that has work to do waits in one of these queues. A TLS
+ * handshake costs as much as a hundred requests, and happens before we know who
+ * the client is. So each queue has its own budget in every turn of the event
+ * loop: KNOWN is for connections that have sent a request, NEW for those that
+ * have not, and CROWD for new connections from a user or IP address that has
+ * HF_CROWD or more new connections.
  */
 enum hf_conn_rank { HF_RANK_KNOWN, HF_RANK_NEW, HF_RANK_CROWD, HF_RANKS };
 enum { HF_CROWD = 16 };

@@ -165,8 +165,8 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
                                         SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     /* The server caches no TLS sessions; clients keep them as session tickets.
-     * A reload creates new ticket keys, so a client of a CA that was removed
-     * cannot resume its session. */
+     * A reload creates new ticket keys. So after a CA has been removed, a
+     * client with a certificate from that CA cannot resume its session. */
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_timeout(context, RESUME_SECONDS);
     err = load_server_certificate(tls, context, error);

@@ -70,8 +70,8 @@ enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
  * Issue a certificate for use with etcd, signed by the CA in `authority_pem`
  * (from hf_tls_ca_new), and append the certificate and its key to `to`. It is
  * for the etcd member on the host `member`, or for a client of etcd if `member`
- * is NULL. If `ca` is not NULL, the CA's certificate is appended to it. Errors:
- * CONFIG, NOMEM.
+ * is NULL. If `ca` is not NULL, the CA's certificate is appended to `ca`.
+ * Errors: CONFIG, NOMEM.
  */
 enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
                            struct hf_buf *ca, struct hf_buf *to,

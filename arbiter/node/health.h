@@ -5,7 +5,9 @@
 
 #include "arbiter/node/state.h"
 
-/* Can every shard grant locks now? If not, `why` is set to the reason. */
+/* Can the arbiter grant locks now? It can if every shard is able to grant, a
+ * policy is in force, and the arbiter is not overloaded. If it cannot, `why` is
+ * set to the reason. */
 bool health_can_grant(const struct arbiter_node *node, struct hf_error *why);
 /* Can at least one shard renew sessions now? If not, `why` is set to the
  * reason. */

@@ -122,8 +122,9 @@ static void print_quotas(const struct counters *counters, struct hf_buf *to)
             hf_quota_names[kind], counters->over_quota[kind]);
 }
 
-/* This metric must be the last one before the platform's metrics, because the
- * platform begins with more samples of it: the refusals of its HTTP server. */
+/* Print holdfast_refused_total. This must come directly before the platform's
+ * print_metrics, whose output begins with more samples of the same metric.
+ * Those samples count the refusals of the HTTP server. */
 static void print_refusals(const struct arbiter_node *node, struct hf_buf *to)
 {
     struct admission_refusals refusals = admission_refusals(node->admission);

@@ -10,8 +10,9 @@
 struct arbiter_node;
 
 /* Append all metrics. `caller_expires` is when the certificate of the
- * requesting client expires, in seconds since 1970, or 0 to omit that metric;
- * lockctl doctor reads it. Returns the buffer's error, if any. */
+ * requesting client expires, in seconds since 1970, and is printed as a metric
+ * for lockctl doctor. If it is 0, that metric is omitted. Returns the buffer's
+ * error, if any. */
 enum hf_err metrics_print(const struct arbiter_node *node,
                           int64_t caller_expires, struct hf_buf *to);
 

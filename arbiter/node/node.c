@@ -86,10 +86,11 @@ void arbiter_node_close(struct arbiter_node *node)
 
 /*
  * Refuse an https client that has no verified credentials, unless it is
- * enrolling or is a pod that uses an existing session. Even if such a client is
- * served, its connection is closed after the answer. So such a client needs a
- * new connection for each request, and the server gives new connections only a
- * small share of its time. Returns true if the request was refused.
+ * enrolling or is a pod that uses an existing session. In those two cases the
+ * client is served, but its connection is closed after the answer. So every
+ * client without credentials needs a new connection for each request, and the
+ * server gives new connections only a small share of its time. Returns true if
+ * the request was refused.
  */
 static bool refuse_unenrolled(struct arbiter_node *node,
                               struct hf_exchange *exchange)

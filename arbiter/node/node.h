@@ -66,9 +66,10 @@ struct hf_time arbiter_node_step(struct arbiter_node *node);
 /* Begin a graceful shutdown. From now on the node ends every long poll at
  * once. */
 void arbiter_node_drain(struct arbiter_node *node);
-/* Tell the other arbiters how much time is left on the leases whose expiry this
- * arbiter tracks. Once the last client has been answered, call this after each
- * step until it returns true. */
+/* Before this arbiter exits, tell the other arbiters how much time is left on
+ * the leases whose expiry it tracks. Once the last client has been answered,
+ * call this function after each arbiter_node_step until this function returns
+ * true. */
 bool arbiter_node_hand_over(struct arbiter_node *node);
 /* Read the class files again; see policy_reload. */
 enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,

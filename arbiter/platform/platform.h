@@ -31,8 +31,8 @@ enum arbiter_priority {
 /*
  * A worker thread that alternates with the event loop. A worker is "parked"
  * while it blocks in `park`. The memory that the two threads share needs no
- * mutex: only the loop may use it while the worker is parked, and only the
- * worker at all other times.
+ * mutex: while the worker is parked, only the loop may use that memory. At all
+ * other times, only the worker may use it.
  */
 struct arbiter_worker {
     const struct arbiter_worker_ops *ops;
@@ -156,9 +156,9 @@ struct arbiter_platform_ops {
     /* Write one line to the log. `line` must not contain a newline. */
     void (*log)(struct arbiter_platform *platform,
                 enum arbiter_priority priority, const char *line);
-    /* Append the Prometheus metrics that only the platform knows. The text in
-     * `to` ends with samples of holdfast_refused_total, so the platform can
-     * begin with more samples of that metric. */
+    /* Append the Prometheus metrics that only the platform knows. When this is
+     * called, the text in `to` ends with samples of holdfast_refused_total, so
+     * the platform's output may begin with more samples of that metric. */
     void (*print_metrics)(struct arbiter_platform *platform, struct hf_buf *to);
 };
 

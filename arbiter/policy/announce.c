@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Before a changed policy is written, this stops grants in the changed classes
- * by writing a "stamp" to each cluster. It also checks that no class whose keys
- * would get different names is in use. See announce.h.
+ * by writing a "stamp" to each cluster. If the change makes a class form its
+ * keys differently, this module also checks that the class is not in use. See
+ * announce.h.
  */
 #include "arbiter/policy/announce.h"
 
@@ -21,8 +22,9 @@
  * anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
 /* The kinds of records that are scanned, in order. A waiter becomes a holder,
- * and a holder leaves a minimum hold behind, so in this order the scan cannot
- * miss a client that advances meanwhile. */
+ * and a holder leaves a minimum hold behind, so a scan in this order cannot
+ * miss a client that moves from one kind of record to the next during the
+ * scan. */
 enum { WAITS, HOLDS, SHARES, MIN_HOLDS, AREAS };
 
 struct announcement {
@@ -229,9 +231,9 @@ bool announcement_has_stamped(const struct announcement *announcement)
     return announcement->has_stamped;
 }
 
-/* Find the classes to stamp, and those to check for use. A class that is
- * removed is not checked now. It is checked later if a class of the same name
- * is added again. Returns false if out of memory. */
+/* Find the classes to stamp, and the classes that must not be in use. A class
+ * that is removed is not checked now. It is checked later if a class of the
+ * same name is added again. Returns false if out of memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)

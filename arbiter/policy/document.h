@@ -13,8 +13,9 @@
 #include "base/field.h"
 #include "core/core.h"
 
-/* In the store, the JSON is split into parts of one record each. A single
- * transaction writes all parts and a head record, which limits the size. */
+/* In the store, the JSON is split into parts of one record each. All parts and
+ * a head record must be written in a single transaction, so the limit on a
+ * transaction's actions limits the size of the policy. */
 enum {
     POLICY_PARTS_MAX = HF_STORE_ACTIONS_MAX - 1,
     POLICY_BYTES_MAX = POLICY_PARTS_MAX * HF_STORE_VALUE_BYTES_MAX
@@ -33,8 +34,8 @@ struct policy_document {
     size_t class_count;
     struct arbiter_member *members;
     size_t member_count;
-    /* An apply does not change the revocations, and no revocation is ever
-     * removed. */
+    /* A "policy apply" does not change the revocations, and no revocation is
+     * ever removed. */
     struct hf_revocation *revocations;
     size_t revocation_count;
     /* The largest ttl.max of any class since the arbiter started. This is saved

@@ -41,8 +41,8 @@ struct policy {
     /* Requests that must next be submitted to their shard. */
     struct hf_request_queue to_submit;
     bool has_new_revocations;
-    /* An internal POLICY_APPLY request that carries out a reload which renames
-     * keys; see policy_reload. */
+    /* If a reload would make a class form its keys differently, the reload is
+     * carried out by this internal POLICY_APPLY request; see policy_reload. */
     struct hf_request reload;
     bool wants_reload;
 
@@ -61,8 +61,8 @@ struct policy {
     bool is_round_wanted; /* begin the next round without waiting */
     struct hf_time began_at;
     struct hf_time checked_at; /* `began_at` of the last completed round */
-    /* The error of the last completed round; its code is OK if there was
-     * none. */
+    /* The error of the last failed round that served no request. Any successful
+     * round resets the code to OK. */
     struct hf_error last_error;
     /* The revision of the head record of `stored`, or 0 if the store has no
      * policy. */
@@ -231,10 +231,11 @@ static void install_policy(struct policy *policy, struct policy_document *from)
         /* No store is open yet. Save nothing, since another arbiter may turn
          * out to own the database. */
         return;
-    /* If the arbiter loses its own database, the saved maximum TTL tells it how
-     * long old leases may still run. That TTL must therefore be on disk before
-     * a lease is granted with it. So without etcd the save blocks, as every
-     * write to the arbiter's database does. */
+    /* An arbiter without etcd waits until the state file is on disk, as it does
+     * for every write to its database. If that database is lost, the maximum
+     * TTL in the state file tells the arbiter how long old leases may still
+     * run. So a new maximum must be on disk before a lease is granted with that
+     * TTL. */
     save_state_file(policy, !policy->context->is_on_etcd);
     context_log(policy->context, ARBITER_NOTICE,
                 "policy %" PRIu64 " of %s is in force", current->version,
@@ -282,8 +283,8 @@ static enum hf_err prepare_next(struct policy *policy, const char *by,
 {
     const struct policy_document *current = &policy->current;
     /* If no policy has been applied yet, `current` only holds what the local
-     * files said at the start. So we compare with this document, which has no
-     * rules. */
+     * files said at the start. In that case we compare the next policy with
+     * `none`, which has no rules. */
     const struct policy_document none = {.revocations = current->revocations,
                                          .revocation_count =
                                              current->revocation_count};
@@ -652,8 +653,8 @@ static enum hf_err decide_after_read(struct policy *policy,
         return overtake_stamp(policy, error);
     /* A periodic round, which serves no request, does not write while a request
      * is queued. That request may be a revocation, which is already in force in
-     * memory. Writing it now would record the arbiter as its author, instead of
-     * the request's sender. */
+     * memory. If this round stored the revocation, the head record would name
+     * the arbiter as the author, and not the request's sender. */
     if (document == &policy->next ||
         (is_store_behind(policy) && (request || !policy->waiting.first))) {
         err = encode_document(policy, document, error);
@@ -696,8 +697,8 @@ static enum hf_err handle_parts(struct policy *policy,
                                     "new; see arbiter(8)");
     policy_document_clear(&policy->stored);
     policy->stored = stored;
-    /* This value matches no head record, so if we fail below, the next round
-     * reads all parts again. */
+    /* Set the hash to a value that matches no head record. If we fail below,
+     * the next round then reads all parts again. */
     policy->head_hash = 1;
     if (merge_revocations(policy, stored.revocations, stored.revocation_count,
                           error))

@@ -21,9 +21,9 @@ struct policy;
  * NULL. */
 struct policy_files {
     struct hf_durable_file *state;
-    /* The copy from the time before this arbiter moved from its own database to
-     * etcd. It is read only if `state` does not exist, and only its revocations
-     * stay in force. */
+    /* The copy that this arbiter saved while it still used its own database,
+     * before it moved to etcd. This copy is read only if `state` does not
+     * exist, and only its revocations stay in force. */
     struct hf_durable_file *former;
 };
 
@@ -32,9 +32,9 @@ void policy_files_close(const struct policy_files *files);
 
 /*
  * Read the state file and the class files. The shards need not be open yet. The
- * policy takes over both `files`, and `context` and `shards` must outlive it.
- * Call policy_close on *policy even after an error. Errors: CONFIG, DAMAGED,
- * DENIED, NOMEM.
+ * policy takes ownership of both `files`. `context` and `shards` must outlive
+ * it. Call policy_close on *policy even after an error. Errors: CONFIG,
+ * DAMAGED, DENIED, NOMEM.
  */
 enum hf_err policy_open(const struct arbiter_context *context,
                         const struct shard_list *shards,
@@ -46,13 +46,14 @@ void policy_close(struct policy *policy);
 /*
  * Read the class files again and put them into force. This is only for an
  * arbiter with its own database. If the files change how a class forms its
- * keys, they are applied in the next round instead, which refuses them and logs
- * an error if that class is in use. The errors are those of the platform's
- * read_policy_files, and leave the policy unchanged.
+ * keys, applying them is put off until the next round. If that class is then in
+ * use, the round refuses the files and logs an error. The errors are those of
+ * the platform's read_policy_files, and leave the policy unchanged.
  */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
 /* Advance the current round, or begin a round if one is due. Call this in every
- * step of the arbiter. Returns when to call it again at the latest. */
+ * step of the arbiter. Returns the latest time at which it must be called
+ * again. */
 struct hf_time policy_tick(struct policy *policy);
 
 /* Return the policy that is in force, and its classes. A version of 0 means

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Sends the answers to API requests, and error answers. Each answer is counted
- * for the metrics, and is logged with --verbose. The exchange must not be used
- * after a call of either function.
+ * for the metrics, and is logged with --verbose. Both functions end the HTTP
+ * exchange, so the caller must not use `exchange` afterwards.
  */
 #ifndef ARBITER_REPLY_REPLY_H
 #define ARBITER_REPLY_REPLY_H

@@ -168,8 +168,9 @@ static enum hf_err reuse_join_file(const struct arbiter_join_file *plan,
 }
 
 /*
- * Put a CA into `to`, unless it already has one. This machine's CA at `path` is
- * preferred to a new CA, so that existing hosts and etcd members keep working.
+ * Put a CA into `to`, unless `to` already contains one. If this machine has a
+ * CA at `path`, use that CA, so that existing hosts and etcd members keep
+ * working. Otherwise create a new CA.
  */
 static enum hf_err ensure_authority(const char *path, const char *name,
                                     struct hf_buf *to, struct hf_error *error)

@@ -80,8 +80,8 @@ static enum hf_err become_owner(const char *folder, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Create the host's credentials in `pem`, unless it already contains some. Then
- * check them, and describe them in `record`. */
+/* Create the host's credentials in `pem`, unless `pem` already contains
+ * credentials. Then check the credentials, and describe them in `record`. */
 static enum hf_err ensure_credentials(const struct arbiter_options *options,
                                       const char *host, struct hf_buf *pem,
                                       struct hf_host *record,

@@ -59,8 +59,8 @@ enum file {
     /*
      * This file tells etcd to join an existing cluster instead of founding one,
      * and is written only if the cluster is running. The setting is not in
-     * etcd.env, because etcd.env is never replaced, and may date from when the
-     * cluster had yet to be founded.
+     * etcd.env, because etcd.env is never replaced, and may have been written
+     * before the cluster existed.
      */
     STATE_ENV,
     ETCD_ENV, /* written last, because etcd can start once it exists */
@@ -427,12 +427,13 @@ static enum hf_err etcdctl(struct join *join, const char *server,
 /*
  * etcdctl has just failed to list the members. Check that this is because no
  * server answered, since only that can mean that the cluster does not exist
- * yet. etcdctl also times out if TLS fails, and then logs the error of only one
- * server, so we ask each server separately.
+ * yet. A timeout does not prove this, because etcdctl also times out if TLS
+ * fails. It then logs the TLS error of only one server, so we ask each server
+ * separately.
  *
- * A cluster that has lost its quorum does not answer either. That is safe: etcd
- * asks its peers before it founds a cluster, and exits if one of them already
- * knows it as a member.
+ * A cluster that has lost its quorum does not answer either. Mistaking it for a
+ * cluster that does not exist is safe: the local etcd asks its peers before it
+ * founds a cluster, and exits if a peer already knows this server as a member.
  */
 static enum hf_err check_no_server_answers(struct join *join,
                                            struct hf_error *error)

@@ -14,9 +14,10 @@
 #include "base/utc.h"
 #include "client/call.h"
 
-/* Print how many locks `identity` holds. If the identity appears in no lock and
- * in no record of a job's last run, warn that the name may be misspelled; those
- * records are our only evidence that a name is in use. */
+/* Print how many locks `identity` holds or waits for. If the identity appears
+ * in no lock and in no record of a job's last run, warn that the name may be
+ * misspelled. Locks and last runs are our only evidence that a name is in
+ * use. */
 static enum hf_err print_holdings(struct hf_sys *sys,
                                   struct hf_transport *transport,
                                   const char *identity, struct hf_error *error)

@@ -3,7 +3,8 @@
  * The health probe of a shard; see probe.h. Every two seconds the probe sends a
  * series of requests, called a round. Each answer triggers the next request of
  * the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST, LIST and
- * EXPECT_LIST.
+ * EXPECT_LIST. The last two are left out of some rounds if the store has many
+ * locks or jobs.
  */
 #include "arbiter/shard/probe.h"
 
@@ -173,9 +174,10 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         request->answer == HF_ANSWER_DONE) {
         probe->report.freezes = request->out.freezes.count;
         hf_request_clear(&probe->request);
-        /* Counting takes the store 1 ms for every 10,000 keys, so between two
-         * counts, skip one of the probe's two-second rounds for every 10,000
-         * holds and waiters. */
+        /* The LIST request counts the holds and waiters, which takes the store
+         * 1 ms for every 10,000 keys. So count less often in a large store:
+         * after each count, leave LIST out of one round for every 10,000 holds
+         * and waiters. */
         probe->is_submitted = false;
         if (probe->uncounted++ >=
             (probe->report.held + probe->report.waiting) / 10000) {

@@ -5,12 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The limit of requests in one lock service. It is above the highest allowed
- * value of --operations, so that there is always room for renewals and
- * releases. */
+/* The maximum number of requests in progress in one lock service. This limit is
+ * above the highest allowed value of --operations, so that there is always room
+ * for renewals and releases. */
 enum { OPS_MAX = 1000000 };
 /* How long etcd may be unreachable before clients are sent to other arbiters.
- * This allows for a leader election, and for switching to another member. */
+ * This leaves time for a leader election, and for switching to another
+ * member. */
 #define CONTACT_LIMIT hf_span_ms(3000)
 #define ANSWER_LIMIT hf_span_ms(10000)
 /* A renewal may wait as long as a call to etcd can take, because even a late

@@ -75,8 +75,8 @@ static enum hf_err open_file(struct trail_writer *writer,
 }
 
 /* Save the offset between the wall clock and the steady clock if it has
- * changed. The next arbiter process compares it with its own offset, to detect
- * that the clock was stepped between the two runs. */
+ * changed. The next arbiter process compares the saved offset with its own, to
+ * detect that the clock was stepped between the two runs. */
 static enum hf_err save_clock(struct trail_writer *writer,
                               struct hf_error *error)
 {
@@ -106,9 +106,9 @@ static enum hf_err trim_file(struct trail_writer *writer,
     return HF_ERR_OK;
 }
 
-/* Copy one batch of changes to the file. Only a problem with the file is
- * returned as an error, since the health probe reports problems with the store.
- * *must_pause is set after either kind of problem. */
+/* Copy one batch of changes to the file. A problem with the file is returned as
+ * an error. A problem with the store is not, because the shard's health probe
+ * already reports it. *must_pause is set after either kind of problem. */
 static enum hf_err write_batch(struct trail_writer *writer, bool *must_pause,
                                struct hf_error *error)
 {

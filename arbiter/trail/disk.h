@@ -2,8 +2,9 @@
 /*
  * The two worker threads of a trail, which do the blocking I/O on its SQLite
  * file. One writes and the other reads. Each worker shares one struct with the
- * event loop, which may use that struct only while the worker is parked (see
- * struct arbiter_worker). This module is private to arbiter/trail.
+ * event loop, which may use that struct only while the worker is parked, that
+ * is, waiting for the loop to resume it (see struct arbiter_worker). This
+ * module is private to arbiter/trail.
  */
 #ifndef ARBITER_TRAIL_DISK_H
 #define ARBITER_TRAIL_DISK_H

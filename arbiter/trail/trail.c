@@ -79,9 +79,9 @@ static bool has_waited(const struct trail *trail, struct hf_time since,
     return hf_time_reached(hf_time_add(since, span), trail->context->now);
 }
 
-/* Should the writer stop waiting for more changes, and commit? It has read the
- * changes up to the revision `after`. Queries cannot make it commit more often
- * than QUERY_POLL_EVERY. */
+/* Should the writer stop waiting for more changes, and commit? The writer has
+ * read the changes up to the revision `after`. Queries cannot make it commit
+ * more than once per QUERY_POLL_EVERY. */
 static bool is_commit_due(const struct trail *trail, uint64_t after)
 {
     if (!has_waited(trail, trail->batch_began_at, QUERY_POLL_EVERY))
@@ -94,8 +94,9 @@ static bool is_commit_due(const struct trail *trail, uint64_t after)
     return has_waited(trail, trail->batch_began_at, COMMIT_EVERY);
 }
 
-/* Should the parked writer be resumed without an answer from the service? That
- * ends its pause, or cuts its WATCH short so that it commits. */
+/* Should the parked writer be resumed without an answer from the service?
+ * Resuming ends the writer's pause after an error, or cuts its WATCH request
+ * short so that the writer commits. */
 static bool should_resume_writer(const struct trail *trail)
 {
     const struct hf_request *wanted = trail->writer.wanted;
@@ -160,11 +161,11 @@ static void complete_query(struct trail *trail, struct hf_request *query,
 
 /*
  * Return the present time, on the same time scale as the timestamps in the rows
- * that the reader has read. This differs from the wall clock if the wall clock
- * has stepped and the writer has not yet recorded the step. The writer cannot
- * record a step while the store is unreachable or the disk is full. The client
- * compares this time with its own clock, to learn whether it can trust the
- * times of the rows.
+ * that the reader has read. The result differs from the wall clock if the wall
+ * clock has stepped and the writer has not yet recorded the step. The writer
+ * cannot record a step while the store is unreachable or the disk is full. The
+ * client compares this time with its own clock, to learn whether it can trust
+ * the times of the rows.
  */
 static int64_t now_of_rows_ms(const struct trail *trail)
 {
@@ -250,8 +251,8 @@ struct hf_time trail_wake_at(const struct trail *trail)
 
     if (trail->queries.first)
         return hf_time_add(trail->context->now, QUERY_POLL_EVERY);
-    /* If that time has already passed, the writer or the store is still busy,
-     * and will wake the loop when it is done. */
+    /* If the time for the next commit has already passed, the writer or the
+     * store is still busy, and will wake the loop when it is done. */
     return hf_time_reached(at, trail->context->now) ? HF_TIME_NEVER : at;
 }
 

@@ -35,9 +35,10 @@ static struct hf_sink_options archive_of(struct lockaudit *audit,
 }
 
 /*
- * Append a row that marks a gap to the archive, if the sink's oldest row is
- * newer than the archive's `last` row. Rows that followed `last` may then have
- * been deleted from the sink too, and the archive must not look complete.
+ * `last` is the position of the archive's last row. If even the sink's oldest
+ * row is newer, the sink may have deleted rows that were never archived. In
+ * that case, append a gap marker to the archive, so that the archive does not
+ * look complete.
  */
 static enum hf_err record_gap(struct copy *copy,
                               const struct hf_audit_position *last,
@@ -98,7 +99,7 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
     copy->query.after = copy->rows[run_length - 1].at;
     /*
      * A batch that is not full has reached the end of the rows. Stop after it,
-     * or we would chase a growing trail for ever.
+     * or the copy might never end while new rows keep arriving.
      */
     copy->is_done = run_length == count && count < HF_SINK_APPEND_MAX;
     copy->copied += run_length;

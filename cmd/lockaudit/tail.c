@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockaudit tail: copies the trail of an arbiter, or the changes of the
- * embedded store, into a sink. It serves the etcd clusters in turn, retries
- * after errors, and writes metrics. It needs no signal handlers, because it is
- * safe to kill at any moment (docs/internals/audit-tail.md).
+ * lockaudit tail: copies the trail (lock history) of an arbiter, or the changes
+ * of the embedded store, into a sink, such as an SQLite file. It serves the
+ * etcd clusters in turn, retries after errors, and writes metrics. It needs no
+ * signal handlers, because it is safe to kill at any moment
+ * (docs/internals/audit-tail.md).
  */
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,9 +21,9 @@
 #include "cmd/lockaudit/lockaudit.h"
 
 /*
- * The pause after an error or after catching up with the store, and the limit
- * to which the pause of a failing cluster can grow. ClickHouse recommends at
- * most about one insert per second.
+ * PAUSE_MS is the pause after an error or after catching up with the store. The
+ * pause for a failing cluster can grow up to PAUSE_MAX_MS. ClickHouse, one kind
+ * of sink, recommends at most about one insert per second.
  */
 enum { PAUSE_MS = 1000, PAUSE_MAX_MS = 30000 };
 #define MAP_EVERY hf_span_ms(60000)
@@ -52,8 +53,8 @@ struct progress {
 
 struct tail {
     /*
-     * Must be the first member. Its sink and its buffer of rows are also used
-     * when copying from an arbiter's trail.
+     * Must be the first member. The sink and the row buffer in `follow` are
+     * also used when copying from an arbiter's trail.
      */
     struct hf_follow follow;
     struct lockaudit *audit;
@@ -153,10 +154,10 @@ static bool is_covered(const struct progress *progress,
 
 /*
  * Remember that the sink has caught up with the store. With --once, also record
- * that in the sink as a "checkpoint" row; otherwise, if the arbiter's trail is
- * wiped and begins anew at this revision, the next run of tail would record a
- * gap. The row's index sorts it before any row that an arbiter may still add
- * for this revision.
+ * that in the sink as a "checkpoint" row. Without that row, the next run of
+ * tail would record a gap if the arbiter's trail had been wiped and had begun
+ * anew at this revision. The row's index sorts it before any row that an
+ * arbiter may still add for this revision.
  */
 static void record_caught_up(struct tail *tail, struct progress *progress,
                              const struct hf_epoch_info *store,
@@ -184,10 +185,11 @@ static void record_caught_up(struct tail *tail, struct progress *progress,
 enum page_end { END_OF_PAGE, END_OF_BATCH, END_OF_TRAIL };
 
 /*
- * Add the page's rows of the current store (lineage) to the batch, as far as
- * they fit. The batch also ends where unconfirmed changes begin: those that
- * this arbiter read too late to know when they happened. The next batch can
- * then look for an arbiter that has read those changes in time.
+ * Add rows from `page` to the batch until the batch is full. Skip rows whose
+ * lineage (store id) is not that of the current store. The batch also ends
+ * where unconfirmed changes begin. A change is unconfirmed if this arbiter read
+ * it too late to know when it happened. The next batch can then look for an
+ * arbiter that has read those changes in time.
  */
 static enum page_end take_page(struct hf_follow *batch,
                                struct progress *progress,

@@ -99,8 +99,8 @@ static void add_span(const struct timeline *timeline,
 }
 
 /*
- * Draw the background of the lanes, which end at `bottom`: gaps, ticks and the
- * user's marks.
+ * Draw the gaps, the ticks and the user's marks behind the lanes. `bottom` is
+ * the y coordinate at which the lanes end.
  */
 static void add_background(const struct timeline *timeline, int bottom,
                            struct hf_buf *out)

@@ -75,7 +75,8 @@ struct hf_request *lockctl_request(struct lockctl *ctl,
 }
 
 /* An arbiter knows only whether a lease has expired. For a holder on this host
- * we can also look at its processes, and mark it as known to be alive. */
+ * we can also look at the holder's processes, and mark the holder as alive if
+ * they still run. */
 static void check_local_processes(struct hf_request *request)
 {
     for (size_t i = 0; i < request->out.records.info_count; i++) {

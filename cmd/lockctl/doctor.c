@@ -369,9 +369,9 @@ static const char *find_missing(const char *other, const char *metrics,
 /*
  * Checks that all arbiters serve the same store, by comparing each with the
  * first. Arbiters that are not ready are skipped: they grant nothing, and have
- * already been reported. Around a `cluster move`, one arbiter may have more
- * clusters than another, so the check also passes if the stores of one are a
- * subset of those of the other.
+ * already been reported. Shortly before or after `lockctl cluster move`, one
+ * arbiter may have more clusters than another, so the check also passes if the
+ * stores of one are a subset of those of the other.
  */
 static void check_stores(struct doctor *doctor)
 {
@@ -404,7 +404,7 @@ static void check_stores(struct doctor *doctor)
 /*
  * Checks that arbiter number `i` accepts every issuer of tokens that another
  * arbiter accepts. Issuers are set in each arbiter.yaml, so a new server can
- * lack one, and nobody would notice that before a failover.
+ * lack an issuer, and nobody would notice that before a failover.
  */
 static void check_missing_issuers(struct doctor *doctor, size_t i)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The main function of lockctl: parses the command line, runs one command and
- * writes its output. A command that fails normally prints nothing to standard
- * output. Among the exceptions are acquire, and ls in the middle of a very long
- * list.
+ * writes its output. Most commands print nothing to standard output if they
+ * fail. Among the exceptions are `acquire`, and an `ls` that fails in the
+ * middle of a very long list.
  */
 #include "cmd/lockctl/main.h"
 

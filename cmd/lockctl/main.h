@@ -36,8 +36,8 @@ void lockctl_note(const char *format, ...)
 const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
                         int size);
 
-/* Writes `out` to standard output and empties it. If that fails, prints an
- * error and returns false. */
+/* Writes the buffer ctl->out to standard output, and empties the buffer. If
+ * that fails, prints an error and returns false. */
 bool lockctl_flush(struct lockctl *ctl);
 
 #endif

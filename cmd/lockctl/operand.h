@@ -3,9 +3,10 @@
  * Turns the operands of lockctl's commands into keys and key prefixes. A name
  * without a slash is a key in local/default/. An absolute path, as in a
  * crontab, means the key that `lockrun` without --key gives to the command at
- * that path. With an arbiter, that is the key of this user on this host, and
- * the functions ask the arbiter for it; they can then also fail as lockctl_call
- * does. Call them while the store is closed.
+ * that path. With an arbiter, a command's key depends on the user and the host,
+ * so the functions below ask the arbiter for it. They can then also fail as
+ * lockctl_call does. Call them while the store is closed, because they may open
+ * and close it themselves.
  */
 #ifndef LOCKCTL_OPERAND_H
 #define LOCKCTL_OPERAND_H

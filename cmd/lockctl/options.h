@@ -16,8 +16,8 @@ struct lockctl_options {
     const char *key;
     const char *digits;
     struct hf_opt_number pid;
-    /* `lockctl acquire` passes the options from here to `is_shared` to lockrun
-     * unparsed, and lockrun checks them. */
+    /* `lockctl acquire` does not check the members `wait` through `is_shared`.
+     * It passes them on to lockrun, which checks them. */
     const char *wait;
     const char *class_name;
     const char *ttl;

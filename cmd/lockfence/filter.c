@@ -23,9 +23,9 @@ struct filter {
 };
 
 /*
- * Like hf_fence_check, but with messages for the filter. Those of
- * hf_fence_check advise passing LOCK_SESSION or --rekey, and the filter uses
- * neither.
+ * Like hf_fence_check, but with messages for the filter. The messages of
+ * hf_fence_check advise the user to pass LOCK_SESSION or --rekey, but the
+ * filter uses neither.
  */
 static enum hf_err check_token(const struct hf_fence_mark *mark,
                                const struct hf_fence_holder *holder,
@@ -50,8 +50,8 @@ static enum hf_err check_token(const struct hf_fence_mark *mark,
                         holder->token, mark->token);
 }
 
-/* Check one line (without its newline): append its data to `out`, or report why
- * it is refused. */
+/* Check one line (without its newline): append its data to the output buffer,
+ * or report why the line is refused. */
 static void filter_line(struct filter *filter, struct hf_fence_file_mark *mark,
                         const char *line, size_t size)
 {

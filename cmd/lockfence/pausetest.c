@@ -67,8 +67,8 @@ struct test {
 
 /*
  * Fork, or exit if that fails. Exiting in the middle of a round leaves nothing
- * behind: the process from start_waker resumes a stopped writer, and lockrun
- * ends when its socket closes.
+ * behind: the process that start_waker has created resumes a stopped writer,
+ * and lockrun ends when its socket closes.
  */
 static pid_t fork_or_exit(void)
 {
@@ -192,9 +192,9 @@ static void set_lock_variables(const struct hf_buf *variables,
 
 /*
  * Start a shell command in a process group of its own, with its output in the
- * file `output`. It gets `variables` in its environment, and its standard
- * error goes to `output` too. If `variables` is NULL, the command inherits the
- * variables and the standard error of this process.
+ * file `output`. If `variables` is not NULL, the command gets those LOCK_*
+ * variables, and its standard error goes to `output` too. Otherwise the command
+ * inherits the environment and the standard error of this process.
  */
 static pid_t start_command(struct test *test, const char *line,
                            const struct hf_buf *variables,
@@ -374,9 +374,11 @@ enum moment { AFTER_WRITE, AFTER_READ };
 struct round {
     enum moment moment;
     enum presented_token presented_token; /* the token of the first writer */
-    /* If not negative, the first writer is stopped this long after its start.
-     * Otherwise it starts only at `moment`, as if it had been stopped before
-     * its first step. */
+    /*
+     * If not negative, the first writer is stopped this long after its start.
+     * If negative, the writer is not started until `moment`, as if it had been
+     * stopped before its first step.
+     */
     struct hf_span delay;
     struct holder first;
     struct holder next;
@@ -419,7 +421,8 @@ static enum hf_err try_late_write(struct test *test, struct round *round,
 
 /*
  * Let the next holder read, then the first writer write, and then the next
- * holder write. Sets *has_hole if both writes were accepted.
+ * holder write. Sets *has_hole if both writes were accepted, which means that
+ * an update was lost.
  */
 static enum hf_err try_lost_update(struct test *test, struct round *round,
                                    bool *has_hole)

@@ -30,10 +30,10 @@ void busy_show(const struct hf_open_options *store, const char *key,
                struct hf_sys *sys, struct hf_request *request);
 
 /*
- * Reads the record *info from the store again, which adds the state of its
- * lease. *info stays unchanged if the store does not answer or no longer has
- * the record. This opens a second connection to the store, so use it only when
- * lockrun is about to give up.
+ * Reads the record *info from the store again, in order to learn the state of
+ * its lease. *info stays unchanged if the store does not answer or no longer
+ * has the record. This opens a second connection to the store, so use it only
+ * when lockrun is about to give up.
  */
 void busy_refresh(const struct hf_open_options *store, const char *key,
                   struct hf_sys *sys, struct hf_hold_info *info);
@@ -48,10 +48,11 @@ bool busy_is_dying(const struct hf_hold_info *info);
 
 /*
  * Appends a description such as `is held by PROGRAM (pid N, user U) on HOST
- * since T (S ago), note "..."`. PROGRAM is the text from program_describe,
- * which has no arguments other than a script's file name. If the holder's
- * command has exited and the key is held only because processes that it started
- * may still be running, the description says so.
+ * since T (S ago), note "..."`. PROGRAM is the text that program_describe
+ * returns. That text leaves out the command's arguments, except for the file
+ * name of a script. If the holder's command has exited and the key is held only
+ * because processes that it started may still be running, the description says
+ * so.
  */
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                    struct hf_buf *to);

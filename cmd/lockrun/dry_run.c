@@ -117,8 +117,8 @@ static void add_times(const struct lockrun_options *options,
         add_span("hold-min", limits_hold_min(options, class), "", out);
 }
 
-/* If the key is held by an outer lockrun, inside whose job we run, reports what
- * --nested would do. */
+/* Reports what --nested would do, if this lockrun runs inside the job of
+ * another lockrun that holds the key. */
 static enum hf_err check_nesting(const struct lockrun_options *options,
                                  const char *key, const struct hf_request *show,
                                  struct hf_buf *out, struct hf_error *error)

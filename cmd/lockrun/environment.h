@@ -51,8 +51,8 @@ struct environment_words {
 
 struct environment {
     char **list; /* for execve(2) */
-    /* The number of bytes that the LOCK_* variables count against the kernel's
-     * limit for arguments and environment. */
+    /* How many bytes the LOCK_* variables take up of the kernel's size limit
+     * for arguments and environment. */
     size_t added;
     /* The strings of the LOCK_* entries. All other entries of `list` point into
      * the caller's environment. */

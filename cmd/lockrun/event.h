@@ -51,16 +51,17 @@ bool events_fd_is_writable(int fd);
 enum hf_err events_fd_error(int64_t fd, struct hf_error *error);
 /*
  * Prepares to write events to `fd`, and keeps the job from inheriting `fd` if
- * it is above 2. `key` is borrowed, and read again for each event. Returns
- * false if `fd` is not open for writing.
+ * `fd` is above 2. The string `key` is not copied, so each event shows its
+ * current content. Returns false if `fd` is not open for writing.
  */
 bool events_open(struct events *events, int fd, struct hf_sys *sys,
                  const char *key);
 
 /*
- * Begins an event with the members "time", "event" and "key"; the caller may
- * add others to event->json. Returns false if `events` is NULL, which means
- * that events are off; *event must not be used then.
+ * Begins an event with the members "time", "event" and, once the key is known,
+ * "key". The caller may add other members to event->json. Returns false if
+ * `events` is NULL, which means that events are off; *event must not be used
+ * then.
  */
 bool event_begin(struct event *event, struct events *events,
                  enum event_kind kind);

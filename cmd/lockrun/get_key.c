@@ -72,8 +72,8 @@ static int choose_key(struct run *run)
 
 /*
  * Returns how long the next request may wait for the key. If the run is meant
- * to wait, the result is at least 1 ms even when its time is used up, because
- * the store treats a request with a wait of 0 differently.
+ * to wait, the result is at least 1 ms even when its time is used up, because a
+ * wait of 0 would mean to try once without joining the queue.
  */
 static int64_t wait_ms(const struct run *run)
 {
@@ -125,9 +125,9 @@ static int fail_or_run_unlocked(struct run *run, bool *may_run)
     int status;
 
     /* An operator's freeze or a quota refuses only new holds. If we run inside
-     * the job that already holds the key, we need no new hold, so ignore the
-     * refusal: nested_end either joins that job's hold or reports the nesting
-     * as an error. */
+     * the job that already holds the key, we need no new hold, so the refusal
+     * does not apply. nested_end then either joins that job's hold or reports
+     * the nesting as an error. */
     if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
         nested_look_up(run, &outer))
         return nested_end(run, &outer);
@@ -184,10 +184,11 @@ static bool has_waited(const struct run *run)
 }
 
 /*
- * Returns the name of the lock for a message such as "NAME is held by ...".
- * That is the key if the user chose it. A key that was derived from the command
- * line contains unreadable hashes, so it is replaced by "this job's lock", or
- * by "this job" if an earlier run keeps the key taken (HF_MIN_HOLD).
+ * Returns the name of the lock for a message such as "NAME is held by ...". The
+ * name is the key if the user chose the key. A key that was derived from the
+ * command line contains unreadable hashes, so we return "this job's lock"
+ * instead. If an earlier run's minimum hold (HF_MIN_HOLD) blocks such a key, we
+ * return "this job".
  */
 static const char *name_of_lock(const struct run *run,
                                 const struct hf_hold_info *holder)
@@ -286,9 +287,10 @@ static int end_wait_by_signal(struct run *run, int number)
 }
 
 /*
- * Acts only once, as soon as we know that we have to wait. If we run inside the
- * job that holds the key, leaves the queue and calls nested_end. Otherwise
- * reports the wait. Returns 0, or an exit status that ends the run.
+ * Checks who holds the key. The check is made only once, as soon as we know
+ * that we have to wait. If we run inside the job that holds the key, this
+ * function leaves the queue and calls nested_end; otherwise it reports the
+ * wait. Returns 0, or an exit status that ends the run.
  */
 static int check_holder_once(struct run *run)
 {

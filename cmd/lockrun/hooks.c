@@ -20,8 +20,8 @@ static const struct {
     [HOOK_FAILURE] = {"failure", "--on-failure"},
 };
 
-/* Starts the shell command `line` as the hook `kind`, and reports a failure to
- * do so. Does nothing if `line` is NULL. */
+/* Starts the shell command `line` as the hook `kind`. Prints a message if the
+ * hook cannot be started. Does nothing if `line` is NULL. */
 static void start_hook(struct run *run, enum hook_kind kind, const char *line,
                        struct environment_words *words,
                        struct environment_event *event)

@@ -15,8 +15,8 @@
 #define LEFTOVERS_AFTER hf_span_ms(300)
 /*
  * Programs such as git finish their work in the background, in a session of
- * their own. Under cron, where a message causes a mail, such leftovers are
- * reported only after this time.
+ * their own. Under cron, where a message causes a mail, such background
+ * processes are reported only if they are still running after this time.
  */
 #define DETACHED_AFTER hf_span_ms(60000)
 /* The kernel does not report that a process has become a daemon, so we poll.
@@ -288,14 +288,14 @@ void job_signal(struct job *job, const struct arrived *arrived,
         return;
     /*
      * To preserve the order of signals, first forward those that we are holding
-     * back. But forwarding them early risks that the job gets them twice, so
-     * they keep waiting in two cases.
+     * back. But if we forward them early, the job may get them twice. So we
+     * keep holding them back in two cases.
      *
      * First, the new signal is SIGCONT, which a service manager sends right
      * after its SIGTERM.
      *
-     * Second, the new signal has an entry in job->held too, and that entry is
-     * unused.
+     * Second, the new signal is of a kind that we hold back too, and its entry
+     * in job->held is free.
      */
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
         release_held_until(job, HF_TIME_NEVER);
@@ -354,10 +354,10 @@ static void command_changed(struct job *job, const struct tree_change *change,
 
 /*
  * Called when the command has exited but other processes of the job are
- * running. If a signal told lockrun to end, it was meant for the whole job, but
- * lockrun has forwarded it only to the command. So signal the other processes
- * now: with the forwarded signal if the command died of it, and otherwise with
- * SIGTERM.
+ * running. A signal that told lockrun to end was meant for the whole job, but
+ * lockrun has forwarded it only to the command. If there was such a signal,
+ * signal the other processes now. They get the forwarded signal if the command
+ * died of it, and SIGTERM otherwise.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
@@ -382,8 +382,7 @@ static void begin_leftovers(struct job *job, struct hf_time now)
 }
 
 /* Handles the exit of the guardian. If the guardian was killed, we end the job,
- * because without a guardian nobody would be left to end it if lockrun were
- * killed too. */
+ * because nobody would be left to end the job if lockrun were killed too. */
 static void guardian_ended(struct job *job, struct hf_time now)
 {
     if (guardian_saw_all_gone(&job->guardian))
@@ -541,10 +540,10 @@ int job_hangup_fd(const struct job *job)
 }
 
 /*
- * Stops waiting for the leftovers if all of them are daemons, so that the key
- * is released while the daemons run on. This does not apply after lockrun was
- * told to end: a worker in a session of its own looks like a daemon, and must
- * exit before the key is released.
+ * Stops waiting for the processes that have outlived the command if all of them
+ * are daemons, so that the key is released while the daemons run on. This does
+ * not apply after lockrun was told to end: a worker in a session of its own
+ * looks like a daemon, and must exit before the key is released.
  */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {
@@ -563,9 +562,9 @@ static void check_for_daemons(struct job *job, struct hf_time now)
 }
 
 /*
- * Reports the leftovers and, with --leftover=kill, ends them. This is called
- * LEFTOVERS_AFTER after the command's exit, when processes that were about to
- * exit have done so.
+ * Reports the leftovers (the processes that have outlived the command) and,
+ * with --leftover=kill, ends them. This is called LEFTOVERS_AFTER after the
+ * command's exit, when processes that were about to exit have done so.
  */
 static void handle_leftovers(struct job *job, struct hf_time now)
 {
@@ -627,8 +626,8 @@ void job_tick(struct job *job, struct hf_time now)
 
 /*
  * Whether the command is still stopped, and no SIGCONT is pending for lockrun.
- * The job may have been resumed since the guardian's report; if lockrun stopped
- * itself after that, nobody would resume it.
+ * The job may have been resumed since the guardian reported the stop. If
+ * lockrun then stopped itself, nobody would resume lockrun.
  */
 static bool is_still_stopped(struct job *job)
 {

@@ -80,11 +80,11 @@ struct job {
     bool has_leftovers; /* Leftovers were still running at `leftovers_at`. */
     /* When to report the leftovers and, with --leftover=kill, to end them. */
     struct hf_time leftovers_at;
-    /* When to print the message about leftovers. Under cron it is postponed to
-     * this time if all of them have left the job's session. */
+    /* When to print a postponed message about leftovers. The message is
+     * postponed under cron if all leftovers have left the job's session. */
     struct hf_time report_at;
-    /* lockrun was told to end, and has passed that signal on to the processes
-     * that outlived the command. */
+    /* A signal told lockrun to end, and lockrun has therefore signalled the
+     * processes that outlived the command. */
     bool ends_leftovers;
     struct daemons daemons;
     /* When to check again whether all leftovers are daemons. */
@@ -139,8 +139,8 @@ void job_clear(struct job *job);
 
 /*
  * Creates a cgroup for the job and returns its path, or NULL if no cgroup can
- * be created. Call this before job_start, and report the path to the store in
- * between.
+ * be created. Call this first, then report the path to the store, and then call
+ * job_start.
  */
 const char *job_make_cgroup(struct job *job, const char *session);
 /* Removes the cgroup; job_start then runs the job without one. */
@@ -182,9 +182,9 @@ void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);
 /* Returns when job_tick is due, or HF_TIME_NEVER. */
 struct hf_time job_wake_at(const struct job *job);
 /* While we wait for leftovers, returns a descriptor to poll; otherwise returns
- * -1. It reports POLLHUP when the leftovers may all have become daemons
- * (job/daemons.h); call job_tick then. Safe to call on an all-zero struct, for
- * which it returns -1. */
+ * -1. The descriptor reports POLLHUP when the leftovers may all have become
+ * daemons (job/daemons.h); call job_tick then. For an all-zero struct job, the
+ * result is -1. */
 int job_hangup_fd(const struct job *job);
 /* Does the work whose time has come, such as forwarding held signals, repeating
  * SIGKILL and reporting leftovers. */

@@ -13,10 +13,10 @@ void job_report_refused(struct job *job, struct pids *refused);
  * reported only once per job. */
 void job_report_stuck(struct job *job);
 /* Prints a message about the processes that are still running after the command
- * has exited. */
+ * has exited. With --leftover=kill, the message appears only with --verbose. */
 void job_report_leftovers(struct job *job);
-/* Writes the --json event about those processes, and sets `has_leftovers` if
- * there are any. */
+/* If any processes have outlived the command, writes the --json event about
+ * them and sets job->has_leftovers. */
 void job_event_leftovers(struct job *job);
 /* Writes the --json event for the command's exit. */
 void job_event_ended(const struct job *job);

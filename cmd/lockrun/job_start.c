@@ -13,8 +13,8 @@
 
 /*
  * The sentinel, a process that detects signals sent to our process group, is
- * started only after this delay, so that the many jobs that end sooner do not
- * pay for it.
+ * started only after this delay, so that no extra process is created for the
+ * many jobs that end sooner.
  */
 #define SENTINEL_AFTER hf_span_ms(50)
 

@@ -80,9 +80,10 @@ static int finish(const struct say *say_, struct hf_buf *out,
 
 /*
  * Applies the defaults from the configuration file. If the file is invalid and
- * the store is taken from it, hf_open reports the error later. A job that names
- * its own store runs without the file; we warn then only if the file is
- * readable, because it may be meant for root alone.
+ * the store is taken from it, hf_open reports the error later. If --store or
+ * HOLDFAST_STORE names the store, the job runs without the invalid file. We
+ * print a warning then, unless the file is unreadable: such a file may be meant
+ * for root alone.
  */
 static void read_defaults(struct hf_sys *sys, const struct say *say_,
                           struct lockrun_options *options,

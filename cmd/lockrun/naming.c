@@ -16,8 +16,8 @@
 #include "client/machine.h"
 #include "cmd/lockrun/busy.h"
 
-/* The limit for the command line that is hashed. It is more than the kernel
- * accepts, which is 6 MiB as of Linux 4.13. */
+/* The size limit for the command line that is hashed. It is above the kernel's
+ * own limit, which is 6 MiB as of Linux 4.13. */
 enum { LINE_BYTES_MAX = 8 << 20 };
 
 static void read_host(char host[HF_HOST_SIZE])

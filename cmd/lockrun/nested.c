@@ -61,9 +61,9 @@ static bool is_running(const struct hf_hold_info *info)
 
 /*
  * Whether the recorded pid is credible. Another user of the arbiter's socket
- * can claim any pid, such as that of cron, which is our ancestor. So we believe
- * the pid in another user's hold only if the process runs as that user, or if
- * that user is root.
+ * could pose as our outer lockrun by claiming the pid of one of our ancestors,
+ * such as cron. So we believe the pid in another user's hold only if the
+ * process runs as that user, or if that user is root.
  */
 static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 {

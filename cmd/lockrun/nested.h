@@ -20,10 +20,10 @@ struct run;
  * or NULL. */
 const struct hf_hold_info *nested_among(const struct hf_request *who);
 /*
- * Checks whether the command may run under the hold `outer`. That requires that
- * we are a descendant of the outer lockrun, and that either both locks are
- * shared or --nested=join was given. An exclusive request can never join a
- * shared hold. Errors: USAGE.
+ * Checks whether the command may run under the hold `outer`. We must be a
+ * descendant of the outer lockrun. If the outer hold is shared, our request
+ * must be shared too. If the outer hold is exclusive, --nested=join must have
+ * been given. Errors: USAGE.
  */
 enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          const struct hf_hold_info *outer,
@@ -40,9 +40,9 @@ bool nested_look_up(const struct run *run, struct hf_hold_info *outer);
 /*
  * Ends a run whose key is held by the outer lockrun `info`. If nested_check
  * refuses, prints the reason and returns the exit status. Otherwise replaces
- * this process with the command, which runs under the outer hold; the function
- * then returns only if that failed, with an exit status after printing the
- * error. A shared hold can be joined only with --shared.
+ * this process with the command, which runs under the outer hold. If the
+ * command cannot be executed, prints the error and returns an exit status. A
+ * shared hold can be joined only with --shared.
  */
 int nested_end(struct run *run, const struct hf_hold_info *info);
 

@@ -13,10 +13,10 @@ struct run;
 
 /*
  * Opens the store and records that the command cannot be executed, with the
- * exit status `status`. Records nothing if there is no --key and the command's
- * name contains a blank or '=', because the key would then reveal what may be a
- * password. A failure to record is shown only with --verbose, and does not
- * change the exit status.
+ * exit status `status`. A command name that contains a blank or '=' may contain
+ * a password. Without --key, nothing is recorded for such a name, because the
+ * key would reveal it. A failure to record is shown only with --verbose, and
+ * does not change the exit status.
  */
 void run_record_not_started(struct run *run, int status);
 /* Records the interval of --expect-every in the store. The record also says

@@ -48,8 +48,8 @@ static bool try_counter_file(struct oom_counter *oom_counter, const char *root,
 
 /*
  * Looks for the counter in our cgroup, and then at the root of the hierarchy.
- * In a container, /proc may show the cgroup's path on the host, while the
- * cgroup itself is mounted as the root.
+ * The second attempt is for containers: there, /proc may show the path that our
+ * cgroup has on the host, although the cgroup is mounted as the root.
  */
 static void find_counter_file(struct oom_counter *oom_counter, const char *root,
                               const char *group, const char *file)

@@ -9,8 +9,9 @@ struct run;
 /*
  * Writes the log entry, starts the failure hook and prints the job's output,
  * each only if the options and `status` require it. Call this for every run,
- * once no key is held any more. Waits until the output is printed or a signal
- * arrives, which is then in run->late_signal.
+ * once no key is held any more. Waits until the output is printed. A signal
+ * that asks lockrun to end interrupts the wait, and is stored in
+ * run->late_signal.
  */
 void report_end(struct run *run, int status);
 

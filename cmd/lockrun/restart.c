@@ -26,10 +26,10 @@ static bool is_permanent_failure(const char *cause)
 }
 
 /* Whether a signal to lockrun ended the run, so that the job must not be
- * restarted. That is always so after SIGTERM or SIGINT. If lockrun got another
- * signal while the job ran, it is so only if the command died of that signal; a
- * service may survive SIGHUP, for example. It is not so if a signal was sent
- * only to the job. */
+ * restarted. SIGTERM and SIGINT always count. Any other signal that lockrun got
+ * while the job ran counts only if the command died of it, because a service
+ * may survive a signal such as SIGHUP. A signal that was sent only to the job
+ * does not count. */
 static bool was_ended_by_signal(const struct run *run)
 {
     return run->was_told_to_end || run->late_signal ||
@@ -63,8 +63,8 @@ bool restart_pause(struct run *run, struct hf_span *pause, int *status)
     struct hf_span span;
     uint8_t random = 0;
 
-    /* Among other cases, do not restart if processes of the last run could not
-     * be killed: the next run would overlap with them. */
+    /* job.given_up means that processes of the last run could not be killed. Do
+     * not restart then, because the next run would overlap with them. */
     if (was_ended_by_signal(run) || is_permanent_failure(run->cause) ||
         run->job.given_up || run->signals.fd < 0)
         return false;

@@ -288,8 +288,9 @@ static void close_store(struct run *run)
 /*
  * Exits with `status`, or dies of SIGINT if that signal ended the run. At ^C a
  * shell aborts its script only if the command that it waited for was killed by
- * SIGINT; after a normal exit with 130 the script would continue. The exit() is
- * still reached in pid 1 of a container, which cannot kill itself.
+ * SIGINT; after a normal exit with 130 the script would continue. If lockrun is
+ * pid 1 of a container, it cannot kill itself, and so calls exit() even after
+ * SIGINT.
  */
 static _Noreturn void exit_run(const struct run *run, int status)
 {
@@ -390,8 +391,8 @@ _Noreturn void run_command(struct hf_sys *sys,
         signals = run.signals;
         program_clear(&run.program);
         /* Opening a store selects whether our steady clock counts the time in
-         * which the machine is suspended. Undo that, because the next run may
-         * open a different store. */
+         * which the machine is suspended. Reset the clock to its default,
+         * because the next run may open a different store. */
         hf_sys_init_real(sys);
     }
 }

@@ -33,8 +33,8 @@
 struct run {
     struct hf_sys *sys;
     const struct lockrun_options *options;
-    /* Bit mask of the descriptors 0 to 2 that the caller had closed; they are
-     * /dev/null now. */
+    /* A bit mask that says which of the descriptors 0 to 2 lockrun's caller had
+     * closed. Those descriptors now refer to /dev/null. */
     unsigned int closed;
     struct say say;
     struct events events;

@@ -246,9 +246,9 @@ static void wait_for_slot(struct run *run, const struct hf_hold_info *holder)
 
 /*
  * Whether we must join the queue for a slot, by requesting the turn, although a
- * slot is free. We must if another job holds the turn or waits for it, so that
- * we do not overtake that job. We also must after a request of ours has failed,
- * or if we cannot read the queue.
+ * slot is free. We must queue if another job holds the turn or waits for it, so
+ * that we do not overtake that job. We must also queue if a request of ours has
+ * failed, or if we cannot read the queue.
  */
 static bool must_queue(struct run *run)
 {
@@ -295,8 +295,9 @@ find_slot_of_this_host(const struct slots *slots, const struct hf_request *list)
 
 /*
  * Returns the number of a slot that looks free and that we have not tried yet,
- * or 0. If this host has the expired hold `own`, only that slot qualifies:
- * taking it ends the old hold, so that the host never has two slots.
+ * or 0. `own` is this host's existing hold on a slot, or NULL. If there is such
+ * a hold, only its slot qualifies, and only once the hold has expired. Taking
+ * that slot ends the old hold, so the host never has two slots.
  */
 static unsigned find_free_slot(const struct slots *slots,
                                const struct hf_request *list,
@@ -378,8 +379,8 @@ int slots_tick(struct run *run)
     err = slots_list(&run->slots, run->sys, run->transport, &list, &error);
     run_read_clocks(run);
     /* Check whether we run inside a job that already holds one of these slots.
-     * We must not wait then: if the jobs in all slots did that, none of them
-     * would ever end. */
+     * We must not wait then: if the job in each slot waited for a further slot,
+     * none of the jobs would ever end. */
     outer = run->has_begun_waiting ? NULL : nested_among(&list);
     if (err) {
         status = waits_after_error(run, &error) ? 0 : run_fail(run, &error);

@@ -89,10 +89,10 @@ static struct guardian_limits limits_of(const struct run *run)
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
     /*
-     * Give the guardian no deadline if the job runs without a lock or may
-     * continue without one. In the second case we remove the deadline before
-     * the lease is really lost. Otherwise the guardian could end the job before
-     * lockrun had told it not to.
+     * Give the guardian no deadline if the job runs without a lock, or if it
+     * would be allowed to continue after losing its lock. In the second case,
+     * the deadline must be removed while the lease is still valid. If we waited
+     * until the lease was lost, the guardian might already have ended the job.
      */
     if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
@@ -150,9 +150,9 @@ static int start_in_cgroup(struct run *run, struct spawn *spawn,
 
 /*
  * Warns that the program, such as docker or ssh, does its work where lockrun
- * cannot stop it. Normally this is printed at the start. Under cron that would
- * cause a mail for each run, so there it is printed only after lockrun has
- * stopped the job.
+ * cannot stop it. Normally the warning is printed when the job starts. Under
+ * cron it would cause a mail for each run, so there it is printed only after
+ * lockrun has stopped the job.
  */
 static void warn_of_work_elsewhere(const struct run *run)
 {
@@ -183,9 +183,9 @@ static int start_job(struct run *run)
         .argv = run->options->command,
         .signals = &run->signals,
         /*
-         * With --leftover=leave the job does not inherit the session file. The
-         * file lock on it would make the processes that are left running look
-         * like a running job.
+         * With --leftover=leave the job does not inherit the session file.
+         * Processes that are left running would otherwise keep the lock on that
+         * file, and the job would appear to be still running.
          */
         .session_fd =
             run->options->leftover == LEFTOVER_LEAVE ? -1 : store_fd(run),
@@ -437,8 +437,8 @@ static void supervise_job(struct run *run)
         hf_time_reached(hf_deadline_kill_at(hf_session_deadline(run->session)),
                         run->now))
         handle_session_events(run);
-    /* The guardian may have ended the job before our first check. The loop has
-     * then not run, and has not reported that. */
+    /* If the guardian ended the job before our first check, the loop above has
+     * not run. So report the guardian's action here. */
     if (!hf_session_is_lost(run->session))
         report_guardian_action(run);
 }

@@ -30,8 +30,8 @@ extern const char *const hf_quota_names[HF_QUOTA_KINDS]; /* "holds", ... */
 #define HF_WAIT_MOST_MS INT64_C(31536000000)
 
 /*
- * A waiver says who accepts the risk that a class has no fence, until when, and
- * why.
+ * A class has no *fence* if the resource that it guards does not refuse
+ * outdated tokens. A waiver says who accepts that risk, until when, and why.
  */
 struct hf_waiver {
     char owner[49];
@@ -141,15 +141,17 @@ bool hf_class_has_quota(const struct hf_class *class);
 #define HF_POD_PREFIX "kubernetes:"
 
 /*
- * Return whether any pattern in `list` matches any name in `names`. Both are
- * separated by blanks. A pattern that ends with '*' matches every name that
- * begins with the rest. Names look like "unix:alice", "unix:1000", "group:ops",
- * "group:27", "cert:web1" or "spiffe://...".
+ * Return whether any pattern in `list` matches any name in `names`. In both
+ * strings, the items are separated by blanks. A pattern that ends with '*'
+ * matches every name that begins with the text before the '*'. Names look like
+ * "unix:alice", "unix:1000", "group:ops", "group:27", "cert:web1" or
+ * "spiffe://...".
  */
 bool hf_names_match(const char *list, const char *names);
 
 /*
- * Return whether the class needs correctness but has no fence. Such a class
+ * Return whether two holders at once would do damage (`correctness`) and yet
+ * the guarded resource does not refuse outdated tokens (`fenced`). Such a class
  * needs a waiver, and `lockctl report risk` lists it.
  */
 static inline bool hf_class_is_risk(const struct hf_class *class)

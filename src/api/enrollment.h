@@ -67,8 +67,8 @@ struct hf_host {
 };
 
 /*
- * The JSON fields of a host, in the store and on the wire, and of a join token
- * on the wire.
+ * The JSON fields of a host and of a join token. Those of a host are used both
+ * in the store and on the wire; those of a join token are its form on the wire.
  */
 extern const struct hf_field hf_host_fields[];
 extern const struct hf_field hf_join_token_fields[];
@@ -83,8 +83,8 @@ extern const struct hf_field hf_join_token_fields[];
                        hf_enrollment_state_names)
 
 /*
- * The input of these requests. A client sends only the members that fields.c
- * lists; the arbiter sets the others.
+ * The input of the requests JOIN_TOKEN_* and HOST_*. A client sends only the
+ * members that fields.c lists; the arbiter sets the others.
  */
 struct hf_enrollment_in {
     struct hf_join_token token;

@@ -79,15 +79,16 @@ enum hf_err hf_key_expand(const char *template,
 
 /*
  * At an arbiter, a key below local/IDENTITY/ belongs to that identity. If
- * `template` begins with "local/", insert the identity, {machine} and {user}
- * after that, in place. Returns false, and changes nothing, if the result needs
- * more than `room` bytes.
+ * `template` begins with "local/", modify it in place so that it begins with
+ * "local/IDENTITY/{machine}/{user}/". Returns false, and changes nothing, if
+ * the result needs more than `room` bytes.
  */
 bool hf_key_template_for(char *template, size_t room, const char *identity);
 
 /*
- * Return whether the key is below local/OTHER/ for an identity other than this
- * one. A segment counts as an identity if it contains a colon.
+ * Return whether the key is below local/OTHER/ where OTHER is an identity
+ * different from `identity`. A segment counts as an identity if it contains a
+ * colon.
  */
 bool hf_key_is_of_other(const char *key, const char *identity);
 
@@ -123,8 +124,8 @@ unsigned hf_key_slot_of(const char *key, const char *of);
 
 /*
  * Return whether `key` begins with `name`. With `is_whole`, only these keys
- * match: `name` itself, `name` with a "line-HASH" segment, and the slots of
- * either.
+ * match: `name` itself, `name` followed by a "line-HASH" segment, and the slots
+ * of those two keys.
  */
 bool hf_key_matches(const char *key, const char *name, bool is_whole);
 

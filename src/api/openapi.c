@@ -33,8 +33,9 @@ static const struct format {
 };
 
 /*
- * Add the pattern for a string with this name, if it has one. A JSON member,
- * unlike a part of the path, may also be empty, which counts as missing.
+ * Add the pattern for a string with this name, if it has one. With `is_member`,
+ * the string is a JSON member and not a part of the URL's path. The pattern
+ * then also allows the empty string, which counts as a missing member.
  */
 static void add_pattern(struct hf_json *json, const char *name, bool is_member)
 {
@@ -380,8 +381,8 @@ static void add_content(struct hf_json *json, const char *type,
 }
 
 /*
- * Add a response that is not an error. With any status but 204, its body is the
- * request's answer.
+ * Add a response that is not an error. Its body is the request's answer, unless
+ * the status is 204 or the answer has no fields.
  */
 static void add_answer(struct hf_json *json, enum hf_request_kind kind,
                        const char *status, const char *meaning)

@@ -20,14 +20,14 @@ size_t hf_info_bytes(const struct hf_hold_info *info);
 void hf_page_end_at(struct hf_records *page, const char *cursor);
 
 /*
- * Drop the records that lie after the end set by hf_page_end_at, exceed the
- * limit of `in`, or do not fit into one answer. Set `more` and `next`, and sort
- * as hf_page_sort does.
+ * Shorten the page so that it has no record after the end set by
+ * hf_page_end_at, respects in->limit, and fits into one answer. Set `more` and
+ * `next`, and sort as hf_page_sort does.
  */
 void hf_page_cut(struct hf_records *page, const struct hf_list_in *in);
 
 /*
- * Drop the last records if they do not fit into one answer, and then set
+ * If the page does not fit into one answer, drop records from its end and set
  * `more`. This sets no cursor.
  */
 void hf_page_fit(struct hf_records *page);
@@ -38,7 +38,8 @@ void hf_page_fit(struct hf_records *page);
  */
 void hf_page_sort(struct hf_records *page);
 
-/* Set `held` and `waiting` to the numbers of such records in the page. */
+/* Set `held` and `waiting` to the numbers of holds and of waiters in the
+ * page. */
 void hf_page_count(struct hf_records *page);
 
 #endif

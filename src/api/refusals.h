@@ -41,9 +41,9 @@ void hf_refusals_add(struct hf_refusals_set *set, const char *key,
                      struct hf_wall now);
 
 /*
- * `list` is a LIST request with `refused_ms`. Append to its answer the keys of
- * this set that begin with its prefix and were refused within that time. The
- * request's limit is not applied. Errors: NOMEM.
+ * `list` is a LIST request with `refused_ms`. Append to its answer each key of
+ * `set` that begins with the request's prefix and was refused within the last
+ * `refused_ms` milliseconds. The request's limit is not applied. Errors: NOMEM.
  */
 enum hf_err hf_refusals_list(const struct hf_refusals_set *set,
                              struct hf_wall now, struct hf_request *list);

@@ -163,9 +163,9 @@ const char *hf_request_name(enum hf_request_kind kind)
 }
 
 /*
- * What is packed: the request, and the one blocker that its answer may point
- * to. Packing replaces each run of up to 255 zero bytes with a zero and the
- * length of the run.
+ * The data that hf_request_pack compresses: the request and, if its answer has
+ * one, the record of the holder or waiter that blocks it. Packing replaces each
+ * run of up to 255 zero bytes with a zero and the length of the run.
  */
 struct unpacked {
     struct hf_request request;
@@ -222,7 +222,7 @@ struct hf_request *hf_request_unpack(struct hf_request_box *box)
     if (blockers->infos)
         memcpy(blockers->infos, to + offsetof(struct unpacked, blocker),
                sizeof(*blockers->infos));
-    /* Without memory, drop the blocker. It is only shown to people. */
+    /* If memory has run out, drop the blocker. It is only shown to people. */
     else
         blockers->info_count = 0;
     free(box->packed);

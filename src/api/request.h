@@ -153,9 +153,9 @@ struct hf_session_ref {
     hf_lease_id lease;
     uint64_t revision;
     /* The outcome of a write in this session was once unknown, so that write
-     * may still be on its way to the store. Its condition may be that the
-     * session record is absent. The record must therefore not be deleted with
-     * the last hold, or the write could commit late. */
+     * may still be on its way to the store. The write may be conditional on the
+     * absence of the session record. So the record must not be deleted together
+     * with the last hold: that would allow the delayed write to commit. */
     bool was_unsure;
 };
 
@@ -171,9 +171,9 @@ struct hf_min_hold {
     /* The minimum hold is a duplicate window: it blocks only other owners, so
      * that they do not repeat the job. */
     bool is_window;
-    /* It has overwritten the duplicate window of an earlier run by the same
-     * owner. Other hosts must still be kept from repeating that run, so the
-     * record stays even if the new job does not start. */
+    /* This minimum hold has overwritten the duplicate window of an earlier run
+     * by the same owner. Other hosts must still be kept from repeating that
+     * run, so the record stays even if the new job does not start. */
     bool replaces_window;
 };
 
@@ -279,10 +279,10 @@ struct hf_hold_info {
     /* At an arbiter: the record belongs to another identity than the client
      * that asks. */
     bool is_of_other;
-    /* The record may come from another machine than that of the asking client,
-     * whatever host name it claims, so its pid is of no use to that client. Set
-     * if `is_of_other` is, unless both clients use the arbiter's Unix
-     * socket. */
+    /* The record's owner may run on a different machine than the client that
+     * asks, whatever host name the record claims. The record's pid is then of
+     * no use to that client. This flag equals `is_of_other`, except that it is
+     * false if both clients use the arbiter's Unix socket. */
     bool is_foreign;
     /* LIST, SHOW: operators have revoked the session, so it is not renewed any
      * more. */
@@ -404,12 +404,12 @@ enum hf_event_kind {
     /* The policy was changed, or a host was enrolled or revoked. The event has
      * no key. */
     HF_EVENT_POLICY,
-    /* The last two kinds are changes that can end the alarm about an overdue
-     * job without a run, such as retiring the job. The key is that of the
-     * job. */
+    /* The last two kinds are changes that can stop a job from being reported as
+     * overdue although the job has not run. Their key is that of the job.
+     * FORGOTTEN means that the job was retired. */
     HF_EVENT_FORGOTTEN,
-    /* The job's period was changed, or a success was reported that no recorded
-     * run confirms. */
+    /* The interval in which the job must succeed was changed, or a client
+     * reported a success that no recorded run confirms. */
     HF_EVENT_EXPECTED
 };
 extern const char *const hf_event_names[]; /* "queued", ..., NULL */
@@ -436,8 +436,8 @@ struct hf_event {
 
 /*
  * The advice in every message about an empty etcd cluster. It names both
- * commands, because a new cluster looks the same as one that has lost all its
- * data. Append the name of the cluster, or "NAME".
+ * `restore` and `init`, because a new cluster looks the same as one that has
+ * lost all its data. Append the name of the cluster, or "NAME".
  */
 #define HF_EMPTY_CLUSTER_ADVICE                                                \
     "after a loss of data, run lockctl cluster restore; only if the cluster "  \
@@ -509,7 +509,8 @@ struct hf_close_in {
     /* Keep the session if another arbiter has adopted it; see
      * core/op_session.c. */
     bool unless_adopted;
-    /* Afterwards the arbiter also ends the minimum hold of `key`. */
+    /* After closing the session, the arbiter also ends the minimum hold of
+     * `key`. */
     bool ends_min_hold;
 };
 struct hf_close_out {
@@ -525,8 +526,9 @@ struct hf_job_in {
 };
 
 /*
- * The answer to LIST and SHOW. After a RELEASE that is NOT_HELD it has the
- * key's exclusive holder, if there is one and the client may see the key.
+ * The answer to LIST and SHOW. If a RELEASE is answered with NOT_HELD, this
+ * struct contains the key's exclusive holder, if there is one and the client
+ * may see the key.
  */
 struct hf_records {
     struct hf_hold_info *infos;
@@ -665,8 +667,9 @@ struct hf_watch_out {
     struct hf_event *events;
     size_t event_count;
     uint64_t revision;
-    /* The answer was cut, so the events of its last revision may be incomplete.
-     * `revision` is then the revision before that. */
+    /* The answer was cut short, so it may lack some events of the last revision
+     * in `events`. `revision` is then the revision before that incomplete
+     * one. */
     bool more;
     /* The answer has no events, because the store has kept only the changes
      * after `compacted`. To recover, get the store's revision with EPOCH_SHOW,
@@ -707,9 +710,9 @@ struct hf_trail_in {
      * `after_run` are zero. */
     struct hf_audit_position after;
     struct hf_trail_cursor after_run;
-    /* Instead of changes, return all gaps of the trail, and then the runs that
-     * show what was held between the two times. These are in ms since 1970; 0
-     * means no limit. */
+    /* Do not return changes. Return all gaps of the trail, followed by the runs
+     * that show what was held between `from_ms` and `until_ms`. Both times are
+     * in ms since 1970; 0 means no limit. */
     bool wants_runs;
     int64_t from_ms;
     int64_t until_ms;
@@ -756,8 +759,9 @@ struct hf_trail_out {
     int64_t began_ms; /* the time of the trail's first row */
     /* `clock_steps` is how often the wall clock has jumped since the `from_ms`
      * of the input. While the clock was behind, rows got too early a timestamp.
-     * To include them, the `from_ms` of this answer is earlier than that of the
-     * input by as much as the clock may have been behind. */
+     * To include those rows, the start of the period is moved back by as much
+     * as the clock may have been behind. The `from_ms` of this answer is that
+     * earlier start. */
     uint32_t clock_steps;
     int64_t from_ms;
     /* The names of all clusters of the arbiter. Each cluster has its own
@@ -772,15 +776,16 @@ struct hf_trail_out {
  * are in ms since 1970, by the service's clock.
  */
 struct hf_due {
-    /* The period; 0 if the job is forgotten or its record is damaged. */
+    /* The interval in which the job must succeed. It is 0 if the job is
+     * *forgotten* (retired by a FORGET request) or its record is damaged. */
     int64_t every_ms;
     /* When the job was first expected, or when it was forgotten. */
     int64_t since_ms;
     int64_t ok_ms; /* When the job last succeeded; 0 if it never has. */
     /* The time from ok_ms, or else from since_ms, to the answer. */
     int64_t age_ms;
-    /* When a run was refused its key since the last success; 0 if no refusal is
-     * known. */
+    /* The time at which a run was refused its key; 0 if no refusal since the
+     * last success is known. */
     int64_t tried_ms;
     bool is_overdue;
     bool is_forgotten;
@@ -915,8 +920,8 @@ struct hf_revocation {
 struct hf_policy_head {
     /* The version of the rules. A revocation does not change it. */
     uint64_t version;
-    /* Who wrote it: an identity, or "arbiter" for a reload or a repair of the
-     * store's copy. */
+    /* Who wrote the policy: an identity, or "arbiter" for a reload or a repair
+     * of the store's copy. */
     char by[HF_IDENTITY_SIZE];
     int64_t at_ms;
     /* A description of the changes; it ends with "..." if it was cut. */
@@ -1099,9 +1104,10 @@ const char *hf_request_name(enum hf_request_kind kind);
 
 /*
  * A box saves memory for an ACQUIRE that waits, perhaps for hours. Such a
- * request is mostly zeros. While it has a `waiter`, its owner may pack it into
- * a tenth of the space. Whoever needs the request next, the owner or the
- * service, unpacks it, which gives it a new address.
+ * request is mostly zeros. While the request's member `waiter` is set, the
+ * owner may pack the request into a tenth of the space. The owner or the
+ * service unpacks the request when it is needed again. The unpacked request has
+ * a new address.
  */
 struct hf_request_box {
     struct hf_request *request; /* from malloc; NULL while it is packed */

@@ -16,8 +16,9 @@
     HF_FIELD_AS(name, struct hf_audit_row, member, kind, need)
 
 /*
- * Enums and hex ids are ALWAYS written. If they were left out, a database
- * column would get "" instead of their zero value.
+ * Enums and hex ids are marked ALWAYS, so they are written even if they are
+ * zero. If such a member were left out, its database column would get "" and
+ * not the text that stands for zero.
  */
 const struct hf_field hf_audit_row_fields[] = {
     ROW("change", change, TEXT, ALWAYS),

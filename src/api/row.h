@@ -88,8 +88,8 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
  * Return the timestamp, in ms since 1970, for a row that an arbiter writes now.
  * `offset_ms` is how far the wall clock was ahead of the monotonic clock when
  * the earlier rows were written, or 0 if that is not known. The result is
- * `wall`, unless the wall clock has stepped since. Then it is the time that the
- * clock would show without the step.
+ * `wall`, unless the wall clock has stepped since. After a step, the result is
+ * the time that the wall clock would show if it had not stepped.
  */
 int64_t hf_audit_time_ms(int64_t offset_ms, struct hf_time now,
                          struct hf_wall wall);
@@ -114,16 +114,17 @@ void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
 bool hf_audit_row_begins(const struct hf_audit_row *row);
 
 /*
- * Return whether time_ms is only when the change was noticed, so that it may
- * have happened earlier.
+ * Return whether time_ms is only the time at which the change was noticed. The
+ * change itself may then have happened earlier.
  */
 bool hf_audit_row_is_late(const struct hf_audit_row *row);
 
 /*
- * Return whether the arbiter read the change so late that its own clock says
- * only that it happened between earliest_ms and seen_ms. time_ms is then the
- * time in the change's record, if that has one. It comes from the clock of
- * whichever arbiter wrote the record, so it may be shown, but proves nothing.
+ * Return whether the arbiter read the change too late to confirm its time. By
+ * the arbiter's own clock, the change happened at some time between earliest_ms
+ * and seen_ms. If the changed record contains a time, time_ms is that time. It
+ * comes from the clock of whichever arbiter wrote the record, so it may be
+ * shown, but proves nothing.
  */
 bool hf_audit_row_is_unconfirmed(const struct hf_audit_row *row);
 
@@ -138,8 +139,9 @@ int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row);
 
 /*
  * Allow for an error of up to `error_ms`, in either direction, in all times of
- * the row. A change becomes unconfirmed, a gap becomes longer, and a checkpoint
- * proves less. `error_ms` must be more than half of HF_AUDIT_CONFIRM_MS.
+ * the row. The time of a change becomes unconfirmed, a gap in the trail becomes
+ * longer, and a checkpoint gets an earlier time. `error_ms` must be more than
+ * half of HF_AUDIT_CONFIRM_MS.
  */
 void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms);
 

@@ -58,9 +58,9 @@ struct hf_run {
     struct hf_run_stamp steps[HF_RUN_STEPS];
     /* The run got the key directly from the previous holder's release. */
     bool was_handed_over;
-    /* The store has reported the end of the run. Otherwise the end was inferred
-     * from a gap or from a later grant, and the stamp of HF_RUN_ENDED is that
-     * of the gap or grant. */
+    /* The store has reported the end of the run. If this is false for a run
+     * that has ended, the end was inferred from a gap or from a later grant,
+     * and the stamp of HF_RUN_ENDED is that of the gap or grant. */
     bool is_end_reported;
     bool is_final; /* No later change can add anything about the run's end. */
 

@@ -121,8 +121,9 @@ bool hf_map_may_own(const struct hf_map *map, const char *cluster,
 }
 
 /*
- * Return whether the cluster gains keys with this prefix. It does if it is new
- * in their tier, or if another cluster has left that tier.
+ * Return whether the cluster gains keys with this prefix. That is the case if
+ * the cluster is new in the tier of those keys, or if it stays in that tier
+ * while another cluster leaves.
  */
 static bool gains_at(const struct hf_map *from, const struct hf_map *to,
                      const char *cluster, const char *prefix)
@@ -147,8 +148,9 @@ bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
     const char *lists[] = {from->entity_keys, to->entity_keys};
     char prefix[HF_MAP_LIST_SIZE];
 
-    /* In both maps, a key has the same tier as the longest of these prefixes
-     * that it begins with. So it is enough to check these prefixes and "". */
+    /* Take the longest prefix in `lists` with which a key begins, or "" if
+     * there is none. In both maps, the key has the same tier as that prefix. So
+     * it is enough to check the prefixes in `lists`, and "". */
     for (size_t i = 0; i < 2; i++)
         while (hf_map_next(&lists[i], prefix, sizeof(prefix)))
             if (gains_at(from, to, cluster, prefix))

@@ -73,7 +73,7 @@ struct hf_map_info {
 struct hf_map_step {
     uint64_t revision; /* the revision that MAP_SHOW has returned */
     bool finish;       /* true finishes the move, false begins it */
-    /* This and `ids` are copied into the cluster's record. */
+    /* `gains` and `ids` are copied into the cluster's record. */
     bool gains;
     uint8_t ids[8];
 };

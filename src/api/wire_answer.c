@@ -99,9 +99,9 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
 /* ---- reading ------------------------------------------------------------ */
 
 /*
- * Handle an error response without a known code. If it has a code at all, it is
- * from a newer arbiter, and its refusal must not be mistaken for an outage.
- * Otherwise it is from a proxy or some other server.
+ * Handle an error response without a known code. A response with an unknown
+ * code comes from a newer arbiter, whose refusal must not be mistaken for an
+ * outage. A response with no code comes from a proxy or some other server.
  */
 static void read_unknown_problem(int status, const char *body, size_t size,
                                  struct hf_error *error)

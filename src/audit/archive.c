@@ -12,8 +12,8 @@
 #include "blob/blob.h"
 
 /*
- * How often an append may find that another writer has taken the next segment
- * number, before it fails with UNAVAILABLE.
+ * An append fails with UNAVAILABLE once it has found this many times that
+ * another writer has taken the next segment number.
  */
 enum { COLLISIONS_MAX = 100 };
 
@@ -23,9 +23,10 @@ struct archive {
     struct hf_blob_store *files;
     /*
      * The headers that have been read: those of all segments with a number
-     * above `unread`. They are read backwards from the end, and a writer stops
-     * when it has found a segment of its own store. If `is_sorted` is set, they
-     * are sorted by the positions of their rows.
+     * above `unread`. Headers are read from the newest segment backwards. A
+     * writer stops reading at the first segment that comes from the same store
+     * as the rows that it appends. If `is_sorted` is set, the headers are
+     * sorted by the positions of their rows.
      */
     struct hf_segment *known;
     size_t count;

@@ -227,9 +227,10 @@ static bool is_relevant(const struct hf_coverage *coverage,
 
 /*
  * Find when the queried keys were held in other stores, before and after their
- * time in `store`. `first_ms` of the result is their last row in a store whose
- * holds all ended before `store` began, or 0. `last_ms` is their first row in a
- * store whose holds all come after those of `store`, or INT64_MAX.
+ * time in `store`. In the result, `first_ms` is the time of the keys' last row
+ * in a store whose holds all ended before `store` began, or 0. `last_ms` is the
+ * time of the keys' first row in a store whose holds all come after those of
+ * `store`, or INT64_MAX.
  */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)

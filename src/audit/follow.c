@@ -18,8 +18,9 @@ enum {
     BACKLOG_MAX = 100000
 };
 /*
- * A batch can overshoot BATCH by one whole answer, and each change can add one
- * row about the trail itself, such as "epoch".
+ * A batch of rows can exceed BATCH by the changes of one whole answer to a
+ * WATCH request, and each change can add one row about the trail itself, such
+ * as "epoch".
  */
 _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
@@ -133,8 +134,8 @@ static void note_caught_up(struct hf_follow *follow)
 }
 
 /*
- * Adjust the cursor to the store, which may have been replaced or restored, or
- * be too far ahead.
+ * Adjust the cursor if the store has been replaced or restored, or if the store
+ * is more than BACKLOG_MAX revisions ahead on etcd.
  */
 static enum hf_err align_cursor(struct hf_follow *follow,
                                 const struct hf_epoch_info *store,
@@ -276,9 +277,10 @@ static void add_epoch(struct hf_follow *follow,
 
 /*
  * Choose the epoch for a trail whose first change is an operator's action,
- * which records no epoch. All arbiters must choose the same epoch, whenever
- * they read that change. So a trail that starts at revision 0 uses the first
- * epoch of any new store.
+ * which records no epoch. If the trail starts at revision 0, use the epoch with
+ * which a new store begins (or the current epoch, if that is lower), so that
+ * all arbiters agree however late they read the change. Otherwise use the
+ * store's current epoch.
  */
 static uint32_t first_epoch(const struct hf_follow *follow,
                             const struct hf_epoch_info *store)
@@ -291,8 +293,8 @@ static uint32_t first_epoch(const struct hf_follow *follow,
 }
 
 /*
- * Return the time from which on a trail is complete, if it begins or resumes
- * with this change.
+ * For a trail that begins or resumes with this change, return the time after
+ * which the trail lacks no changes.
  */
 static int64_t complete_since_ms(const struct hf_follow *follow,
                                  const struct hf_audit_row *row)
@@ -422,7 +424,8 @@ static enum hf_err store_rows(struct hf_follow *follow, struct hf_error *error)
 
 /*
  * Turn the next changes into rows. In an arbiter this keeps watching until the
- * batch is full, or until the event loop ends it by answering BUSY.
+ * batch is full, or until the event loop ends the batch by answering a WATCH
+ * with BUSY.
  */
 static enum hf_err collect_rows(struct hf_follow *follow,
                                 struct hf_error *error)
@@ -492,9 +495,11 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
         follow->latest.store.exists = false;
         return error->code;
     }
-    /* Record that we have caught up before the batch begins, so that the lower
-     * bound for the time of the next change survives if the batch is
-     * discarded. */
+    /*
+     * If we have caught up with the store, record that now, before the cursor
+     * is saved in `start`. The lower bound for the time of the next change then
+     * survives even if the batch is discarded.
+     */
     if (cursor->after >= store->store_revision)
         note_caught_up(follow);
     start = *cursor;

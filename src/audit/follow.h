@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Copies the changes of one store into a sink: for the trail of an arbiter, and
- * for `lockaudit tail` on the embedded store. docs/internals/audit-tail.md
- * explains why each change arrives exactly once.
+ * Copies the changes of one store into a sink: an arbiter uses this to write
+ * its audit trail, and `lockaudit tail` uses it to copy from the embedded
+ * store. docs/internals/audit-tail.md explains why each change arrives exactly
+ * once.
  */
 #ifndef HF_AUDIT_FOLLOW_H
 #define HF_AUDIT_FOLLOW_H

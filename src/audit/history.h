@@ -28,9 +28,9 @@ enum hf_history_kind {
     /* An arbiter's own file (its trail), which follows one store at a time. */
     HF_HISTORY_TRAIL,
     /*
-     * An SQLite sink of lockaudit. Each commit is synced to disk. It may get
-     * the changes of several stores, and changes that are older than its
-     * newest.
+     * An SQLite sink of lockaudit. Each commit is synced to disk. The sink may
+     * be given the changes of several stores, and also changes that are older
+     * than the newest change that it already has.
      */
     HF_HISTORY_COPY,
     /*

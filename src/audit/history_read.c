@@ -187,10 +187,12 @@ enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
     return hf_history_finish(history, error);
 }
 
-/* Select the changes that match the query. A long run may have begun in the
- * part of the trail that was trimmed away. Its changes from that part are left
- * out, because a reader takes the first row that it gets as the time from which
- * the trail is complete. */
+/*
+ * Select the changes that match the query. A long run may have begun in the
+ * part of the trail that was trimmed away. The run's changes from that part are
+ * left out, because a reader assumes that the trail is complete from the first
+ * returned row onwards.
+ */
 static sqlite3_stmt *select_changes(struct hf_history *history,
                                     const struct hf_sink_query *query)
 {
@@ -337,9 +339,10 @@ static const struct hf_run *add_run(struct page *page, sqlite3_stmt *found)
  * Return a hash of the run with this row id, or 0 if there is no such run, and
  * copy its key to `key`.
  *
- * The cursor between pages of runs is a row id, because the client may not be
- * allowed to see the key. Row ids differ between arbiters, so the cursor also
- * has this hash, which shows whether the id still means the same run.
+ * The cursor between pages of runs is a row id rather than a key, because the
+ * client may not be allowed to see that key. Row ids differ between arbiters,
+ * so the cursor also has this hash, which shows whether the id still means the
+ * same run.
  */
 static uint32_t hash_of_run(struct page *page, int64_t id,
                             char key[HF_KEY_SIZE])
@@ -425,9 +428,9 @@ static const char later_page_of_runs[] =
 /*
  * Widen the time range to include the nearest hold before it and the nearest
  * hold after it. A hold that began before the trail has no row until it ends,
- * so the key may look free in the range although it was held. A neighbouring
- * exclusive hold could not have coexisted with such a hold, and so lets the
- * client rule it out.
+ * so the key may look free in the range although it was held. If a neighbouring
+ * hold is exclusive, the client can rule out such an unrecorded hold, because
+ * the two could not have coexisted.
  */
 static void widen_to_neighbours(struct page *page, int64_t *from_ms,
                                 int64_t *until_ms)
@@ -451,8 +454,8 @@ static void widen_to_neighbours(struct page *page, int64_t *from_ms,
 /*
  * Add the runs that overlap the requested time, in the order of their row ids.
  * The first page uses the index, which is fast for few runs but must sort all
- * matches. Later pages scan the table instead, so that all of them together
- * read it only once.
+ * matches. Later pages scan the table instead, so that all those pages together
+ * read the table only once.
  */
 static void answer_runs(struct page *page)
 {
@@ -619,9 +622,9 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
     "earliest_ms))"
 
 /*
- * Return the sum of the absolute sizes, in ms, of the clock's steps from the
- * first step at or after `from_ms` on. Later steps are chosen by row id,
- * because a backward step may have a time before `from_ms`.
+ * Find the clock's first step at or after `from_ms`, and return the sum of the
+ * absolute sizes, in ms, of that step and all later ones. Later steps are
+ * chosen by row id, because a backward step may have a time before `from_ms`.
  */
 static int64_t steps_since(struct hf_history *history, int64_t from_ms)
 {

@@ -80,10 +80,12 @@ static bool trim_start(struct hf_history *history, int64_t count,
     struct hf_audit_row start = {.change = "watching"};
 
     resume_gap(history, HF_HISTORY_START_ID, &start);
-    /* Do not trim only because the event at revision 0 is old. That event says
-     * that the trail reaches back to the creation of its store, which stays
-     * true until some other row is deleted. It is then deleted together with
-     * that row. */
+    /*
+     * Do not trim only because the event at revision 0 is old. That event says
+     * that the trail reaches back to the creation of its store. This stays true
+     * until some other row is deleted, so the event is deleted only together
+     * with another row.
+     */
     if (!extend_gap(history,
                     hf_history_query(history,
                                      OLDEST("", "AND at_revision != 0"), "i",

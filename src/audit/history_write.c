@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Folds the changes of a store into the tables of a history (history.h). A
- * change either begins or continues a run, which is found by its key, token and
- * grant id, or it is stored as an event.
+ * change that begins or continues a run (one wait or hold) is stored in the row
+ * of that run, which is found by key, token and grant id. Any other change is
+ * stored as an event.
  */
 #include <stdio.h>
 #include <string.h>
@@ -139,8 +140,8 @@ static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
 }
 
 /*
- * Did the run begin after this change? That can happen only in a sink, which
- * may be given older changes later.
+ * Did the run begin after this change? That can happen only in an SQLite sink
+ * of lockaudit, which may be given old changes after newer ones.
  */
 static bool begins_after(const struct hf_history *history,
                          const struct hf_run *run,
@@ -156,9 +157,9 @@ static bool begins_after(const struct hf_history *history,
 /* ---- changes of one key -------------------------------------------------- */
 
 /*
- * The change `row` begins a hold by `at_ms`. End the older holds of its key
- * that have the given mode, because they cannot coexist with it. Returns true
- * if one of them had no end yet.
+ * The change `row` grants a new hold, which began no later than `at_ms`. End
+ * the older holds of the same key that have the given mode, because they cannot
+ * coexist with the new hold. Returns true if one of them had no end yet.
  */
 static bool end_conflicting_holds(struct hf_history *history,
                                   const struct hf_audit_row *row,
@@ -401,8 +402,9 @@ static void interrupt_runs(struct hf_history *history,
         set_end(&stored.run, is_change(row, "epoch") ? "epoch" : "unknown",
                 sure_ms, hf_audit_row_latest_ms(row), row);
         /*
-         * A run's positions must all be in its own store, so use that store's
-         * last change as the position of the end.
+         * If `row` comes from another store than the run, its position cannot
+         * be the run's end, because all positions of a run must be in one
+         * store. Use the last change of the run's own store instead.
          */
         if (strcmp(stored.run.lineage, row->at.lineage) != 0) {
             struct hf_audit_row last;

@@ -303,8 +303,8 @@ static const char runs_view[] =
     "'outdated', 'forced', 'left', 'wait-ended', 'not-started')";
 
 /*
- * Create the table and the view. The column `precedence` makes ClickHouse keep,
- * of two rows with the same position, the one that was seen first.
+ * Create the table and the view. If two rows have the same position, the column
+ * `precedence` makes ClickHouse keep the row that was seen first.
  */
 static enum hf_err create_schema(struct clickhouse *clickhouse,
                                  struct hf_error *error)

@@ -22,8 +22,8 @@ struct reading {
     /* The EPOCH_SHOW request, with its answer if the store could be reached. */
     struct hf_request epoch;
     /*
-     * The LIST of current holds, made just before `epoch`, if there is a
-     * window.
+     * The LIST request for the current holds. It is sent just before the final
+     * `epoch` request, and only if `source->window` is set.
      */
     struct hf_request list;
     /*
@@ -108,7 +108,8 @@ static enum hf_err prove_coverage(struct reading *reading,
 
 /*
  * A gap row may carry the time at which the gap was noticed, long after it
- * ended. Move its end back to the earliest time of the next rows, of any key.
+ * ended. Move the gap's end back to the earliest time among the next few rows,
+ * whatever their keys are.
  */
 static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
                               struct hf_error *error)
@@ -206,8 +207,9 @@ static bool is_unconfirmed_in(const struct hf_audit_row *row,
 /*
  * Count the changes of a page whose times the arbiter could not confirm. If the
  * page has rows rather than runs, all rows after the first unconfirmed one
- * count as well. So the trail whose first unconfirmed change comes latest is
- * preferred, which is the one that lockaudit tail can follow furthest.
+ * count as well. The later the first unconfirmed change comes, the lower the
+ * count is. So the trail with the lowest count is the one that `lockaudit tail`
+ * can follow furthest.
  */
 static size_t count_unconfirmed(const struct hf_request *page)
 {
@@ -339,10 +341,12 @@ static void fill_trail_request(const struct reading *reading,
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
     page->in.trail.from_ms = source->from_ms;
-    /* If a sink has supplied the older rows, ask the trail for all later
-     * changes, instead of for the runs in the window. A run that is still open
-     * in the sink's last row needs the change that ends it, even if that comes
-     * after the window. */
+    /*
+     * If a sink has supplied the older rows, ask the trail for all later
+     * changes, instead of for the runs in the window. A run may still be open
+     * where the sink ends. We need the change that ends such a run, even if
+     * that change comes after the window.
+     */
     page->in.trail.wants_runs = source->spans && !reading->sink;
     if (source->window && !reading->sink) {
         page->in.trail.from_ms = source->window->first_ms - HF_AUDIT_SKEW_MS;

@@ -21,8 +21,8 @@
 struct hf_source {
     /*
      * Set either `take` or `spans`. `take` is called with each change in order,
-     * and ends the reading by returning an error. `spans` is filled and
-     * finished.
+     * and can end the reading by returning an error. If `spans` is set, the
+     * reader adds the rows to it and then calls hf_spans_finish.
      */
     enum hf_err (*take)(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error);
@@ -101,15 +101,17 @@ struct hf_source {
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
 /*
- * Like hf_call, for the first page of a TRAIL request. If the answering
- * arbiter's trail has gaps or unconfirmed times or is behind, or if its clock
- * has stepped or differs from ours, the arbiters are asked in turn until an
- * answer has no such defect, and the best answer is used. If *other is not NULL
- * afterwards, it is the transport to the arbiter that gave this answer: ask it
- * for the next pages, and then close it.
+ * Like hf_call, for the first page of a TRAIL request. An answer has a defect
+ * if the arbiter's trail has gaps, has unconfirmed times or is behind the
+ * store, or if the arbiter's clock has stepped or differs from ours. If the
+ * first answer has a defect, the arbiters are asked in turn until an answer has
+ * none. The best answer is used. If *other is not NULL afterwards, it is the
+ * transport to the arbiter that gave this answer: ask it for the next pages,
+ * and then close it.
  *
- * *clock_offset_ms is set to how far that arbiter's clock is at least ahead of
- * ours. It is negative if the arbiter's clock is behind.
+ * *clock_offset_ms is set to the smallest difference between that arbiter's
+ * clock and ours that the timing of the answer allows. It is negative if the
+ * arbiter's clock is behind.
  */
 enum hf_err
 hf_trail_first_page(struct hf_sys *sys, struct hf_transport *transport,

@@ -29,9 +29,11 @@ enum hf_err hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
     bounded = *row;
     if (!row->key[0] && !row->earliest_ms)
         bounded.earliest_ms = reached_ms;
-    /* A new trail has no lower bound for the times of its first changes. If a
-     * sink has supplied earlier changes, use the time that those have
-     * reached. */
+    /*
+     * The first changes of a new trail have no earliest time. If the rows that
+     * were added before this one already cover the store up to some time, use
+     * that time as the earliest.
+     */
     if (row->earliest_ms == HF_AUDIT_UNBOUNDED_MS && reached_ms < row->seen_ms)
         bounded.earliest_ms = MAX(reached_ms, row->earliest_ms);
     return hf_history_append(spans->history, &bounded, 1, error);
@@ -83,9 +85,10 @@ static void finish_late_gap(struct hf_spans *spans)
 }
 
 /*
- * Add a gap between the bounds of a step whose time is unconfirmed. All changes
- * that an arbiter has read after one outage have nearly the same bounds, so
- * gaps that overlap are joined.
+ * Add a gap for a grant or an end whose time is unconfirmed. The gap reaches
+ * from the earliest to the latest time at which that change can have happened.
+ * All changes that an arbiter has read after one outage have nearly the same
+ * bounds, so gaps that overlap are joined.
  */
 static void add_late_gap(struct hf_spans *spans,
                          const struct hf_run_stamp *stamp)
@@ -174,8 +177,11 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
     if (granted_at.epoch)
         return hf_coverage_gap_of(&spans->coverage, &granted_at, gap) &&
                gap->first_ms == 0;
-    /* The start comes from the hold's record. On etcd, any arbiter may have
-     * written that. */
+    /*
+     * The history has not seen the grant, so the start time comes from the
+     * hold's record. On etcd, any arbiter may have written that record, using
+     * its own clock.
+     */
     granted_at.epoch = hf_token_epoch(run->token);
     granted_at.revision = hf_token_revision(run->token);
     return granted_at.epoch >= HF_FIRST_EPOCH_ETCD &&

@@ -8,8 +8,9 @@
  * Is this an exclusive hold of the key that certainly lasted for the whole
  * window? Then the key was held, even if the history has gaps in the window.
  * The hold must be certain for more than an instant (sure_since_ms < sure_ms).
- * Otherwise it may not have existed at that instant at all, because its start
- * can be merely the time at which the arbiter read the grant.
+ * If the two times are equal, the hold may not have existed at that time at
+ * all, because `sure_since_ms` can be merely the time at which the arbiter read
+ * the grant.
  */
 static bool covers_window(const struct hf_source *source,
                           const struct hf_audit_span *hold)

@@ -14,8 +14,8 @@
  * Parse `text`: a number of seconds, or numbers with units (d, h, m, s, ms)
  * from the largest to the smallest. Numbers are decimal and may have a
  * fraction, but no sign and no exponent. Fractions of a nanosecond are rounded
- * up, so that a short wait never becomes none. The result is finite and not
- * negative; the caller handles the word "forever". Error: USAGE, with a
+ * up, so that a very short wait is never rounded to zero. The result is finite
+ * and not negative; the caller handles the word "forever". Error: USAGE, with a
  * sentence that begins with the text in quotes; *span is not changed.
  */
 enum hf_err hf_duration_parse(const char *text, struct hf_span *span,

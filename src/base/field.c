@@ -79,8 +79,8 @@ static enum hf_err add_decimal(struct hf_buf *to, uint64_t number)
 
 /*
  * Return how many bytes of `text` to write so that the decoded text fits into
- * `room` bytes. An invalid byte takes two bytes when it is decoded. The cut is
- * never within a character.
+ * `room` bytes. A byte that is not valid UTF-8 is written as an escape, which
+ * decodes to two bytes. The cut is never within a character.
  */
 static size_t size_that_fits(const char *text, size_t size, size_t room)
 {

@@ -38,7 +38,10 @@ enum hf_field_need {
 
 struct hf_field {
     const char *name; /* NULL ends a table */
-    /* In the last row: the decoder ignores unknown members. */
+    /*
+     * If this is set in the last row of a table, the decoder ignores unknown
+     * members.
+     */
     bool ignores;
     enum hf_field_kind kind;
     enum hf_field_need need;
@@ -101,11 +104,11 @@ bool hf_field_is_sound(const struct hf_field *field);
 /*
  * Append `record` to `to` as a JSON object, without a newline. Control
  * characters are escaped, and a byte that is not valid UTF-8 becomes \u00XX.
- * Such a byte takes two bytes when it is decoded, so a text is truncated if it
- * would no longer fit into its member. That way everything that is written can
- * be read. Errors: NOMEM, USAGE (limit of `to`), INTERNAL (an enum out of
- * range, a text without a NUL, a number above INT64_MAX). After an error the
- * object is incomplete.
+ * That escape decodes to two bytes, so the decoded text can be longer than the
+ * original. A text is truncated if its decoded form would not fit into its
+ * member, so that everything that is written can be read back. Errors: NOMEM,
+ * USAGE (limit of `to`), INTERNAL (an enum out of range, a text without a NUL,
+ * a number above INT64_MAX). After an error the object is incomplete.
  */
 enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
                             struct hf_buf *to);
@@ -121,8 +124,8 @@ enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
  * or missing members, wrong types, numbers out of range, text that does not fit
  * or has a NUL, anything after the object, more than HF_FIELD_BYTES_MAX bytes,
  * or nesting deeper than HF_FIELD_DEPTH_MAX. Unknown members are an error on
- * purpose: each record has a version, which its reader checks. NOMEM: out of
- * memory.
+ * purpose: each record has a version, which its reader checks. It returns NOMEM
+ * if memory runs out.
  *
  * This function is in a file of its own (field_decode.c), so that programs
  * which only write do not link the parser.

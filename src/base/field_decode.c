@@ -244,9 +244,9 @@ static bool is_too_deep(const char *text, size_t size)
 /*
  * Give the parser's hash tables an unpredictable seed. By itself the parser
  * would read /dev/urandom; the 16 random bytes that the kernel gives each
- * process at its start are cheaper. They are combined into one word, so that
- * the seed does not reveal the bytes that libc uses. The parser keeps its first
- * seed, and finds one itself if it is given 0.
+ * process at its start are cheaper. libc uses those bytes as secrets too, so
+ * they are combined into one word that does not reveal them. The parser ignores
+ * every seed after the first, and chooses its own seed if it is given 0.
  */
 static void seed_parser(void)
 {

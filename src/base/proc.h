@@ -2,7 +2,8 @@
 /*
  * Reads /proc: small files, and what the kernel says about a process. The
  * process ids in /proc are those of the pid namespace in which it was mounted.
- * Use them only if hf_proc_is_ours; otherwise they belong to other processes.
+ * Use those ids only if hf_proc_is_ours returns true; otherwise the same number
+ * means different processes in /proc and in our own namespace.
  */
 #ifndef HF_BASE_PROC_H
 #define HF_BASE_PROC_H
@@ -28,8 +29,10 @@ struct hf_proc_about {
     /* The state of the first thread, as in ps(1): R S D T t Z X I. */
     char state;
     bool is_over; /* all threads have exited */
-    /* The process is over, exiting or killed, so it runs no more of its own
-     * code. */
+    /*
+     * The process has exited, is exiting, or has a SIGKILL pending, so it runs
+     * no more of its own code.
+     */
     bool is_ending;
     pid_t parent;
     uint64_t start; /* the start time, in clock ticks since boot */

@@ -42,8 +42,9 @@ static bool has_open_attempt(const struct hf_retry *retry)
 }
 
 /*
- * Return a free slot, or else the slot of the oldest attempt. Slot 0 is never
- * taken over, because the first attempt may only be slow.
+ * Return a free slot, or else the slot of the oldest attempt. An open attempt
+ * in slot 0 is never replaced, because the first attempt may be merely slow and
+ * may still be answered.
  */
 static size_t pick_slot(const struct hf_retry *retry)
 {

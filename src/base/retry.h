@@ -35,11 +35,15 @@ struct hf_endpoints {
 };
 
 struct hf_retry_plan {
-    /* Give up when `wait` and then this much more time have passed since the
-     * start. It must be finite. */
+    /*
+     * Give up when `wait` + `timeout` has passed since the request began.
+     * `timeout` must be finite.
+     */
     struct hf_span timeout;
-    /* Begin new rounds for this long after the first failure. With 0, each
-     * address is tried once. */
+    /*
+     * For this long after the first failure, keep beginning new rounds. A round
+     * is one attempt at each address. With 0, each address is tried once.
+     */
     struct hf_span retry_for;
     /* Begin another attempt after this long without an answer, or later if the
      * service is known to be slow. HF_SPAN_FOREVER allows only one attempt at a

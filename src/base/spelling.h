@@ -25,10 +25,11 @@ struct hf_spelling {
 };
 
 /*
- * Begin a search for words similar to `word`. A word is similar if it differs
- * in at most a third of the letters (but 1 is always allowed, and more than 3
- * never). It is also similar if one of the two words begins with the other, and
- * the shorter has at least 3 letters.
+ * Begin a search for words similar to `word`. A known word is similar if its
+ * edit distance from `word` is within a limit. The limit is a third of the
+ * length of `word`, but at least 1 and at most 3. A known word is also similar
+ * if one of the two words begins with the other, and the shorter has at least 3
+ * letters.
  */
 void hf_spelling_begin(struct hf_spelling *spelling, const char *word);
 

@@ -399,9 +399,10 @@ static struct timeval timeval_of(int64_t ns)
 }
 
 /*
- * Send SIGALRM after `limit_ns`, and then every 10 ms: a signal that arrives
- * just before flock(2) begins would not interrupt it. SIGALRM is blocked while
- * the settings are changed, so that none of the caller's signals is lost.
+ * Arrange for SIGALRM after `limit_ns`, and then every 10 ms. The signal is
+ * repeated because one that arrives just before flock(2) begins would not
+ * interrupt that call. SIGALRM is blocked while the settings are changed, so
+ * that none of the caller's signals is lost.
  */
 static void alarm_arm(struct alarm_state *former, int64_t limit_ns)
 {

@@ -6,8 +6,8 @@
  * control. The code in src/core does no I/O, and never uses this interface.
  *
  * Functions for files return 0 or more on success and -errno on failure, so
- * that errno cannot be overwritten in between. They restart on EINTR unless
- * noted otherwise. None of them allocates memory.
+ * that the error is not lost if a later call overwrites errno. They restart on
+ * EINTR unless noted otherwise. None of them allocates memory.
  */
 #ifndef HF_BASE_SYS_H
 #define HF_BASE_SYS_H
@@ -107,9 +107,9 @@ void hf_sys_count_suspension(struct hf_sys *sys);
 
 /*
  * Like poll(2) for at most 7 descriptors, but wait until `steady` reaches `at`,
- * which may be HF_TIME_NEVER. Unlike the timeout of poll, this honors time
- * spent in suspension if `steady` counts it. A signal ends the wait, with all
- * `revents` 0.
+ * which may be HF_TIME_NEVER. If `steady` keeps running while the machine is
+ * suspended, that time counts towards the wait too, which it would not for the
+ * timeout of poll. A signal ends the wait, with all `revents` 0.
  */
 void hf_sys_poll(struct hf_sys *sys, struct pollfd *fds, size_t count,
                  struct hf_time at);

@@ -14,8 +14,9 @@
 #include "base/time.h"
 
 /*
- * A timer; initialize it with zeros. Make it the first member of its owner, so
- * that it can be cast to the owner.
+ * A timer; initialize it with zeros. Make it the first member of the struct
+ * that owns it, so that a pointer to the timer can be cast to a pointer to that
+ * struct.
  */
 struct hf_timer {
     struct hf_time at;
@@ -55,9 +56,9 @@ void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
 
 /*
  * If the earliest timer is due at `now`, stop it and return it. Otherwise
- * return NULL. Pass as `turns` the value of timers->turns from before the loop
- * that handles timers. A timer that was set since then is not returned, so the
- * loop always ends.
+ * return NULL. Read timers->turns once before the loop that calls this
+ * function, and pass that value as `turns`. A timer that is set during the loop
+ * is then not returned, so the loop always ends.
  */
 struct hf_timer *hf_timers_pop_due(struct hf_timers *timers, struct hf_time now,
                                    uint64_t turns);

@@ -15,8 +15,9 @@ struct date {
 
 /*
  * Convert days since 1970-01-01 to a Gregorian date. gmtime_r(3) would do, but
- * it reads the time zone file. Years start on 1 March, so that a leap day is
- * the last day of its year; every era of 400 years is the same.
+ * it reads the time zone file. In this calculation a year starts on 1 March, so
+ * that a leap day is the last day of its year. An era is a period of 400 years,
+ * after which the calendar repeats.
  */
 static struct date date_of(int64_t days)
 {

@@ -48,8 +48,10 @@ static uint64_t body_size(const struct hf_s3_body *body)
     return body->size + body->tail_size;
 }
 
-/* Report that half of the body was sent, and wait for a byte before sending the
- * rest. */
+/*
+ * Write a byte to `pause_fd` to report that half of the body was sent, and wait
+ * for a byte from `pause_fd` before sending the rest.
+ */
 static void pause_at_half(struct transfer *transfer)
 {
     int fd = transfer->call->body->pause_fd;
@@ -134,8 +136,10 @@ static size_t header_callback(char *from, size_t size, size_t count,
     char line[HEADER_LINE_MAX];
     char *colon;
 
-    /* A new header block starts: the previous one was "100 Continue", or from a
-     * proxy. */
+    /*
+     * A status line starts a new block of headers. Discard any earlier block,
+     * which belonged to a "100 Continue" or came from a proxy.
+     */
     if (length >= 5 && !memcmp(from, "HTTP/", 5))
         hf_s3_headers_clear(&transfer->answer->headers);
     colon = memchr(from, ':', length);

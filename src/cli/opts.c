@@ -63,8 +63,9 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
 
 /*
  * Finds the options whose long name begins with `word`. Returns how many there
- * are, and puts the first two into `matches`. `is_shown` selects either the
- * documented options or the refused ones. The caller tries the documented
+ * are, and puts the first two into `matches`. If `is_shown` is set, only the
+ * documented options are searched; otherwise only the refused options, which
+ * exist just to give an error with advice. The caller tries the documented
  * options first, so that refused options never make an abbreviation of a
  * documented option ambiguous. Hidden options are never found, so that no
  * message names them and nobody gives one by accident.

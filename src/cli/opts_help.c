@@ -251,8 +251,9 @@ static void put_common_options(struct hf_buf *out, const struct hf_opt *rows,
     }
 }
 
-/* Appends the names of the commands that are not common, as one paragraph.
- * Neighbours in one group share their first word: "epoch show|advance". */
+/* Appends the names of the commands that are neither common nor hidden, as one
+ * paragraph. If consecutive commands have the same first word, that word is
+ * printed only once, as in "epoch show|advance". */
 static void put_other_commands(struct hf_buf *out, const struct hf_tool *tool)
 {
     struct hf_buf names = HF_BUF_INIT(4096);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The part of the help text that the generator of the manuals uses too. Not for
- * use outside this folder.
+ * Describes exit statuses, both for --help-all (opts_help.c) and for the
+ * manuals (opts_dump.c). Not for use outside this folder.
  */
 #ifndef HF_CLI_OPTS_HELP_H
 #define HF_CLI_OPTS_HELP_H

@@ -71,8 +71,9 @@ hf_command_shown(const struct hf_command *command)
     return command;
 }
 
-/* Returns the argument with which the tool's `completer` lists this kind of
- * candidate, or NULL if the completer is not needed for it. */
+/* Returns the argument that makes the tool's `completer` list the shell
+ * completions of the kind `offer`. Returns NULL if that kind needs no
+ * completer. */
 static inline const char *hf_offer_completer_word(enum hf_opt_offer offer)
 {
     if (offer == HF_OFFER_KEY)

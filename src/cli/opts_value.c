@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the value of an option and stores it in the row's member. */
+/* Parses the value of an option and stores it in the struct member that the
+ * option's table row specifies. */
 #include "cli/opts_value.h"
 
 #include <errno.h>

@@ -14,9 +14,9 @@ struct hf_opt_match {
 };
 
 /*
- * Parses `value` and stores it in the row's member of the struct `to`. `value`
- * is NULL if the option takes none. Errors: USAGE, as from hf_opt_error;
- * INTERNAL if the row has no member.
+ * Parses `value` and stores it in the struct `to`, in the member that
+ * match->row specifies. `value` is NULL if the option takes none. Errors:
+ * USAGE, as from hf_opt_error; INTERNAL if the row has no member.
  */
 enum hf_err hf_opt_set(const struct hf_opt_match *match, const char *value,
                        void *to, struct hf_error *error);

@@ -115,8 +115,8 @@ static size_t total_width(const struct table *table,
     return total;
 }
 
-/* Narrows the first column, if it may fold and the mandatory columns do not fit
- * otherwise. */
+/* Narrows the first column, if it has `folds` set and the columns that are
+ * always shown would otherwise not fit into `width`. */
 static void fold_first_column(const struct table *table, size_t width,
                               struct layout *layout)
 {

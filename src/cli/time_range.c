@@ -122,9 +122,10 @@ static int64_t offset_at(const struct written *written, time_t time)
 
 /*
  * Finds the instants at which the clock showed the time `shown`, which is a
- * local time in seconds, encoded as if it were UTC. Returns their number, which
- * is 0 or 2 around a change of daylight saving time; mktime(3) would silently
- * guess in those cases. Even for a skipped time, found[0] is set, using the
+ * local time in seconds, encoded as if it were UTC. Returns the number of such
+ * instants. That is normally 1, but 0 if a change of daylight saving time
+ * skipped the time, and 2 if a change repeated it. mktime(3) would silently
+ * guess in those two cases. Even for a skipped time, found[0] is set, using the
  * offset from before the change.
  */
 static int find_instants(const struct written *written, time_t shown,

@@ -161,9 +161,9 @@ void hf_config_credentials_path(const char *path, const char *credentials,
                    credentials);
 }
 
-/* Explain how to get access to the credentials. The message must not suggest
- * using a local store instead, because its locks would not exclude jobs on
- * other hosts. */
+/* Set `error` to a message that tells the user how to get access to the
+ * credentials. The message must not suggest using a local store instead,
+ * because its locks would not exclude jobs on other hosts. */
 static enum hf_err explain_unreadable_credentials(const char *file,
                                                   struct hf_error *error)
 {

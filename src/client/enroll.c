@@ -267,8 +267,9 @@ static enum hf_err ensure_key(struct enrolling *enrolling,
 }
 
 /*
- * Send the enrollment request. The token's CA is fetched first and is the only
- * one trusted, so the secret goes only to a server that this CA has certified.
+ * Send the enrollment request. The CA that the join token names is fetched
+ * first, and no other CA is trusted. So the token's secret goes only to a
+ * server that this CA has certified.
  */
 static enum hf_err request_certificate(struct enrolling *enrolling,
                                        struct hf_error *error)

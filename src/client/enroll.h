@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The host's side of enrollment: it obtains a certificate with a join token,
- * and later renews it. The private key is generated on the host and is never
- * sent. Both functions block. They use this machine's configuration file
- * (client/config.h) and files in the same folder. In a build without libcurl,
- * both fail with UNAVAILABLE.
+ * The host's side of enrollment: the host uses a join token to obtain a
+ * certificate, and later renews the certificate. The private key is generated
+ * on the host and is never sent. Both functions block. They use this machine's
+ * configuration file (client/config.h) and files in the same folder. In a build
+ * without libcurl, both fail with UNAVAILABLE.
  */
 #ifndef HF_CLIENT_ENROLL_H
 #define HF_CLIENT_ENROLL_H

@@ -5,7 +5,7 @@
 #include "api/wire.h"
 
 /* How long to retry while an arbiter fetches a new signing key of the login
- * provider. It fetches the keys at most once in 10 s. */
+ * provider. An arbiter fetches the provider's keys at most once in 10 s. */
 #define NEW_KEY_LIMIT hf_span_ms(15000)
 
 /* Some requests must not be hedged, that is, sent to a second address while the
@@ -92,8 +92,8 @@ static enum outcome classify_call(const struct hf_http_client *http,
         return call->is_sent ? PERHAPS_DONE : NOT_DONE;
     }
     /* 409 (the key is busy) and 412 (it is not held) are regular answers. The
-     * health check accepts any status below 500, since a proxy may not forward
-     * its path. */
+     * health check accepts any status below 500, since a proxy might not
+     * forward requests for /healthz. */
     if (call->status < 300 || call->status == 409 || call->status == 412 ||
         (call->status < 500 && (http->is_local || call->request == &probe)))
         return ANSWERED;

@@ -2,10 +2,10 @@
 /*
  * Sends one HTTP request to whichever arbiter answers it. base/retry.h decides
  * when and where each attempt is sent, and a client from client/http.h sends
- * it. An attempt has failed, and may be retried, if it gets no answer, an error
- * that a proxy has generated, or a status above 500. The exception is the 503
- * of a sealed store (one that may have lost data), which is a final answer. See
- * docs/internals/failover.md.
+ * it. An attempt has failed, and may be retried, in three cases: it gets no
+ * answer, it gets an error that a proxy has generated, or it gets a status
+ * above 500. The exception is the 503 of a sealed store (one that may have lost
+ * data), which is a final answer. See docs/internals/failover.md.
  */
 #ifndef HF_CLIENT_FAILOVER_H
 #define HF_CLIENT_FAILOVER_H

@@ -2,9 +2,9 @@
 /*
  * The interface of an HTTP client that sends single requests to an arbiter.
  * socket.c implements it for a Unix socket, and https.c for https in programs
- * that link libcurl. Time limits and retries are in failover.h. A client
- * repeats a request only if that request was sent on an idle connection that
- * the arbiter had already closed.
+ * that link libcurl. Time limits and retries are in failover.h. The HTTP client
+ * itself repeats a request only if that request was sent on an idle connection
+ * that the arbiter had already closed.
  */
 #ifndef HF_CLIENT_HTTP_H
 #define HF_CLIENT_HTTP_H

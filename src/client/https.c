@@ -201,8 +201,8 @@ static bool load_pem(char **setting)
     return pem || errnum == EFBIG;
 }
 
-/* Do the newly read certificate and key belong together? They may not, because
- * their two files are replaced one after the other. */
+/* Do the newly read certificate and key belong together? They might not,
+ * because their two files are replaced one after the other. */
 static bool has_usable_pair(const struct hf_config *fresh,
                             const struct hf_config *used)
 {
@@ -270,7 +270,7 @@ static bool set_route(const struct hf_config *config, struct transfer *transfer)
     set_pem(easy, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB, config->certificate);
     set_pem(easy, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB, config->key);
     /* Ignore the variables https_proxy and no_proxy, which are meant for the
-     * job and not for us. */
+     * job and not for Holdfast's own connections. */
     transfer->has_proxy = config->proxy != NULL;
     return !curl_easy_setopt(easy, CURLOPT_PROXY,
                              config->proxy ? config->proxy : "") &&

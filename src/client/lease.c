@@ -8,8 +8,8 @@
 /* The bounds for how long a renewal may block. The minimum applies even when
  * SIGTERM is due sooner. The minimum is below 100 ms because the guardian (the
  * process that ends the job if lockrun does not) sends SIGTERM itself when that
- * signal is 100 ms overdue. The maximum is short because signals are not
- * handled meanwhile. */
+ * signal is 100 ms overdue. The maximum is short because this process handles
+ * no signals while a renewal blocks. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
 /* After this many slow renewals we conclude that the TTL is too short for this
@@ -136,9 +136,10 @@ bool hf_lease_check_deadline(struct hf_lease *lease, struct hf_time now)
 
 /*
  * With a SQLite store, a renewal blocks while other processes use the database,
- * and we cannot supervise the job meanwhile. So it must not block for long, or
- * past the next deadline. If that deadline has already passed we still try,
- * because it is possible that no other process has taken the key.
+ * and we cannot supervise the job meanwhile. So a renewal must not block for
+ * long, nor past the next deadline. If that deadline has already passed we
+ * still try to renew, because it is possible that no other process has taken
+ * the key.
  */
 struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,
                                     struct hf_time now)

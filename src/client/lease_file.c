@@ -17,8 +17,8 @@
 #define FOLDER "/dev/shm"
 #define PREFIX "holdfast-lease-"
 enum { RANDOM_BYTES = 16 };
-/* On average, only one of this many runs looks for stale files, because that
- * search opens the file of every running job. */
+/* On average, only one in this many runs of lockrun looks for stale files,
+ * because that search opens the file of every running job. */
 enum { SWEEP_ONE_IN = 64 };
 
 /* Remove a file if it belongs to our user and no process has it locked. */
@@ -54,8 +54,9 @@ static void remove_stale_files(struct hf_sys *sys)
 }
 
 /* The name is random, so no other user can have created the file in advance.
- * Another lockrun may take the file for stale before we have locked it. We then
- * find the file locked, or already removed, and create a new file. */
+ * Another lockrun may mistake our new file for a stale one before we have
+ * locked it. We then find the file locked, or already removed, and create a new
+ * file. */
 int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
 {
     uint8_t random[RANDOM_BYTES];

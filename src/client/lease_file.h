@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Creates the file for LOCK_STATE (see state_file.h) when the store is remote
- * and so provides no such file. The file is in /dev/shm, and its owner holds a
- * lock on it. If the owner is killed, the file stays until a later run by the
- * same user finds it unlocked and removes it. On average, one of every 64 runs
- * looks for such files.
+ * and so provides no such file. The file is in /dev/shm, and the process that
+ * created it holds a lock on it. If that process is killed, the file stays
+ * until a later run by the same user finds it unlocked and removes it. On
+ * average, one of every 64 runs looks for such files.
  */
 #ifndef HF_CLIENT_LEASE_FILE_H
 #define HF_CLIENT_LEASE_FILE_H

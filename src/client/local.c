@@ -79,8 +79,8 @@ enum hf_err hf_local_open(struct hf_sys *sys,
                             "the path of the store of user %u is too long",
                             (unsigned)geteuid());
     }
-    /* NULL makes the store use the default path of this user, which is also the
-     * one in `path`. */
+    /* If no store was named, pass NULL. The store then uses this user's default
+     * path, which `path` also contains in that case. */
     with.path = options->store ? path : NULL;
     err = hf_sqlite_open(sys, &with, &store, error);
     if (err)

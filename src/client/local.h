@@ -26,8 +26,8 @@ const char *hf_local_trace(struct hf_transport *transport);
 /*
  * The following functions are for a process that has only the state file of a
  * session (hf_session_state_fd) and may outlive the session's owner. An example
- * is the guardian, which ends the job if lockrun dies. They do not block, and
- * do not read the database.
+ * is the guardian, which ends the job if lockrun dies. These functions do not
+ * block, and do not read the database.
  */
 enum hf_local_lease {
     /* No other process has the key, although the lease may have expired. */

@@ -23,8 +23,8 @@ static struct hf_local *local_of(struct hf_transport *transport)
 }
 
 /* Return the user and group names of this process, if any class has rules about
- * names. Returns NULL otherwise, and also if out of memory, in which case no
- * rule matches. */
+ * names. Returns NULL if no class has such rules. Also returns NULL if out of
+ * memory; no rule matches then. */
 static const char *own_names(struct hf_local *local)
 {
     gid_t *groups;

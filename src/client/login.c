@@ -26,8 +26,8 @@ enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 /* The default interval between two polls of the provider, from RFC 8628, and
  * the longest interval that we accept. */
 enum { INTERVAL_S = 5, INTERVAL_MAX_S = 60 };
-/* How long to retry at the arbiter. This gives it time to fetch a new signing
- * key of the provider. */
+/* How long to retry a request to the arbiter. This gives the arbiter time to
+ * fetch a new signing key from the provider. */
 #define ARBITER_LIMIT hf_span_ms(20000)
 
 /* The contents of the token file. */
@@ -171,7 +171,7 @@ static enum hf_err save_login(const char *path, const struct login *login,
 /* ---- the provider -------------------------------------------------------- */
 
 /* POST a form to the provider. The error DENIED means that the provider has
- * refused it, and reply->error then has its error code. */
+ * refused the request; reply->error then has the provider's error code. */
 static enum hf_err post_form(const char *url, const char *const *form,
                              struct reply *reply, struct hf_error *error)
 {
@@ -355,7 +355,8 @@ enum hf_err hf_logout(const char *store, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* We refresh the token on every use, because few requests need a login. */
+/* We refresh the token on every use, which is affordable because few requests
+ * need a login. */
 enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
                            char to[HF_LOGIN_TOKEN_SIZE], struct hf_error *error)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Identifies this machine in the keys of its jobs. The value must not change
- * while a job runs, but the host name, the certificate and the arbiters in use
- * all can. So the value is derived from /etc/machine-id or, if that is missing,
- * from the boot id.
+ * Computes a value that identifies this machine in the lock keys of its jobs.
+ * The value must not change while a job runs. The host name, the certificate
+ * and the arbiters in use can all change during that time, so the value is
+ * derived from /etc/machine-id or, if that is missing, from the boot id.
  */
 #ifndef HF_CLIENT_MACHINE_H
 #define HF_CLIENT_MACHINE_H

@@ -32,9 +32,10 @@ static bool has_scheme(const char *store)
     return strcspn(store, ":") < strcspn(store, "/");
 }
 
-/* Refuse a bare word unless a file of that name exists. It is probably the host
- * name of an arbiter without "https://", and would create a new local store
- * whose locks no other host sees. */
+/* Refuse a store name that has neither a colon nor a slash, unless a file of
+ * that name exists. Such a name is probably the host name of an arbiter without
+ * "https://". Accepting it would create a new local store whose locks no other
+ * host sees. */
 static enum hf_err check_name(struct hf_sys *sys, struct hf_store_name name,
                               struct hf_error *error)
 {

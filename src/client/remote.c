@@ -187,8 +187,8 @@ static void advance_flight(struct remote *remote, struct flight *flight,
  * and its lease is counted from now.
  *
  * A SESSION_OPEN that names a key does not come here, but is really sent. The
- * library uses that form, because its sessions have many holds and need their
- * id at once. */
+ * client library uses that form, because its sessions have many holds and need
+ * their session id at once. */
 static void defer_session_open(struct remote *remote,
                                struct hf_request *request, struct hf_time now)
 {
@@ -255,9 +255,9 @@ static void remote_submit(struct hf_transport *transport,
         hf_request_push(&remote->answered, request);
         return;
     }
-    /* Our session has no id until the key is granted, and meanwhile the arbiter
-     * renews it. So this RENEW is neither sent nor answered; the session
-     * cancels it later. */
+    /* Our session has no id until the key is granted. Until then, the arbiter
+     * renews the session's lease itself. So this RENEW is neither sent nor
+     * answered; the session cancels it later. */
     if (request->kind == HF_REQUEST_RENEW && !request->session.id[0])
         return;
     flight = flight_new(remote, request, now);
@@ -307,11 +307,12 @@ static bool send_for_grant(struct remote *remote, struct flight *flight,
 
 /*
  * Cancel an ACQUIRE: leave the queue, or release the key if it has just been
- * granted. The RELEASE asks for this at the arbiter that is handling the
+ * granted. To do so, we send a RELEASE to the arbiter that is handling the
  * ACQUIRE. That arbiter may have lost contact with the store without knowing it
- * yet, so we also send a WITHDRAW, preferably to another arbiter, which makes
- * the store refuse this grant id. The WITHDRAW is skipped if there is only one
- * address and no more than one attempt of the ACQUIRE can still take effect.
+ * yet. So we also send a WITHDRAW, preferably to another arbiter. The WITHDRAW
+ * makes the store refuse this grant id. The WITHDRAW is skipped if there is
+ * only one address and no more than one attempt of the ACQUIRE can still take
+ * effect.
  */
 static void cancel_acquire(struct remote *remote, struct flight *flight)
 {

@@ -14,7 +14,8 @@
  * Open a transport to options->store, which is "unix:PATH" or a comma-separated
  * list of "https://HOST:PORT". No connection is made yet. This switches the
  * steady clock of `sys` to one that keeps running while the machine is
- * suspended, as the lease does, so discard times that were read earlier.
+ * suspended, because a lease at an arbiter also runs out during that time. So
+ * the caller must discard times that it read from the steady clock earlier.
  * Errors: USAGE, CONFIG, UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_remote_open(struct hf_sys *sys,

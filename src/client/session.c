@@ -140,8 +140,9 @@ static void cancel_request(struct hf_session *session,
     session->transport->ops->cancel(session->transport, request, now, wall);
 }
 
-/* Fill `to` from the owner's random bytes, using a different part of them for
- * each session that is opened. */
+/* Fill `to` from the random bytes in the session's options. Each time a session
+ * is opened in the lock service, the next 24 of those bytes are used, wrapping
+ * around at the end. */
 static void pick_random(const struct hf_session *session, size_t from,
                         uint8_t *to, size_t size)
 {
@@ -311,8 +312,9 @@ static void enter_held(struct hf_session *session)
     queue_event(session, HF_SESSION_GRANTED);
 }
 
-/* Report the grant. If a renewal is already due, renew first, because the lease
- * may have expired while this process was waiting or stopped. */
+/* Report the grant to the session's owner. If a renewal is already due, renew
+ * first, because the lease may have expired while this process was waiting or
+ * stopped. */
 static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
@@ -493,7 +495,7 @@ static void handle_renew_answer(struct hf_session *session, struct hf_time now,
 
 static void handle_close_answer(struct hf_session *session)
 {
-    /* Closing the session frees the key too, so a successful close cancels the
+    /* Closing the session frees the key too, so a successful close clears the
      * error of a failed release. */
     if (session->ending == HF_SESSION_RELEASED &&
         session->close.answer == HF_ANSWER_DONE)
@@ -565,8 +567,9 @@ static bool check_overdue_renewal(struct hf_session *session)
  *
  * With a local store, a hold survives its deadline as long as nobody else asks
  * for the key. So with such a store, hf_session_next first sends any renewal
- * that is due, and only then calls this function. If the lease is already in
- * doubt, it calls this function first. */
+ * that is due, and only then calls this function. The exception is a lease that
+ * is already in doubt, for which hf_session_next calls this function before it
+ * renews. */
 static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
     if (session->state != HELD ||

@@ -66,8 +66,9 @@ struct hf_session_options {
      */
     struct hf_span grace;
     /* The minimum hold: the key stays taken for this long after the grant even
-     * if it is released, unless the job was never started. It is 0 for none, or
-     * 1 s to 24 h. The class may require a longer time. */
+     * if it is released, unless the job was never started. The value is between
+     * 1 s and 24 h, or 0 for no minimum hold. The class may require a longer
+     * time. */
     struct hf_span hold_min;
     /* The description of the client: its host, pid, program and note. */
     struct hf_holder holder;
@@ -156,8 +157,8 @@ const char *hf_session_id(const struct hf_session *session);
  * session is open. */
 const char *hf_session_state_path(const struct hf_session *session);
 int hf_session_state_fd(const struct hf_session *session);
-/* Is the store on this machine? The result is valid once hf_session_acquire has
- * opened the session. */
+/* Is the store on this machine? The result is valid once the session has been
+ * opened, which happens after the call of hf_session_acquire. */
 bool hf_session_is_local(const struct hf_session *session);
 /* Return the current deadline. Each successful renewal updates its sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);

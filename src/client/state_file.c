@@ -36,8 +36,8 @@ enum hf_err hf_state_file_write(struct hf_sys *sys, int fd,
 
     hf_assert((unsigned int)state->state < STATE_COUNT);
     hf_hex(state->boot_id, HF_BOOT_ID_SIZE, boot);
-    /* A negative deadline is written as 0. The steady clock starts at 0, so
-     * both are in the past. */
+    /* A negative deadline is written as 0. The steady clock starts at 0, so a
+     * deadline of 0 is in the past too. */
     size = snprintf(text, sizeof(text),
                     "holdfast 1\nstate %s\ntoken %" PRIu64 "\ndeadline %" PRId64
                     "\nboot %s\n%s",

@@ -2,9 +2,9 @@
 /*
  * Reads and writes the file that LOCK_STATE names, in which a job can see how
  * long its lease is valid. The state is in the first 512 bytes. It consists of
- * text lines of the form `name value`, the last of which is a checksum, so that
- * any language can read it. lockrun writes the file, and `lockfence held` reads
- * it. See docs/internals/state-file.md.
+ * text lines of the form `name value`, so that a program in any language can
+ * read it. The last line is a checksum. lockrun writes the file, and `lockfence
+ * held` reads it. See docs/internals/state-file.md.
  */
 #ifndef HF_CLIENT_STATE_FILE_H
 #define HF_CLIENT_STATE_FILE_H

@@ -20,8 +20,8 @@ struct hf_transport_ops {
     /* Start a request. This cannot fail; errors are returned in the answer. */
     void (*submit)(struct hf_transport *transport, struct hf_request *request,
                    struct hf_time now, struct hf_wall wall);
-    /* Cancel a request. The transport does not use it afterwards, and releases
-     * any hold that the request has acquired. */
+    /* Cancel a request. The transport does not access the request afterwards,
+     * and releases any hold that the request has acquired. */
     void (*cancel)(struct hf_transport *transport, struct hf_request *request,
                    struct hf_time now, struct hf_wall wall);
     /* Do pending work, and return the next answered request, or NULL. */
@@ -39,8 +39,8 @@ struct hf_transport_ops {
     void (*end)(struct hf_transport *transport);
 };
 
-/* The features that only some lock services have. Tools test for a feature,
- * never for the kind of service. */
+/* The features that only some lock services have. In the comments below, "it"
+ * is the service. Tools test for a feature, never for the kind of service. */
 enum hf_feature {
     /* It serves many hosts, and so cannot inspect the holders' processes. */
     HF_FEATURE_MANY_HOSTS = 1 << 0,

@@ -23,9 +23,9 @@ enum hf_acquire_state {
      * epoch to be read, or for a timer. */
     HF_ACQUIRE_START,
     /* Read the key's records before trying to put the hold. This is done if a
-     * quota or freeze applies. On etcd, where a failed try costs a commit, it
-     * is also done in all other cases but one: the first try of a key that the
-     * store's cache shows as free. */
+     * quota or freeze applies. On etcd a failed try costs a commit, so there
+     * the read is also done without a quota or freeze, unless this is the first
+     * try and the store's cache shows the key as free. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
@@ -54,8 +54,8 @@ struct hf_acquire_seen {
     const struct hf_record *epoch;
     const struct hf_record *session;
     const struct hf_record *hold;
-    /* The key's minimum hold, unless it is a duplicate window (core/min_hold.h)
-     * that does not block us. */
+    /* The key's minimum hold. This is also NULL if the minimum hold is a
+     * duplicate window (core/min_hold.h) that does not block us. */
     const struct hf_record *min_hold;
     const struct hf_record *share; /* our own shared hold */
     const struct hf_record *wait;  /* our own row in the queue */
@@ -95,15 +95,17 @@ void hf_acquire_guard(struct hf_op *op);
 
 /*
  * Add the condition that the client has not withdrawn this request
- * (op_withdraw.c). Every transaction that puts the first record of a request, a
- * hold or a row in the queue, needs it. Does nothing outside an arbiter.
+ * (op_withdraw.c). The condition is needed in every transaction that puts a
+ * request's first record, whether that record is a hold or a row in the queue.
+ * Does nothing outside an arbiter.
  */
 void hf_acquire_unless_withdrawn(struct hf_op *op);
 
 /*
  * For a shared request, add the condition that our share does not exist yet.
- * Every grant needs it: a copy of the request may have got the share already,
- * and putting it again would detach it from the lease of a running job.
+ * Every grant needs this condition: a copy of the request may have got the
+ * share already, and putting the share again would detach it from the lease of
+ * a running job.
  */
 void hf_acquire_unless_share_exists(struct hf_op *op);
 
@@ -111,9 +113,9 @@ void hf_acquire_unless_share_exists(struct hf_op *op);
 void hf_acquire_put_session(struct hf_op *op, enum hf_side side);
 
 /*
- * Encode our holder record with the current time, and our session record unless
- * that is encoded already. op->request must not be NULL. If out of memory,
- * fails the operation and returns false.
+ * Encode our holder record with the current time. Also encode our session
+ * record, unless that is encoded already. op->request must not be NULL. If out
+ * of memory, fails the operation and returns false.
  */
 bool hf_acquire_encode(struct hf_op *op);
 
@@ -164,10 +166,10 @@ void hf_acquire_lost(struct hf_op *op);
 void hf_acquire_settle(struct hf_op *op);
 
 /*
- * Handle the store's outcome FAILED while we have no row in the queue. While
- * the store refuses new records for a time after a loss of data (its grace
- * period), a client that may wait tries again later; otherwise the operation
- * fails.
+ * Handle the store's outcome FAILED while we have no row in the queue. After a
+ * loss of data, the store refuses new records for a time (its grace period). If
+ * the store is in that period and the client may still wait, the operation
+ * tries again later. Otherwise the operation fails.
  */
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
 

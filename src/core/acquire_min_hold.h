@@ -24,7 +24,8 @@ bool hf_acquire_need_lease(struct hf_op *op);
 
 /*
  * Handle the outcome COMMITTED in the state LEASE. Returns true if the lease is
- * ready, and false if a second store request has been sent for it.
+ * ready, and false if this function has sent a second store request, which
+ * marks the lease as started (see hf_op_start_fixed_lease).
  */
 bool hf_acquire_take_lease(struct hf_op *op);
 
@@ -35,8 +36,9 @@ bool hf_acquire_take_lease(struct hf_op *op);
 void hf_acquire_put_min_hold(struct hf_op *op);
 
 /*
- * Call this with each answer of the store. If the transaction was to put our
- * minimum hold and certainly has not, this revokes the unused lease.
+ * Call this with each answer of the store. If the transaction contained the put
+ * of our minimum hold, and that put certainly did not take effect, this revokes
+ * the unused lease.
  */
 void hf_acquire_check_lease(struct hf_op *op);
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The record "action" describes an operator's most recent change to something
- * other than a hold, such as a freeze. It is put in the same transaction as the
- * change, and the next action overwrites it. No decision depends on it. It
- * exists so that WATCH reports the change, which thus reaches the audit trail.
- * Private to the core.
+ * other than a hold, such as a freeze. The transaction that makes the change
+ * also puts the record, and the next action overwrites the record. No decision
+ * depends on it. It exists so that WATCH reports the change, and the change
+ * thus reaches the audit trail. Private to the core.
  */
 #ifndef HF_CORE_ACTION_H
 #define HF_CORE_ACTION_H

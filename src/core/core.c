@@ -28,9 +28,9 @@ static const struct hf_op_kind *const kinds[] = {
 };
 
 /*
- * The room that each operation needs in the output arrays. It sends at most
- * three store requests in a step: its own, a read of the epoch, and the watch
- * of the key that it waited for.
+ * The room that each operation needs in the output arrays. An operation sends
+ * at most three store requests in a step: its own request, a read of the epoch,
+ * and the watch of the key that it waited for.
  */
 enum { OUTPUTS_PER_OP = 4 };
 
@@ -492,7 +492,7 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
 /*
  * The store has not answered in time: cancel the request. The operation gets
  * the outcome UNKNOWN only in the next step, because its handler may reuse the
- * request's memory, which the store still uses until it has seen the
+ * request's memory. The store still uses that memory until it has seen the
  * cancellation.
  */
 static void cancel_late_request(struct hf_op *op)

@@ -28,9 +28,9 @@ static const struct hf_field record_fields[] = {
 };
 
 /*
- * Replace an unreadable list with one freeze of all keys. Reporting an error
- * instead would make the epoch unreadable too, and so stop renewals and
- * releases.
+ * Replace an unreadable list with one freeze of all keys. The list is read
+ * together with the epoch record, so reporting an error would make the epoch
+ * unreadable too, and would stop renewals and releases.
  */
 static enum hf_err freeze_all(struct hf_freezes *freezes)
 {

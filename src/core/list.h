@@ -10,8 +10,9 @@ struct hf_op;
 
 /*
  * Count an ACQUIRE that is about to be answered with BUSY (api/refusals.h).
- * Does nothing if the request wanted to wait. It also does nothing outside an
- * arbiter, where the client counts its refusal in a file (client/refusals.h).
+ * Does nothing if the request wanted to wait. It also does nothing if the core
+ * is not in an arbiter; the client then counts its refusal in a file
+ * (client/refusals.h).
  */
 void hf_list_count_refusal(const struct hf_op *op);
 

@@ -35,9 +35,9 @@ static uint64_t hash_owner(const struct hf_op *op,
 
 /*
  * Return whether this request can get a duplicate window. Duplicates come from
- * other hosts, so that needs an arbiter. A slot key (api/key.h) gets no window.
- * A job that is refused one slot tries the next, so a window would stop no
- * duplicate, and would only block a free slot.
+ * other hosts, so a window exists only with an arbiter. A slot key (api/key.h)
+ * gets no window. A job that is refused one slot tries the next, so a window
+ * would stop no duplicate, and would only block a free slot.
  */
 static bool gets_window(const struct hf_op *op)
 {

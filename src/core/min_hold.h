@@ -6,10 +6,11 @@
  * is never renewed.
  *
  * An ordinary minimum hold blocks everybody. A *duplicate window* is a weaker
- * kind, which makes a cron line on many hosts run only once. It does not block
- * its owner (the client that got the grant), shared requests, or requests that
- * wait and bring no minimum hold of their own. See docs/internals/core.md.
- * Private to the core.
+ * kind, which ensures that a cron job that is installed on many hosts runs on
+ * only one of them. A window does not block three kinds of request: those from
+ * its owner (the client that got the grant), shared requests, and waiting
+ * requests that would get no minimum hold of their own. See
+ * docs/internals/core.md. Private to the core.
  */
 #ifndef HF_CORE_MIN_HOLD_H
 #define HF_CORE_MIN_HOLD_H
@@ -42,8 +43,8 @@ bool hf_min_hold_is_duplicate(const struct hf_op *op,
 
 /*
  * Return whether `session` may end the minimum hold `who` because its job has
- * not started. It may if the record is its own and has not replaced the
- * duplicate window of an earlier run.
+ * not started. The session may do so if the minimum hold came with its own
+ * grant and has not replaced the duplicate window of an earlier run.
  */
 bool hf_min_hold_is_unused(const struct hf_holder *who, const char *session);
 

@@ -9,8 +9,9 @@
  * operation, as hf_op_fail does. An operation that has ended must not send
  * anything more; its memory stays valid until the next step.
  *
- * If the client has gone, op->request is NULL. The operation then continues
- * until it has released everything that it may have acquired.
+ * If the client has gone, op->request is NULL. The operation may then continue,
+ * for example to release a key that it may have acquired. An arbiter leaves
+ * such a hold to its session; see hf_acquire_granted.
  */
 #ifndef HF_CORE_OP_H
 #define HF_CORE_OP_H
@@ -32,7 +33,8 @@ struct hf_op_kind {
     const char *name; /* shown in the trace */
     /* `size` is the size of this kind's member of hf_op.u. The last `unset`
      * bytes of that member need not be zeroed. An operation touches no more
-     * memory than it needs, because each new page makes a grant slower. */
+     * memory than it needs, because each newly touched memory page makes a
+     * grant slower. */
     size_t size;
     size_t unset;
     /* Start the operation. If it had to wait for the epoch (core/seal.h), this
@@ -67,8 +69,9 @@ struct hf_op_kind {
 extern const struct hf_op_kind hf_op_seal;
 
 /*
- * For op_enrollment.c: the size of a path, and how many other records each
- * write examines in order to delete those that expired long ago.
+ * Both constants are for op_enrollment.c. The first is the size of a path. The
+ * second is how many other records each write examines, in order to delete
+ * those that expired long ago.
  */
 enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 
@@ -105,7 +108,8 @@ struct hf_acquire {
     struct hf_store_identity identity;
     /* The revision of the newest epoch record that has caused a retry. */
     uint64_t epoch_seen;
-    /* The last-change revision of our row in the queue; 0 if we have no row. */
+    /* The revision at which our row in the queue was last changed; 0 if we have
+     * no row. */
     uint64_t wait_revision;
     uint64_t wait_created; /* the revision that created our row */
     /* The store's revision at our last read. A watch starts there. */
@@ -231,7 +235,8 @@ struct hf_listing {
 /* One operation. Only the member of `u` for its kind is allocated. */
 struct hf_op {
     /* The deadline for the store's answer, or the time given to hf_op_wake_at.
-     * It is the first member, so that it can be cast to the operation. */
+     * It is the first member, so that a pointer to the timer can be cast to a
+     * pointer to the operation. */
     struct hf_timer timer;
     const struct hf_op_kind *kind;
     struct hf_core *core;
@@ -303,8 +308,10 @@ struct hf_op {
             char swept[HF_ENROLLMENT_SWEPT][HF_ENROLLMENT_PATH_SIZE];
         } enrollment;
         struct {
-            /* The number of rows of the answer whose namespace is still to be
-             * counted. */
+            /*
+             * The answer has a row for each namespace. This many rows still
+             * need their usage read from the store.
+             */
             size_t left;
             char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE];
         } quota;
@@ -366,8 +373,8 @@ struct hf_core {
     struct hf_memo memo;
     /* Releases do not search for old last-run records before this time. */
     struct hf_time sweep_at;
-    /* These two limit the share of time that WATCH requests spend on decoding
-     * changes; see op_watch.c. */
+    /* These two members limit the fraction of time that WATCH requests spend on
+     * decoding changes; see op_watch.c. */
     struct hf_time watch_at;
     struct hf_time decoding_until;
     /* The last enrollment record that was checked for expiry. The next check
@@ -375,8 +382,8 @@ struct hf_core {
     char enrollment_swept[HF_ENROLLMENT_PATH_SIZE];
     /* The namespaces with a quota, the most recently used first. */
     struct hf_space *spaces;
-    /* A ring of the last leases whose renewal was refused because operators
-     * revoked their session; see op_renew.c. */
+    /* A ring buffer of the most recent leases whose renewal was refused because
+     * operators revoked their session; see op_renew.c. */
     hf_lease_id revoked[HF_REVOKED_MAX];
     unsigned revoked_count;
     struct hf_time now;

@@ -5,10 +5,11 @@
  * minimum hold or waiter. The same transaction puts the grant's own minimum
  * hold, if it has one.
  *
- * If the outcome is unknown, a read alone cannot settle it, because etcd may
- * still commit the grant later. So the session record is written again, which
- * makes a late grant fail its condition. What that transaction reads is then
- * final. Waiting in the queue is in op_wait.c.
+ * If the outcome of that transaction is unknown, a read alone cannot tell
+ * whether we get the key, because etcd may still commit the grant later. So a
+ * second transaction writes the session record again, which makes a late grant
+ * fail its condition. What the second transaction reads is therefore final.
+ * Waiting in the queue is in op_wait.c.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -269,8 +270,8 @@ static bool looks_free(const struct hf_op *op)
 /*
  * Return whether a grant must also put the session record. An advance of the
  * epoch needs these records to find all leases, unless the store can report its
- * leases itself. In that case a session gets a record only when it waits, or
- * must find out whether a write was committed.
+ * leases itself. With such a store, a session gets a record only when it waits
+ * for a key, or when it must find out whether a write was committed.
  */
 static bool grant_puts_session(const struct hf_op *op)
 {
@@ -556,7 +557,7 @@ static const struct hf_record *find_grant(const struct hf_op *op,
 }
 
 /*
- * The session must match as well as the grant id. A client that has lost its
+ * Both the session and the grant id must match. A client that has lost its
  * connection repeats the request with the same grant id, perhaps at another
  * arbiter and in another session. A hold that the other copy has got is not
  * ours, and must not be released when this operation ends.
@@ -619,8 +620,9 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
  * Take over the session in which an earlier copy of the request got the key. If
  * the arbiter that opened that session cannot deliver the grant, it puts the
  * record abandoned/SESSION and then closes the session (op_session.c). We put
- * adopted/SESSION. Each put requires the other record to be absent. The first
- * arbiter therefore never closes a session that we have given to the client.
+ * adopted/SESSION. Each of the two puts requires the other record to be absent.
+ * The arbiter that opened the session therefore never closes a session that we
+ * have given to the client.
  */
 static void adopt(struct hf_op *op, const struct hf_record *hold,
                   const char *session)

@@ -31,8 +31,9 @@ static void describe_start(struct hf_op *op)
 }
 
 /*
- * Mask the fields that name people or keys. If the class has an `allow` list,
- * only root and the clients in `allow` or `operators` may see these fields.
+ * Mask the fields that name people or lock keys. If the class has an `allow`
+ * list, only root and the clients in `allow` or `operators` may see these
+ * fields.
  */
 static void hide_names(struct hf_class *class)
 {

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The records of join tokens and of the hosts that have enrolled with them.
- * Each change reads the token and the host, decides, and writes only if both
- * records and the epoch record are unchanged. So two arbiters cannot spend one
- * use of a token twice, or give one name to two public keys. A change that is
- * already in the store writes nothing, so it can be repeated after an unknown
- * outcome. The arbiter does all cryptography before and after this operation;
- * see docs/internals/enrollment.md.
+ * Each operation reads the records of the token and of the host, and decides
+ * what to change. Its write takes effect only if those two records and the
+ * epoch record are still unchanged. So two arbiters cannot spend one use of a
+ * token twice, or give one name to two public keys. If the store already has
+ * the requested change, the operation writes nothing, so it can be repeated
+ * after an unknown outcome. The arbiter does all cryptography before and after
+ * this operation; see docs/internals/enrollment.md.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,8 +74,8 @@ static bool needs_arbiter(struct hf_op *op)
 }
 
 /*
- * Build the path of a record in lower case. Names that differ only in case are
- * one host, as they are for a revocation.
+ * Build the path of a record in lower case. Names that differ only in case
+ * denote the same host, both here and when a host is revoked.
  */
 static void make_path(char to[HF_ENROLLMENT_PATH_SIZE], const char *prefix,
                       const char *name)
@@ -323,8 +324,9 @@ static bool is_long_expired(const struct hf_op *op,
 
 /*
  * Each write also examines the next few records, and deletes those that expired
- * long ago, so that the records of retired hosts do not pile up. Sets `swept`
- * and `revisions` to the records to delete, and returns their number.
+ * long ago, so that the records of retired hosts do not pile up. Stores the
+ * paths of the records to delete in op->u.enrollment.swept and their revisions
+ * in `revisions`, and returns the number of those records.
  */
 static size_t find_expired(struct hf_op *op,
                            uint64_t revisions[HF_ENROLLMENT_SWEPT])
@@ -351,8 +353,8 @@ static size_t find_expired(struct hf_op *op,
 }
 
 /*
- * Return the revision of the record that read number `index` has found, or 0 if
- * it found none.
+ * Return the revision of the record that was found by the read with this index,
+ * or 0 if that read found no record.
  */
 static uint64_t revision_of(const struct hf_op *op, size_t index)
 {

@@ -6,7 +6,7 @@
  * rely on has expired. Finally, in one transaction, it writes the new epoch
  * record and deletes all holds, shares, minimum holds, waiters, sessions and
  * open force requests. If the advance is interrupted, the store stays sealed
- * until it is repeated.
+ * until the advance is repeated.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -330,8 +330,9 @@ static void advance(struct hf_op *op)
 
 /*
  * Advance if all leases have ended, and otherwise check again within a second.
- * The end is computed anew each time, because an arbiter that comes back can
- * make the wait longer or shorter.
+ * The end is computed anew each time, because an arbiter that becomes reachable
+ * again may report the leases that it remembers, which can make the wait longer
+ * or shorter.
  */
 static void wait_or_advance(struct hf_op *op)
 {
@@ -423,8 +424,8 @@ static void was_written(struct hf_op *op)
 
 /*
  * Handle the answer about one lease. REFUSED means that the lease is gone, so
- * nobody relies on it. After a failure ask again, because a holder may still
- * rely on the lease.
+ * nobody relies on it. If the request has failed or its outcome is unknown, ask
+ * again, because a holder may still rely on the lease.
  */
 static void handle_lease_answer(struct hf_op *op,
                                 const struct hf_store_request *store)

@@ -57,8 +57,8 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
                  (int)(record->key.size - skip), record->key.data + skip);
     }
     /* The alias is a hash of the record's path, keyed with the same secret as
-     * the hashes in session ids and grant ids. The input of those hashes never
-     * looks like a path, so an alias cannot reveal one of them. */
+     * the hashes in session ids and grant ids. The input of the hashes in those
+     * ids never looks like a path, so an alias cannot reveal such a hash. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -163,8 +163,9 @@ static bool runs_job(const struct hf_op *op)
 /*
  * Return whether the sender may retire the job. The last test lets an identity
  * retire the jobs below its own local/IDENTITY/. That test only checks that the
- * key is below the prefix of some identity. That is enough, because
- * hf_policy_allows_forget has already refused the key of another identity.
+ * key is below the prefix of some identity. It need not check which identity,
+ * because hf_policy_allows_forget has already refused keys that belong to
+ * anybody but the sender.
  */
 static bool may_forget(const struct hf_op *op)
 {
@@ -236,8 +237,8 @@ static void start(struct hf_op *op)
 }
 
 /*
- * Write `job`, provided that its record still has the revision `changed`, or is
- * still absent if that is 0.
+ * Write `job`, provided that its record still has the revision `changed`, or,
+ * if `changed` is 0, that the record is still absent.
  */
 static void write_job(struct hf_op *op, const struct hf_expectation *job,
                       uint64_t changed)

@@ -3,10 +3,10 @@
  * Force-release: with FORCE one operator asks that a hold be ended, and with
  * APPROVE another person agrees. FORCE_LIST lists these requests.
  *
- * FORCE and APPROVE read, decide, and write on condition that nothing has
- * changed. If something has changed, or the outcome is unknown, they read
- * again. Each write makes its own conditions false, so at most one try takes
- * effect.
+ * FORCE and APPROVE first read the records and decide. They then write, on
+ * condition that the records have not changed. If something has changed, or the
+ * outcome is unknown, they read again. Each write makes its own conditions
+ * false, so at most one try takes effect.
  */
 #include <inttypes.h>
 #include <stdio.h>

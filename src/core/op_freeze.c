@@ -257,8 +257,8 @@ static void was_read(struct hf_op *op)
 
 /*
  * Update the cached freezes at once. The store may become unavailable before
- * the core has read the record again, and hf_freeze_stay_closed needs the
- * change precisely then.
+ * the core has read the record again, and it is during such an outage that
+ * hf_freeze_stay_closed relies on the cached freezes.
  */
 static void was_written(struct hf_op *op)
 {

@@ -111,9 +111,9 @@ static void list_refused(struct hf_op *op)
         char cursor[HF_CURSOR_SIZE];
 
         /* These counts of refusals are returned as records of the kind
-         * "waiter". So compare them by a waiter's page cursor (api/page.h),
-         * which has "//" after the key. In that order "a-b" comes before
-         * "a". */
+         * "waiter". So build each record's page cursor (api/page.h) as for a
+         * waiter, with "//" after the key. That suffix affects the order: the
+         * key "a-b" comes before the key "a". */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
         if (hf_policy_shows(op, out->infos[i].key) &&
             strcmp(cursor, request->in.list.after) > 0)

@@ -2,8 +2,8 @@
 /*
  * MAP_SHOW and MAP_MOVE: read and change the shard map record of one cluster.
  * Each change also rewrites the epoch record. Every grant is conditional on the
- * epoch record, so a grant that was decided by an older map cannot commit,
- * whichever arbiter has sent it.
+ * epoch record, so a grant that was decided according to an older map cannot
+ * commit, whichever arbiter has sent it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -51,8 +51,8 @@ static void overtaken(struct hf_op *op)
 }
 
 /*
- * Apply a step of a move, its beginning or its end, to the record. Returns
- * false if the step does not fit the state of the record.
+ * Update the record for one step of a move: either the beginning or the end of
+ * the move. Returns false if the step does not fit the state of the record.
  */
 static bool take_step(const struct hf_map_config *config,
                       const struct hf_map_step *step, uint32_t epoch,

@@ -5,9 +5,9 @@
  * nothing. If nobody waits, one transaction deletes the hold. If somebody
  * waits, the release of an exclusive hold is normally a hand-off: the same
  * transaction puts the hold of the next waiter. After the release of the last
- * share, a second transaction does that. A hand-off requires the waiter's row
- * to be unchanged. The row is attached to the waiter's lease, so this proves
- * that the lease still exists.
+ * share, a second transaction makes the hand-off. A hand-off requires the
+ * waiter's row to be unchanged. The row is attached to the waiter's lease, so
+ * an unchanged row proves that the lease still exists.
  *
  * If the client says how its job ended, the transaction also puts that result
  * (core/last_run.h). If the store has no room for the result, the release is
@@ -42,7 +42,8 @@ enum { SHARES_MAX = 1000 };
  */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
-/* After a sweep has found no old records, wait this long before the next. */
+/* If a search for old last-run records has found none, wait this long before
+ * the next search. */
 #define SWEEP_PAUSE hf_span_ms(3600 * 1000)
 
 static const char *hold_path(const struct hf_op *op)
@@ -411,8 +412,9 @@ static void handle_conflict(struct hf_op *op)
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
-    /* A duplicate window does not prevent a hand-off. Any other minimum hold
-     * does, and the waiters then poll until it ends. */
+    /* A minimum hold prevents a hand-off, unless it is a duplicate window
+     * (core/min_hold.h). Without a hand-off, the waiters poll until the minimum
+     * hold ends. */
     release->window_revision = 0;
     if (min_hold && hf_min_hold_is_window(min_hold, &window))
         release->window_revision = min_hold->changed;
@@ -461,9 +463,9 @@ static void handle_read(struct hf_op *op)
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
         /* Tell the caller which lease the hold was on, by setting
-         * session.lease. But closing a session needs that session's own lease
-         * in this member. So leave it alone if the request names a session that
-         * the caller may close next. */
+         * session.lease. The exception is a request that names a session which
+         * the caller may close next: closing needs session.lease to remain that
+         * session's own lease. */
         if (op->request && (!release->session.id[0] ||
                             (op->core->options.in_arbiter && !release->last)))
             op->request->session.lease = hold->lease;

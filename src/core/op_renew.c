@@ -11,9 +11,9 @@
  * the same result.
  *
  * If the read shows that operators have revoked the session, the renewal is
- * refused. The core remembers such a lease, and at its next renewal reads
- * before it sends a keepalive, so that a client that keeps asking does not keep
- * the lease alive.
+ * refused. The core remembers the lease of such a session. At the next renewal
+ * of that lease, the read comes before the keepalive. Otherwise a client that
+ * keeps asking would keep the lease alive.
  */
 #include <string.h>
 
@@ -252,8 +252,8 @@ static void handle_read(struct hf_op *op)
     }
     hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
     /* The epoch record was rewritten with the same epoch. Drop the cached
-     * revision. Each keepalive checks the epoch record against that revision,
-     * so otherwise the check would keep failing, and each renewal would need a
+     * revision, against which each keepalive checks the epoch record. With the
+     * old revision that check would keep failing, and each renewal would need a
      * read. */
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);

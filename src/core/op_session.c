@@ -109,12 +109,13 @@ static void revoke_lease(struct hf_op *op)
  * Put the record abandoned/SESSION before closing the session. An arbiter does
  * this if it has opened the session and could not deliver the grant. The client
  * may meanwhile ask another arbiter, which finds the grant and adopts the
- * session (op_acquire.c). Each arbiter puts its record only if the other's
- * record is absent, so either the job runs or the key is released, never both.
+ * session (op_acquire.c). That arbiter puts adopted/SESSION. Each of the two
+ * records is put only if the other is absent, so either the job runs or the key
+ * is released, never both.
  *
- * The record also tells the history that the hold did not end because a job
- * died (op_watch.c). If `unless_adopted` is not set, that is the record's only
- * purpose, and the put has no condition.
+ * The record abandoned/SESSION also keeps the history from reporting the end of
+ * the hold as the death of a job (op_watch.c). If `unless_adopted` is not set,
+ * that is the record's only purpose, and the put has no condition.
  */
 static void abandon(struct hf_op *op)
 {

@@ -45,8 +45,9 @@ static void trail_start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "only an arbiter keeps a trail");
         return;
     }
-    /* Refuse a prefix of hidden keys too. Otherwise the flag `more` would let a
-     * client guess a hidden key letter by letter. */
+    /* Refuse the request if its key or prefix is itself hidden from the client.
+     * Otherwise the flag `more` would let a client guess a hidden key letter by
+     * letter. */
     if (!hf_policy_allows_read(op))
         return;
     remove_hidden(op, &request->out.trail);

@@ -6,9 +6,10 @@
  *
  * If the holder dies, nobody passes the key on, and the waiter gets it by
  * polling. A poll is one transaction that takes the key if nobody holds it and
- * nobody is ahead in the queue. Its conditions name the rows ahead, which makes
- * the SQLite store remove those whose owners are dead. On etcd a failed write
- * would cost a commit, so there a poll only reads until it finds the key free.
+ * nobody is ahead in the queue. The poll's conditions name the rows ahead, and
+ * the SQLite store removes any named row whose owner is dead. On etcd a failed
+ * write would cost a commit, so there a poll only reads until it finds the key
+ * free.
  *
  * If several clients of this core wait for one key, only the first of them
  * watches and polls. The others sleep, because none of them can get the key
@@ -48,15 +49,15 @@ enum { SERVICE_POLLS = 2000 };
 
 /*
  * The waiter at the head of the queue makes its first poll after 25 ms. The
- * pause then doubles from poll to poll, up to the fifth.
+ * pause then doubles from poll to poll, up to the fifth poll.
  */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
 
 /*
- * Return the pause before the next poll, normally about a second. A byte of the
- * grant id varies it, so that waiters do not poll in step. The first polls come
- * sooner: if the holder was killed just before we came, its last processes are
- * gone within milliseconds.
+ * Return the pause before the next poll, normally about a second. The pause
+ * depends on a byte of the grant id, so that waiters do not poll in step. The
+ * first polls come sooner: if the holder was killed just before we came, its
+ * last processes are gone within milliseconds.
  */
 static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
 {
@@ -88,8 +89,9 @@ static void adapt_poll_rate(struct hf_op *op,
 
 /*
  * Return whether to join the queue without reading it. Where commits are
- * expensive, a waiter reads the queue only afterwards. Many waiters can then
- * join in one group commit, since none of them reads what the others write.
+ * expensive, a waiter reads the queue only after it has joined. Many waiters
+ * can then join in one group commit, since none of them reads what the others
+ * write.
  */
 static bool joins_without_reading(const struct hf_op *op)
 {
@@ -283,8 +285,9 @@ static void watch(struct hf_core *core, struct hf_wait_queue *queue)
     store->kind = HF_STORE_WATCH;
     store->prefix = hf_bytes_of(queue->row);
     store->after = queue->first->read_revision;
-    /* A waiter far back polls seldom. Ask the store to wake it also when it
-     * becomes the head of the queue, which has to poll often. */
+    /* A waiter far back polls seldom. Ask the store to wake the waiter also
+     * when its row reaches the head of the queue, because from then on it has
+     * to poll often. */
     store->wake =
         queue->first->is_far_back ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
     hf_send(core, NULL, &queue->watch);

@@ -50,9 +50,9 @@ struct seen {
 
 /*
  * These constants limit the time that watchers spend on decoding; see
- * take_turn. Each change is charged NS_PER_CHANGE, about three times what it
- * takes to decode and send it. A watcher need not wait while the charged time
- * that has not yet elapsed is below NS_AT_ONCE.
+ * take_turn. Each change adds NS_PER_CHANGE to a backlog, which shrinks as time
+ * passes. NS_PER_CHANGE is about three times what it takes to decode and send a
+ * change. A watcher need not wait while the backlog is below NS_AT_ONCE.
  */
 enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 
@@ -277,8 +277,8 @@ static void add_result(const struct step *step, struct hf_event *event)
             continue;
         event->result = ran->result;
         /* etcd records no time for a delete. But the releasing arbiter has
-         * written into the result how long the key was held, which gives that
-         * time. */
+         * written into the result how long the key was held, so compute the
+         * time of the release from that duration. */
         if (!event->wall_ms && ran->age_ms && event->kind == HF_EVENT_RELEASED)
             event->wall_ms = hf_sum_ns(ran->who.since_wall_ms, ran->age_ms);
     }
@@ -338,8 +338,9 @@ static void fill_event(const struct hf_request *request,
                                                 is_taken_back(step, seen)};
     if (seen->is_last_run)
         event->info.who.epoch = hf_token_epoch(seen->info.token);
-    /* With `not_started`, the result of the previous holder has already been
-     * reported in a RELEASED event of its own. */
+    /* If the client has set `not_started`, a hand-off gets no result: the
+     * previous holder's result has already been reported in a RELEASED event of
+     * its own. */
     if (kind != HF_EVENT_HANDED_OVER || !request->in.watch.not_started)
         add_result(step, event);
 }
@@ -554,7 +555,8 @@ static void handle_changes(struct hf_op *op)
 
 /*
  * Add the estimated decoding time of these changes to *busy_until. Returns
- * whether the backlog before that was small enough to decode them now.
+ * whether the backlog, not counting these changes, is small enough that they
+ * may be decoded now.
  */
 static bool reserve_time(const struct hf_op *op, struct hf_time *busy_until)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * WITHDRAW: the client has sent an ACQUIRE several times, and needs no more
- * answers. A copy that is still on its way to an arbiter or to the store must
- * not take the key.
+ * answers. A copy of that ACQUIRE which is still on its way to an arbiter or to
+ * the store must not take the key.
  *
  * So this operation puts the record withdrawn/GRANT on a fixed-term lease. In
  * an arbiter, an ACQUIRE can take a free key or join the queue only while

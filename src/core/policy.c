@@ -32,8 +32,8 @@ static uint8_t ttl_level(int64_t ttl_ms)
 /*
  * The layout of an arbiter's session id, as offsets in hex digits. It has the
  * lease, the level of the TTL, the epoch in which the session was opened, and a
- * keyed hash. The hash proves that an arbiter issued these values to this
- * identity with this client secret.
+ * keyed hash. The hash also covers the client's identity and secret, and so
+ * proves that an arbiter issued the id to that client.
  */
 enum { ID_LEVEL = 16, ID_EPOCH = 18, ID_PROOF = 22, ID_DIGITS = 32 };
 
@@ -494,7 +494,7 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
     if (!is_operator(op, force->hold.who.class_name))
         refuse_force(op, force->hold.who.class_name);
     /* Compare the identity as well as the person, because the person may have
-     * been renamed since the request. */
+     * been renamed since the force-release was requested. */
     else if (request->kind == HF_REQUEST_APPROVE &&
              (strcmp(request->caller.person, force->words.asked_by) == 0 ||
               strcmp(request->caller.identity, force->asked_as) == 0))

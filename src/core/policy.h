@@ -115,9 +115,9 @@ bool hf_policy_has_valid_key(struct hf_op *op);
 const struct hf_class *hf_policy_class(struct hf_op *op);
 
 /*
- * Check that the shard map allows the key a new holder or waiter in this
- * cluster. For an ACQUIRE in an arbiter, also call hf_policy_still_allows. The
- * epoch must be known.
+ * Check that the shard map allows this cluster to accept a new holder or waiter
+ * for the key. For an ACQUIRE in an arbiter, also call hf_policy_still_allows.
+ * The epoch must be known.
  */
 bool hf_policy_allows_here(struct hf_op *op);
 
@@ -141,8 +141,8 @@ bool hf_policy_shows(const struct hf_op *op, const char *key);
 bool hf_policy_shows_rules(const struct hf_op *op);
 
 /*
- * Return whether the client may see the names and the waiver in this class, and
- * the keys that the class reserves.
+ * Return whether the client may see the restricted parts of this class: its
+ * lists of clients and operators, its waiver, and the keys that it reserves.
  */
 bool hf_policy_shows_class(const struct hf_op *op,
                            const struct hf_class *class);

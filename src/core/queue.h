@@ -13,10 +13,10 @@ struct hf_op;
 
 /*
  * Set acquire->ahead to the rows that must be gone before the owner of the row
- * `mine` may get the key: all rows ahead for an exclusive waiter, the exclusive
- * ones for a shared waiter. `rows` is the head of the queue, oldest first. At
- * most HF_AHEAD_MAX rows are stored; if there may be more, acquire->is_far_back
- * is set.
+ * `mine` may get the key: an exclusive waiter waits for all rows ahead of it,
+ * and a shared waiter only for the exclusive rows ahead of it. `rows` is the
+ * head of the queue, oldest first. At most HF_AHEAD_MAX rows are stored; if
+ * there may be more, acquire->is_far_back is set.
  */
 void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
                     enum hf_mode mode, const struct hf_action_result *rows);

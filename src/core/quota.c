@@ -11,8 +11,9 @@
 
 #define SECOND hf_span_ms(1000)
 /*
- * How often a request counts again before it is refused. The pauses double from
- * 4 ms and add up to 8 s, which is longer than an election in etcd.
+ * How many times a request counts the namespace's records again before the
+ * request is refused. The pauses double from 4 ms and add up to 8 s, which is
+ * longer than an election in etcd.
  */
 enum { RECOUNTS_MAX = 11 };
 
@@ -186,7 +187,8 @@ static bool needs_count(const struct hf_admission *quota)
 /*
  * Return whether the last count is still good enough. Counting a large
  * namespace takes the store milliseconds. So such a count is reused for up to a
- * second, as long as less than half of the room that it showed has been used.
+ * second, as long as the requests since that count have used less than half of
+ * the quota that was then left.
  */
 static bool may_skip_count(struct hf_op *op)
 {

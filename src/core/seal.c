@@ -2,8 +2,9 @@
 /*
  * The internal operation that reads the epoch record into the core's cache and
  * decides whether the store is sealed; see core/seal.h. The SQLite store knows
- * by itself which epochs are safe (keeps_epoch in store/store.h). There this
- * operation also creates the record, and raises the epoch, without an operator.
+ * by itself which epochs are safe (keeps_epoch in store/store.h). So on SQLite
+ * this operation also creates the record and raises the epoch, and no operator
+ * is needed.
  */
 #include <string.h>
 

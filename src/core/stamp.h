@@ -31,8 +31,8 @@ struct hf_stamp {
 uint64_t hf_stamp_bit(const char *class_name);
 
 /*
- * Return whether the rules that the policy `at_ms` has for this class may be
- * outdated.
+ * Return whether the stamp shows that this class may have changed since the
+ * policy with the timestamp `at_ms`.
  */
 bool hf_stamp_outdates(const struct hf_stamp *stamp, int64_t at_ms,
                        const char *class_name);

@@ -11,7 +11,8 @@
 
 /*
  * Extra reads go into further branches. The store needs all branches in one
- * array, so branches[0] is a copy of txn->branch, and gets its results.
+ * array, so txn->branch is copied to branches[0]. The store then writes the
+ * results into that copy, not into txn->branch.
  */
 struct hf_txn_extra {
     struct hf_branch

@@ -102,8 +102,8 @@ struct hf_wait_queue *hf_queues_find(const struct hf_queues *queues,
 struct hf_waiter *hf_queues_add(struct hf_queues *queues, const char *key);
 
 /*
- * Insert or move the waiter to its place in the list. `created` is the revision
- * that created its row in the store.
+ * Put the waiter at its place in the list, moving it if it is already listed.
+ * `created` is the revision that created its row in the store.
  */
 void hf_queues_position(struct hf_waiter *waiter, uint64_t created);
 
@@ -122,7 +122,8 @@ void hf_queues_remove(struct hf_queues *queues, struct hf_waiter *waiter);
 
 /*
  * Free the wait queues that have lost their last waiter. Call this at the start
- * of the next step.
+ * of the core's next step, not in the step that removed the waiter (see
+ * hf_queues_remove).
  */
 void hf_queues_free_unused(struct hf_queues *queues);
 

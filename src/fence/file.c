@@ -41,9 +41,10 @@ void hf_fence_file_clear(struct hf_fence_file *file)
 }
 
 /*
- * Like hf_fence_check, with one exception in strict mode, which allows one
- * write per token. A holder that has claimed the file but not written it may
- * still make that write, although the mark already has its token.
+ * Like hf_fence_check, with one exception. Strict mode allows one write per
+ * token, and so normally refuses a token that equals the mark. But a holder
+ * that has only claimed the file (see hf_fence_file_read) may still make its
+ * one write.
  */
 static enum hf_err check_token(const struct hf_fence_file_mark *mark,
                                const struct hf_fence_holder *holder,
@@ -96,9 +97,10 @@ struct writing {
 };
 
 /*
- * Lock the mark and check the token. Unlike the earlier check without the lock,
- * this check stays valid until end_writing. Then check the file again, because
- * it may have changed since it was opened. Call end_writing in any case.
+ * Lock the mark and check the token. The result stays valid until end_writing
+ * unlocks the mark, unlike that of an earlier check without the lock. Then
+ * check the file again, because it may have changed since it was opened. Call
+ * end_writing in any case.
  */
 static enum hf_err begin_writing(struct writing *writing,
                                  struct hf_fence_file *file,

@@ -14,7 +14,8 @@
 
 /*
  * A slot has room for the longest key and session id together with all other
- * members. Its size divides the page size, so a slot never spans two pages.
+ * members. The page size is a multiple of the slot size, so a slot never spans
+ * two pages.
  */
 enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
 /*
@@ -23,7 +24,7 @@ enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
  */
 enum { SUM_AT = 2, JSON_AT = SUM_AT + SUM_SIZE + 1 };
 enum { LOCK_LIMIT_MS = 60000 };
-/* How often to retry if the mark was removed between open and lock. */
+/* How many times to try if the mark file is removed between open and lock. */
 enum { TRIES = 16 };
 
 static const struct hf_field fields[] = {

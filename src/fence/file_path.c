@@ -133,9 +133,10 @@ static const char *describe_type(mode_t mode)
 }
 
 /*
- * Is the file itself a mount point, as after a bind mount? Then it also has
- * another path, with another mark. Kernels before 5.8 do not report mount ids;
- * there the rename fails instead.
+ * Is the file itself a mount point, as after a bind mount? Then the file also
+ * has another path, and writers that use that path would check a different
+ * mark. Kernels before 5.8 do not report mount ids; there the rename fails
+ * instead.
  */
 static bool is_mount_point(const struct hf_fence_path *location)
 {

@@ -161,8 +161,8 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
 /* ---- replacing the file ------------------------------------------------- */
 
 /*
- * Link the unnamed file as .NAME.fence.new. It needs this temporary name
- * because linkat(2) cannot replace an existing file, and rename(2) can.
+ * Link the unnamed file as .NAME.fence.new. The file needs this temporary name
+ * because only rename(2) can replace an existing file; linkat(2) cannot.
  */
 static int link_unnamed_file(struct hf_fence_stage *stage,
                              const struct hf_fence_path *location)

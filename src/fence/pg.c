@@ -223,9 +223,9 @@ static enum hf_err finish_connecting(struct hf_pg *pg, struct hf_error *error)
 /*
  * Receive a notice from the server, and watch for one warning. If somebody
  * cancels the server's wait for a synchronous standby, COMMIT succeeds without
- * the standby, and only this warning says so. It has no SQLSTATE of its own and
- * its text is translated, so it is recognized by the name of the server
- * function that raised it.
+ * the standby, and only this warning says so. The warning has no SQLSTATE of
+ * its own and its text is translated, so we recognize it by the name of the
+ * server function that raised it.
  */
 static void receive_notice(void *to, const PGresult *result)
 {

@@ -45,11 +45,11 @@ struct hf_pg_write {
 /*
  * Raise the mark of holder->key, which must not be empty, to the holder's
  * token, in one commit. After that no write with a lower token can take effect.
- * If a transaction of an older holder blocks the claim for three seconds, its
- * database session is terminated, provided that the permissions allow that.
- * Does nothing if the lock is held in shared mode. Errors: those of hf_pg_run;
- * UNAVAILABLE also if other transactions still block the claim after six to
- * nine seconds.
+ * If a transaction of an older holder blocks the claim for three seconds, the
+ * older holder's database session is terminated, provided that the permissions
+ * allow that. Does nothing if the lock is held in shared mode. Errors: those of
+ * hf_pg_run; UNAVAILABLE also if other transactions still block the claim after
+ * six to nine seconds.
  */
 enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
                         struct hf_error *error);

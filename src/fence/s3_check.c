@@ -21,9 +21,11 @@
  */
 enum { RACERS = 8, RACE_ROUNDS = 3 };
 /*
- * For the case "overtaken": the size of the slow write, which must be small
- * enough to be read back into memory; the time allowed for sending half of that
- * write; and how long the second writer then waits before it starts.
+ * In the case "overtaken", a slow write pauses half way while a second writer
+ * overtakes it. SLOW_BYTES is the size of the slow write, which must be small
+ * enough to be read back into memory. HALF_LIMIT_MS is the time allowed for
+ * sending its first half. The second writer starts HEAD_START_MS after that
+ * half was sent.
  */
 enum { SLOW_BYTES = 48 * 1024, HALF_LIMIT_MS = 15000, HEAD_START_MS = 500 };
 
@@ -139,9 +141,9 @@ static void record_result(struct checker *checker, enum hf_s3_check_case which,
 }
 
 /*
- * Run one test case: try a conditional write. The case passes if the write
- * succeeds exactly when `must_succeed` is set, and the object then contains
- * `expected`.
+ * Run one test case: try a conditional write. The write must succeed if
+ * `must_succeed` is set, and must be refused otherwise. In either case the
+ * object must then contain `expected`.
  */
 static enum hf_err run_write_case(struct checker *checker,
                                   enum hf_s3_check_case which,
@@ -314,8 +316,8 @@ static bool wait_until_half_sent(int fd)
     return poll(&end, 1, HALF_LIMIT_MS) == 1 && read(fd, &byte, 1) == 1;
 }
 
-/* Start a write, pause it half way, let another writer overtake it, and let it
- * continue. */
+/* Start a slow write and pause it half way. Let a second writer write the same
+ * object, and then let the slow write continue. */
 static enum hf_err overtake(struct checker *checker, const char *slow,
                             struct hf_error *error)
 {

@@ -98,8 +98,8 @@ enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
     /*
      * A writer may be allowed to access only the object, and not its claim
      * object. Skipping the check loses no update. This writer cannot have made
-     * a claim itself. If another holder has made a claim, its next get or put
-     * finds that the object has changed, and fails.
+     * a claim itself. If another holder has made a claim, that holder's next
+     * get or put finds that the object has changed, and fails.
      */
     if (err == HF_ERR_DENIED)
         return HF_ERR_OK;
@@ -126,9 +126,9 @@ static enum hf_err put_claim_object(struct hf_s3 *s3,
     enum hf_err err;
 
     /*
-     * Strict mode refuses an equal token, so that a holder cannot claim twice.
-     * The job may still use what it read first, so the recorded version must
-     * not change.
+     * Use strict mode, which refuses an equal token, so that a holder cannot
+     * claim twice. A second claim would overwrite the recorded version,
+     * although the job may still be using the data from its first read.
      */
     presented.strict = true;
     format_version(object, version);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Claims on S3 objects. The holder of a lock claims an object before it reads
- * it, so that older holders cannot overwrite the object afterwards. The claim
- * on FOLDER/NAME is kept in the claim object FOLDER/.NAME.fence. The claim
+ * Claims on S3 objects. The holder of a lock claims an object before reading
+ * the object, so that older holders can no longer overwrite it. The claim on
+ * FOLDER/NAME is kept in the claim object FOLDER/.NAME.fence. The claim
  * consists of the token of the newest holder that has read the object, and of
  * the version that this holder has read.
  *
@@ -30,9 +30,10 @@ enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
                         struct hf_error *error);
 
 /*
- * Check that the claim object lets this holder replace the version `object`.
- * Call this after the hf_s3_read_mark that returned `object`, so that a claim
- * between the two calls is not missed.
+ * Check that the claim object lets this holder replace the version that
+ * `object` describes. Call this function after the hf_s3_read_mark that
+ * returned `object`. In the opposite order, a claim made between the two calls
+ * would be missed.
  *
  * Errors: STALE, OTHER_SESSION or OTHER_KEY if somebody else has claimed the
  * object; REJECTED if somebody else has changed it since this holder claimed

@@ -71,8 +71,8 @@ static enum hf_err read_object(const struct hf_s3_name *name,
 
 /*
  * Find out why a HEAD request was refused. Its answer has no body, and so gives
- * no reason. Therefore GET one byte of the object, which the store refuses for
- * the same reason, with a body.
+ * no reason. Therefore send a GET for one byte of the object. The store refuses
+ * the GET for the same reason, and states that reason in the body.
  */
 static enum hf_err explain_refused_head(struct hf_s3 *s3,
                                         const struct hf_s3_name *name,

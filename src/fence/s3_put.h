@@ -32,8 +32,8 @@ struct hf_s3_put_result {
     unsigned int tries;
     char etag[HF_S3_ETAG_SIZE]; /* "" if the store sent no ETag */
     /*
-     * The write did not change the ETag, so a stale writer's condition may
-     * still hold. --stamp prevents this.
+     * The write did not change the ETag, so the If-Match condition of a stale
+     * writer may still hold. lockfence's option --stamp prevents this.
      */
     bool is_etag_kept;
     /*

@@ -101,7 +101,7 @@ static void remove_bytes(struct hf_buf *bytes, size_t from, size_t to)
     bytes->data[bytes->size] = '\0';
 }
 
-/* Remove the message or part that was returned last from the buffer. */
+/* Remove from the buffer the message or part that was returned last. */
 static void discard_returned(struct hf_http_reader *reader)
 {
     size_t from = reader->phase == COMPLETE ? 0 : reader->head_size;

@@ -7,8 +7,9 @@
 
 #include "base/hex.h"
 
-/* The numbers are limited because the check for duplicates takes quadratic
- * time. A browser and proxies together send about 30 headers. */
+/* The numbers of headers and of query parameters are limited because the check
+ * for duplicates takes quadratic time. A browser and proxies together send
+ * about 30 headers. */
 enum { HEADERS_MAX = 64, PARAMETERS_MAX = 16, METHOD_MAX = 16 };
 
 /*

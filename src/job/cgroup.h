@@ -31,9 +31,9 @@ int cgroup_make(struct cgroup *cgroup, const char *session, const char **what);
 bool cgroup_is_empty(const struct cgroup *cgroup);
 /*
  * Opens a descriptor that reports POLLPRI when the result of cgroup_is_empty
- * may have changed. It does so right after opening and after each change, until
- * cgroup_events_drain is called. The caller closes the descriptor. Returns -1
- * on failure.
+ * may have changed. POLLPRI is set right after opening and again after each
+ * change, and stays set until cgroup_events_drain is called. The caller closes
+ * the descriptor. Returns -1 on failure.
  */
 int cgroup_events_fd(const struct cgroup *cgroup);
 /*

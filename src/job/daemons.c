@@ -59,10 +59,10 @@ static bool is_output_of_job(const struct daemons *daemons,
     return false;
 }
 
-/* Whether the process still writes to the job's standard output or standard
- * error. Returns false if /proc does not reveal that, as for a process of
- * another user; the process is then treated as a daemon as soon as it has left
- * the job's session and closed the marker pipe (see daemons.h). */
+/* Whether the process has the job's standard output or standard error as its
+ * descriptor 1 or 2. Returns false if /proc does not reveal that, as for a
+ * process of another user; the process is then treated as a daemon as soon as
+ * it has left the job's session and closed the marker pipe (see daemons.h). */
 static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {

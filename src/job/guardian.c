@@ -73,8 +73,8 @@ static void reap(struct guardian *guardian)
     }
 }
 
-/* Waits for SIGCHLD, which must be blocked, for `most` or for one second,
- * whichever is shorter. Returns false on a timeout. */
+/* Waits for SIGCHLD, which the caller must have blocked. The time limit is
+ * `most` or one second, whichever is shorter. Returns false on a timeout. */
 static bool wait_for_child(struct hf_span most)
 {
     struct hf_span span = most.ns < A_SECOND.ns ? most : A_SECOND;

@@ -160,7 +160,7 @@ static void detach_from_caller(const struct guard *guard)
  * is empty. We record it nevertheless in three cases.
  *
  * First, lockrun is dead. The cgroup may then vanish before the next holder
- * checks it, because it may lie inside the cgroup of another job.
+ * checks it, because the cgroup may lie inside that of another job.
  *
  * Second, the guardian has ended the job. The lease is then about to expire,
  * and the next holder may be unable to see the cgroup.
@@ -178,10 +178,9 @@ static void record_job_gone(const struct guard *guard)
 
 /*
  * Records in the session file that the job has started. Returns 0 or an errno.
- * With a cgroup, lockrun has already recorded this. Without a cgroup lockrun
- * must leave it to the guardian: if lockrun recorded the start and was killed
- * before it had forked the guardian, nobody could record that nothing is
- * running.
+ * With a cgroup, lockrun has already recorded this. Without a cgroup, the
+ * guardian must record the start. If lockrun did so and was then killed before
+ * it had forked the guardian, no process would be left to correct the record.
  */
 static int record_job_started(const struct guard *guard)
 {
@@ -230,8 +229,8 @@ static void resume_if_stopped(pid_t child)
 }
 
 /*
- * Watches a forked child until execve() has succeeded or failed, which `fd`
- * reports. If the deadline comes first, or lockrun exits, kills the child, so
+ * Watches a forked child until `fd` reports that execve() has succeeded or
+ * failed. If the deadline comes first, or lockrun exits, kills the child, so
  * that the command never runs.
  */
 static void watch_start(void *context, int fd, pid_t child)
@@ -356,9 +355,9 @@ static bool lockrun_is_stopped(const struct guard *guard)
 
 /*
  * Whether to delay SIGKILL although the deadline has passed. If the guardian
- * was stalled at the deadline, lockrun probably was too, and is about to
- * contact the store. If nobody has taken the key, lockrun then renews the lease
- * and moves the deadline.
+ * was stalled at the deadline, lockrun was probably stalled too, and is about
+ * to contact the store. If nobody has taken the key, lockrun then renews the
+ * lease and moves the deadline.
  */
 static bool may_delay_kill(struct guard *guard)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The code that runs in the guardian process. lockrun's interface to that
- * process is guardian.h.
+ * The code that runs in the guardian, the helper process that starts lockrun's
+ * command and watches the job. lockrun's interface to the guardian is
+ * guardian.h.
  */
 #ifndef HF_JOB_GUARDIAN_WATCH_H
 #define HF_JOB_GUARDIAN_WATCH_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads facts about processes from /proc that only lockrun needs: pending
- * signals, wait channels and children. base/proc.h has the more general ones.
+ * Reads the pending signals, wait channels and children of processes from
+ * /proc. Only lockrun needs these facts; base/proc.h reads the more general
+ * ones.
  */
 #ifndef HF_JOB_PROC_H
 #define HF_JOB_PROC_H

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds the command's program in the way that sh and env do. lockrun does this
- * before it requests the key, so that a missing command is reported without
- * taking the key. The file that finally runs is chosen later, by the execve(2)
+ * before it requests the lock, so that a missing command is reported without
+ * taking the lock. The file that finally runs is chosen later, by the execve(2)
  * calls in spawn.c.
  */
 #ifndef HF_JOB_PROGRAM_H
@@ -34,14 +34,16 @@ struct program {
  * NULL if PATH is not set. Returns 0, or an exit status with a message in
  * `error`: 126, 127 or the status of HF_ERR_NOMEM. Call program_clear in either
  * case. After an error, `absolute` is the path at which the program was
- * expected, or `name` itself if that has no slash, or NULL.
+ * expected, or a copy of `name` if `name` has no slash. It is NULL if that
+ * string could not be built.
  */
 int program_find(struct program *program, const char *name, const char *folders,
                  struct hf_error *error);
 /* Frees the strings that program_find has allocated. */
 void program_clear(struct program *program);
-/* Whether `path` is a directory; if so, sets a message in `error`. program_find
- * accepts a directory, because its execute bit is set. */
+/* Whether `path` is a directory; if so, sets a message in `error`. This check
+ * is needed because program_find tests only for execute permission, and so
+ * accepts a directory. */
 bool program_is_folder(const char *path, struct hf_error *error);
 
 /*

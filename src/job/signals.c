@@ -99,8 +99,8 @@ static bool reached_group(const struct signalfd_siginfo *info)
          * lockrun is the session leader, only to lockrun. */
         return getsid(0) != getpid();
     default:
-        /* Other signals from the kernel go to lockrun alone, such as that of a
-         * timer that was set before lockrun was started. */
+        /* The kernel sends other signals to lockrun alone. An example is the
+         * signal of a timer that was set before lockrun was started. */
         return false;
     }
 }

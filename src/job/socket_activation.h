@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A service manager passes sockets and a watchdog to a single process, which it
- * names by pid in the variables LISTEN_PID and WATCHDOG_PID. What it passed to
- * lockrun is meant for the command, so this module replaces lockrun's pid in
- * these variables with the command's. Variables that name another process stay
- * unchanged.
+ * names by pid in the variables LISTEN_PID and WATCHDOG_PID. The sockets and
+ * the watchdog that lockrun receives are meant for lockrun's command, so this
+ * module replaces lockrun's pid in these variables with the command's.
+ * Variables that name another process stay unchanged.
  */
 #ifndef HF_JOB_SOCKET_ACTIVATION_H
 #define HF_JOB_SOCKET_ACTIVATION_H
@@ -22,10 +22,11 @@ struct activation {
 };
 
 /*
- * Finds the variables that name the pid `lockrun` in `environment`, a list for
- * execve(2). Replaces their entries with pointers to writable copies in
- * `activation`, which must live as long as the list. If LISTEN_PID is among
- * them, also removes LISTEN_PIDFDID, which identifies the same process in
+ * Searches `environment`, a list for execve(2), for LISTEN_PID and
+ * WATCHDOG_PID. If such a variable has the pid `lockrun` as its value, its
+ * entry is replaced with a pointer to a writable copy in `activation`. So
+ * `activation` must live as long as the list. If LISTEN_PID is replaced, this
+ * function also removes LISTEN_PIDFDID, which identifies the same process in
  * another way.
  */
 void activation_find(struct activation *activation, char **environment,

@@ -55,7 +55,8 @@ static int exec_file(const struct child *child, const char *path)
 {
     const struct spawn *spawn = child->spawn;
 
-    /* An earlier execve() may have taken long, as on a hanging file system. */
+    /* Ask before each attempt whether the command may still start, because an
+     * earlier execve() may have taken long, as on a hanging file system. */
     if (!child->watch->may_start(child->watch->context))
         return ETIME;
     execve(path, spawn->argv, spawn->envp);

@@ -4,9 +4,9 @@
  * With a cgroup, on x86-64, the child is created in the cgroup and shares its
  * parent's memory until execve(). The parent is suspended during that time, and
  * cannot kill a child that hangs. That is acceptable with a cgroup, because
- * lockrun, or on a local store the next holder of the key, can kill everything
- * in the cgroup instead. Without a cgroup the parent must be able to kill the
- * child, so it uses fork(2). */
+ * lockrun can kill everything in the cgroup. On a local store, the next holder
+ * of the key can do that too. Without a cgroup the parent must be able to kill
+ * the child, so it uses fork(2). */
 #ifndef HF_JOB_SPAWN_H
 #define HF_JOB_SPAWN_H
 
@@ -31,8 +31,9 @@ struct spawn {
     /* The directory of the cgroup in which the command starts, or -1 to start
      * it in lockrun's cgroup. */
     int cgroup_fd;
-    /* The session file, which the command inherits under a high descriptor
-     * number, or -1. */
+    /* The session file, in which a local store records whether the job is
+     * running; or -1. The command inherits the file under a high descriptor
+     * number. */
     int session_fd;
     /* The write end of the pipe by which lockrun recognises daemons
      * (job/daemons.h), or -1. The command inherits it under a high number
@@ -41,7 +42,8 @@ struct spawn {
     /* A descriptor that replaces the command's standard output and standard
      * error, or 0 to keep them. */
     int output_fd;
-    /* Bit mask of the descriptors 0 to 2 that the caller had closed. */
+    /* Bit mask of the descriptors 0 to 2 that were closed when lockrun started.
+     * They are closed for the command too. */
     unsigned int closed;
 };
 

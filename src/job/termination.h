@@ -6,9 +6,9 @@
  * exited, each other process gets the signal as soon as its parent has exited.
  * After half of the grace period, all remaining processes get it.
  *
- * Each process gets SIGTERM once. Children that a process starts after its
- * SIGTERM count as its cleanup, and are not signalled. Sending SIGKILL is up to
- * the caller.
+ * Each process gets SIGTERM once. If a process starts children after it has got
+ * SIGTERM, those children are assumed to do cleanup work, and are not
+ * signalled. Sending SIGKILL is up to the caller.
  */
 #ifndef HF_JOB_TERMINATION_H
 #define HF_JOB_TERMINATION_H

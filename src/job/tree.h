@@ -52,9 +52,9 @@ void tree_init(struct tree *tree);
 /* Frees the tree, and removes the cgroup if it is empty. Signals no process. */
 void tree_clear(struct tree *tree);
 /*
- * Adapts the inherited copy of the tree in a forked child that will watch the
- * same job, and makes that child a subreaper. Call this before the job is
- * started.
+ * Makes the calling process a subreaper, and adapts the copy of the tree that
+ * the process inherited through fork(2). Call this in a forked child that will
+ * watch the same job as its parent, before the job is started.
  */
 void tree_take_over(struct tree *tree);
 /* Declares that the child `pid` is not part of the job, so that it is neither

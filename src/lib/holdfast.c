@@ -46,7 +46,8 @@ struct entry {
      * acquisition, and again when the lock has finished.
      */
     struct hf_lock *lock;
-    /* A copy of the lock's state, which the worker updates after each run. */
+    /* A copy of the lock's state. The worker updates the copy after each call
+     * of hf_locks_run. */
     struct hf_lock_state state;
     /*
      * The session id that holdfast_session_id returns. The program reads it
@@ -99,9 +100,10 @@ static struct hf_time now_of(struct holdfast_session *session)
 }
 
 /*
- * Is this process a child of fork(2) that inherited the session? Then it must
- * not touch the session: it has no worker or watchdog, its descriptors would
- * wake the parent's threads, and the mutex may stay locked for ever.
+ * Is this process a child of fork(2) that inherited the session? Such a child
+ * must not touch the session: the child has no worker or watchdog, writing to
+ * the inherited descriptors would wake the parent's threads, and the mutex may
+ * stay locked for ever.
  */
 static bool is_inherited(const struct holdfast_session *session)
 {

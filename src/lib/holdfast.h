@@ -78,7 +78,8 @@ struct holdfast_options {
 /*
  * Create a session; nothing is sent yet. Returns OK, INVALID, CONFIG or
  * UNAVAILABLE. After an error, *session can only be passed to holdfast_error,
- * and must still be closed. It is NULL if memory ran out.
+ * and must still be closed. *session is NULL if there was no memory for the
+ * session itself.
  */
 enum holdfast_status holdfast_open(const struct holdfast_options *options,
                                    struct holdfast_session **session);
@@ -151,8 +152,8 @@ int64_t holdfast_token(struct holdfast_session *session, const char *key);
 /*
  * Returns the id of the session in which the arbiter has granted the key, which
  * lockrun would pass as LOCK_SESSION. A fenced resource checks it together with
- * the token. The string is valid as long as the token is available; at other
- * times the result is "".
+ * the token. The string is valid from when the key is granted until its release
+ * begins; at other times the result is "".
  */
 const char *holdfast_session_id(struct holdfast_session *session,
                                 const char *key);

@@ -17,10 +17,10 @@ enum {
     HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
     /*
-     * An acquisition fails when it has been delayed this many times. A delay is
-     * a renewal that was answered too slowly to confirm the grant. Once the
-     * time that the lock may wait has run out, the loss of the session or of
-     * the grant is a delay too.
+     * An acquisition fails when it has been delayed this many times. One delay
+     * is counted for each renewal that was answered too slowly to confirm the
+     * grant. After the lock's `wait_until`, one is also counted each time the
+     * session or the grant is lost.
      */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
@@ -575,8 +575,8 @@ static void dispatch_answer(struct hf_locks *locks,
 
 /* ---- what is due --------------------------------------------------------- */
 
-/* Should the next renewal list the holds that are marked as lost? It does so
- * only if the session has no other holds (rule L8). */
+/* Return whether the next renewal must list the holds that are marked as lost.
+ * They are listed only if the session has no other holds (rule L8). */
 static bool lists_lost_holds(const struct hf_locks *locks,
                              const struct session *session)
 {

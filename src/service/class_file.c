@@ -158,8 +158,8 @@ static enum hf_err read_text(struct reader *reader,
 
 /*
  * Return whether `name` is a valid name of a client in this field. OIDC logins
- * are valid only in `operators`, because a login authorizes only what operators
- * do.
+ * are valid only in `operators`, because an OIDC login is used only to
+ * authorize the actions of operators.
  */
 static bool is_who(const struct hf_class_field *field, const char *name)
 {
@@ -408,8 +408,9 @@ static size_t index_of(const char *path)
 }
 
 /*
- * Check that the duration `low` is not longer than `high`. The message says if
- * a value is a default, because the user will not find it in the file.
+ * Check that the duration `low` is not longer than `high`. The error message
+ * adds "by default" to a value that the class file does not set, because the
+ * user would look for that value in the file in vain.
  */
 static enum hf_err check_order(const struct reader *reader, const char *low,
                                const char *high)
@@ -438,9 +439,10 @@ static enum hf_err check_order(const struct reader *reader, const char *low,
 }
 
 /*
- * Check that the class has a complete waiver if it has "purpose: correctness"
- * without a fence, and that it has no waiver otherwise. An expired waiver is
- * accepted, because no job should stop just because a review is late.
+ * Check the waiver, which names who accepts the risk of a lock without a fence.
+ * A class that has "purpose: correctness" but no fence must have a complete
+ * waiver. Any other class must have none. An expired waiver is accepted,
+ * because no job should stop just because a review is late.
  */
 static enum hf_err check_waiver(const struct reader *reader)
 {

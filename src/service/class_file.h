@@ -39,8 +39,8 @@ struct hf_class_field {
     int64_t least;
     int64_t most;
     const char *values; /* the valid values, separated by blanks */
-    /* The default as text, or NULL if it has none or `sentence` describes
-     * it. */
+    /* The field's default value as text. NULL if the field has no default, or
+     * if `sentence` describes the default. */
     const char *standard;
     const char *sentence; /* the meaning of the field */
 };

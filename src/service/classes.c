@@ -85,8 +85,9 @@ static enum hf_err read_and_parse(struct hf_sys *sys, int fd, const char *path,
 }
 
 /*
- * Return whether the folder is on a read-only mount. Its mode is then harmless;
- * Kubernetes mounts a ConfigMap with mode 777, but read-only.
+ * Return whether the folder is on a read-only mount. Write permissions in the
+ * folder's mode are then harmless. For example, Kubernetes mounts a ConfigMap
+ * with mode 777, but read-only.
  */
 static bool is_read_only(const char *folder)
 {
@@ -184,8 +185,8 @@ static enum hf_err read_file(struct hf_sys *sys, const char *folder,
 
 /*
  * Check that a directory which the user has named exists. Otherwise the
- * built-in classes would silently apply, and a job might get another key than
- * its class file gives it.
+ * built-in classes would silently apply, and a job might lock a different key
+ * from the one that its class file specifies.
  */
 static enum hf_err check_folder(const char *folder, struct hf_error *error)
 {
@@ -335,8 +336,8 @@ static bool is_class_file(const char *file, char name[HF_CLASS_NAME_SIZE])
 
     if (!dot || strcmp(dot, ".yaml") != 0)
         return false;
-    /* Make a name that is too long empty, so that the check of the name refuses
-     * it. */
+    /* If the name is too long, return an empty name, which hf_class_check_name
+     * then refuses. */
     if (size >= HF_CLASS_NAME_SIZE)
         size = 0;
     memcpy(name, file, size);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds the names of a local user that the rules of classes can match, such as
- * "unix:1000 unix:alice group:100 group:users". Only /etc/passwd and /etc/group
- * are read. Other NSS sources can hang, and a static program cannot use them.
+ * Finds the names by which the access rules of a lock class can refer to a
+ * local user, such as "unix:1000 unix:alice group:100 group:users". Only
+ * /etc/passwd and /etc/group are read. Other NSS sources can hang, and a static
+ * program cannot use them.
  */
 #ifndef HF_SERVICE_NAMES_H
 #define HF_SERVICE_NAMES_H

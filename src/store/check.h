@@ -10,17 +10,17 @@
 #include "store/store.h"
 
 /*
- * Check a request: the limits of store.h, missing keys and leases, numbers out
- * of range, and that no two actions of a transaction write the same key.
- * Returns 0, or USAGE with a message in `error`. The store then answers FAILED
- * with that error.
+ * Check that a request keeps to the limits of store.h, has the keys and leases
+ * that it needs, and has no number that is out of range. Also check that no two
+ * actions of a transaction write the same key. Returns 0, or USAGE with a
+ * message in `error`. The store then answers FAILED with that error.
  */
 enum hf_err hf_store_request_check(const struct hf_store_request *request,
                                    struct hf_error *error);
 
 /*
- * Free and reset what an earlier answer left in the request. The input and the
- * answers inside the branches are not changed.
+ * Free and reset what an earlier answer left in the request. The request's
+ * input is not changed, and neither are the answer fields of its branches.
  */
 void hf_store_answer_reset(struct hf_store_request *request);
 

@@ -317,9 +317,10 @@ struct hf_change {
  * reports each step with LEASE_PHASE (another handle is REFUSED). From the
  * phase and from the kernel the store can tell that all processes of a lease
  * are dead before the lease lapses. A new lease is in the phase
- * NOTHING_STARTED, in which the death of the client alone frees it: so report
- * STARTED *before* starting a job. A store whose clients run on other kernels
- * answers COMMITTED and ignores the phase; there the clock alone ends a lease.
+ * NOTHING_STARTED, in which the death of the client is enough to end the lease.
+ * So report STARTED *before* starting a job. A store whose clients run on other
+ * kernels answers COMMITTED and ignores the phase; there the clock alone ends a
+ * lease.
  */
 enum hf_lease_phase {
     HF_PHASE_NOTHING_STARTED, /* only the client itself is running */
@@ -394,12 +395,10 @@ struct hf_store_request {
      * first raises its epoch_min to at least this value, durably. So the store
      * still knows which epochs have been used if it loses data later. */
     uint32_t epoch;
-    /*
-     * A hint: the caller will submit another request as soon as it has this
-     * answer, and calls `next` until that returns NULL, without waiting for
-     * anything in between. A store may keep its lock until then instead of
-     * acquiring it twice.
-     */
+    /* A hint that the caller will submit another request as soon as it has this
+     * answer. The caller also promises to call `next` until `next` returns
+     * NULL, without waiting for anything in between. A store may then keep its
+     * lock from one request to the next, rather than acquire it twice. */
     bool more;
     /* An operator has asked for this transaction, so it may use the space that
      * a nearly full store keeps in reserve. */
@@ -539,7 +538,7 @@ struct hf_store_request {
 /*
  * What the checks for lost data have found on a cluster. A failed check seals
  * the store: nothing is granted or renewed until an operator starts a higher
- * epoch. This struct only reports that. The seal itself works by raising
+ * epoch. This struct only reports the seal. The seal itself works by raising
  * `epoch_min`.
  */
 struct hf_store_checks {
@@ -613,8 +612,9 @@ struct hf_store_traits {
     const struct hf_store_status *status;
     /* Only a store on a cluster sets these two pointers. It owns what they
      * point to and keeps that up to date. After a failed check, clients may
-     * still rely on leases that the cluster has lost. They can do so until
-     * `lost_leases_end`, or for longer if checks->unheard is not 0. */
+     * still rely on leases that the cluster has lost. They may rely on those
+     * leases until `lost_leases_end`, or for longer if checks->unheard is not
+     * 0. */
     const struct hf_store_checks *checks;
     const struct hf_time *lost_leases_end;
 };

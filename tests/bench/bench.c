@@ -39,8 +39,8 @@ struct scene {
     bool at_once;
     bool one_key;
     /*
-     * The number of rounds (-r) is divided by this, so that a slow scene runs
-     * fewer rounds.
+     * The scene runs the number of rounds from -r divided by this value, which
+     * lets a slow scene run fewer rounds.
      */
     int rounds_share;
 };

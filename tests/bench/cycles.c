@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A throughput benchmark, run by tests/bench/cluster. Each client acquires and
- * releases a key of its own as fast as it can. With a SOCKET it goes through an
- * arbiter, and reports a job's outcome with each release. With an ETCD-URL it
- * sends etcd the minimum that a lock needs: "if absent, put" and then "delete".
- * The program prints the grants per second, and the median and 99th percentile
- * of the time for a grant in milliseconds.
+ * releases a key of its own as fast as it can. With a SOCKET each client goes
+ * through an arbiter, and reports a job's outcome with each release. With an
+ * ETCD-URL each client sends etcd the minimum that a lock needs: "if absent,
+ * put" and then "delete". The program prints the grants per second, and the
+ * median and 99th percentile of the time for a grant in milliseconds.
  *
  * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS
  */

@@ -244,7 +244,10 @@ static void parse(int argc, char **argv, struct options *options)
         exit(64);
 }
 
-/* Return whether the nth changed input is still within the options' limits. */
+/*
+ * Return whether mutated input number `n` is still to be run, given the limit
+ * on the count (-n) or on the time (-t).
+ */
 static bool goes_on(const struct options *options, unsigned long n, time_t end)
 {
     struct timespec now;

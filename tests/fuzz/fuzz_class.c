@@ -43,8 +43,9 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
         struct hf_buf value;
 
         /*
-         * Skip the free texts of a waiver, which would need escaping. Skip the
-         * purpose too, because it may be invalid without that waiver.
+         * Skip the free-text fields, which belong to a waiver and would need
+         * escaping. Skip the field `purpose` too, because its value may be
+         * invalid without the waiver.
          */
         if (field->kind == HF_CLASS_FIELD_TEXT ||
             strcmp(field->path, "purpose") == 0)

@@ -39,7 +39,10 @@ static bool has_control(const char *text)
     return false;
 }
 
-/* Write an accepted request, and check that it is read back as the same. */
+/*
+ * Serialize an accepted request, and check that parsing the result gives the
+ * same request.
+ */
 static void write_again(const struct hf_http_message *message)
 {
     const struct hf_http_message *same;
@@ -144,7 +147,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         /*
          * The descriptions may differ in length only for an invalid response:
          * how much of a chunked body is delivered before the error depends on
-         * the pieces.
+         * how the input was split.
          */
         must(split.size == whole.size
                  ? !whole.size || !memcmp(split.data, whole.data, whole.size)

@@ -2,8 +2,8 @@
 /*
  * Fuzzes the encoding of the store's records. If the input can be decoded as a
  * record, that record must survive being encoded and decoded again. The input
- * also fills the fields of records, each of which must be decodable after it
- * was encoded, whatever its texts contain.
+ * is also used to fill the fields of new records. Each such record must be
+ * decodable after it was encoded, whatever its texts contain.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
 /*
  * Fuzzes the reader of the state file that $LOCK_STATE names. If the input is
  * accepted, writing the result must reproduce the same bytes. Each input is
- * used unchanged, and again with a corrected checksum, to reach the code behind
- * the checksum test.
+ * used unchanged, and again with a corrected checksum, to reach the code that
+ * runs only if the checksum is right.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the parsers and printers of tokens, durations and times. An accepted
- * text must print as the same text or value, and every printed text must be
- * accepted.
+ * Fuzzes the parsers and printers of tokens, durations and times. Printing a
+ * parsed value and parsing it again must give the same value. A printed
+ * negative or infinite duration must be refused.
  */
 #include <inttypes.h>
 #include <stdio.h>

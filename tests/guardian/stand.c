@@ -246,9 +246,9 @@ int main(int argc, char **argv)
         return status_of(status) ? status_of(status) : ENDED_BEFORE;
     }
     /*
-     * Stop the traced process first, unless it is the future command. The
-     * guardian would resume a stopped command, so in that case the other
-     * processes are stopped first.
+     * The order matters if the traced process is the one that will become the
+     * job's command. That process is stopped last, because a running guardian
+     * would resume it. Any other traced process is stopped first.
      */
     if (whose != COMMAND)
         let_go_stopped(traced);

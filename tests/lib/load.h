@@ -36,7 +36,10 @@ struct load {
 
 void load_open(struct load *load);
 void load_close(struct load *load);
-/* Close the store, free the core, and return how many bytes that freed. */
+/*
+ * Close the store and free the core. Returns the number of bytes that were
+ * freed.
+ */
 size_t load_weigh(struct load *load);
 /*
  * Advance the simulated time by `span`, and handle each event when it is due.

@@ -155,7 +155,10 @@ static bool shares_name(const struct hf_opt *row, const struct hf_opt *other)
     struct hf_opt_name name;
 
     while (hf_opt_next_name(&rest, &name)) {
-        /* To compare a row with itself, use the names that follow this name. */
+        /*
+         * When a row is compared with itself, compare this name only with the
+         * row's later names.
+         */
         struct hf_opt behind = {.names = rest};
 
         if (has_name(row == other ? &behind : other, name))

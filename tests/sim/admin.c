@@ -16,7 +16,7 @@ struct sim_admin {
     struct hf_service *service;
     struct hf_request request;
     enum admin_state state;
-    /* When the admin next checks whether an advance is needed. */
+    /* When the admin next checks whether the epoch must be advanced. */
     struct hf_time checks_at;
     /* After a failure, the admin does not try again before this time. */
     struct hf_time tries_at;
@@ -25,7 +25,10 @@ struct sim_admin {
     bool wanted;
     /* The current advance does not wait for the deadlines of the holders. */
     bool skips_deadlines;
-    /* An advance of that kind was sent, and may still be executed late. */
+    /*
+     * An advance that does not wait for the deadlines of the holders was sent,
+     * and may still be executed late.
+     */
     bool may_skip_deadlines;
 };
 
@@ -71,9 +74,10 @@ bool sim_admin_may_skip_deadlines(const struct sim_run *run)
 }
 
 /*
- * Does the store need the admin? A sealed server store always does, because it
- * grants nothing until the admin advances the epoch. A local store lifts its
- * seal by itself, unless an unfinished advance has set the seal.
+ * Must the admin advance the epoch? A store that is sealed grants nothing. A
+ * server store stays sealed until the admin advances the epoch. A local store
+ * ends that state by itself, unless it was sealed by an advance that has not
+ * finished.
  */
 static bool is_needed(const struct sim_run *run)
 {

@@ -110,9 +110,9 @@ static void fill_options(struct sim_run *run, const struct sim_process *process,
     *options =
         (struct hf_session_options){.ttl_ms = run->plan.ttl_ms, .grace = {-1}};
     /*
-     * The probe, which requests a key at the end of the run, must succeed. So
-     * give it a long TTL: a client refuses a TTL that is too short for the
-     * delays of its store.
+     * At the end of the run, a probe process checks that a key can still be
+     * acquired. Give that process a long TTL, because a client refuses a TTL
+     * that is too short for the delays of its store.
      */
     if (run->is_probing && options->ttl_ms < 15000)
         options->ttl_ms = 15000;

@@ -30,7 +30,7 @@ struct sim_process {
     /* The number of this process in the simulated store. */
     uint32_t store_process;
     int client;
-    /* The handle on the simulated store. The tap closes it. */
+    /* The handle on the simulated store. Closing `tap` closes it too. */
     struct hf_store *store;
     /* Wraps `store` (see tap.h). The service closes it. */
     struct hf_store *tap;
@@ -58,7 +58,7 @@ struct sim_process {
     bool crashed;
     /*
      * A restore of the store, or an epoch advance with --now, may legitimately
-     * have ended its lease.
+     * have ended the lease of this process.
      */
     bool may_lose_lease;
 
@@ -74,7 +74,7 @@ struct sim_process {
     struct hf_time next_write;
     struct hf_time abandons;
     struct hf_time crashes;
-    /* When the process crashes, its job continues to run. */
+    /* If true, the job continues to run when the process crashes. */
     bool crashes_alone;
     /* The process dies after this many store requests; see tap.h. */
     uint32_t request_limit;

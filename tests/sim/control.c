@@ -162,10 +162,11 @@ static void turn_space(struct sim_run *run)
 
 /*
  * Can the guarantees survive this restore? After a cluster is restored, the
- * admin advances to the epoch after that of the snapshot. If the snapshot is
- * older than an earlier advance, that epoch has been used before. Only
- * witnesses outside the cluster can prevent this, and this simulator has none,
- * so it skips such restores.
+ * admin sets the epoch to the snapshot's epoch plus one. If the epoch was
+ * already advanced after the snapshot was taken, the new epoch has been used
+ * before. Only witnesses, which record the epoch outside the cluster, can
+ * prevent this reuse. This simulator has no witnesses, so it skips such
+ * restores.
  */
 static bool is_safe_to_restore(const struct sim_run *run,
                                const struct restore *restore)

@@ -3,7 +3,8 @@
  * External events in a simulated run. The controller (control.c) pauses
  * clients, fills the store, and restores older states. The admin (admin.c) is
  * an operator who advances the epoch, either at planned times or because a
- * server store is sealed, which means that it grants nothing until an advance.
+ * server store is sealed. A sealed store grants nothing until its epoch is
+ * advanced.
  *
  * Both have the same interface: _init creates the actor in the run, _clear
  * frees it, _wake_at returns the world time at which it next has work, and
@@ -29,7 +30,7 @@ void sim_admin_init(struct sim_run *run);
 void sim_admin_clear(struct sim_run *run);
 struct hf_time sim_admin_wake_at(const struct sim_run *run);
 void sim_admin_turn(struct sim_run *run);
-/* Return whether no advance is in progress, and none is needed. */
+/* Return whether no epoch advance is in progress, and none is needed. */
 bool sim_admin_is_done(const struct sim_run *run);
 /*
  * Return whether an advance with --now, which does not wait for the deadlines

@@ -159,8 +159,8 @@ static void lease_ended(struct sim_run *run, const struct row *row)
 
 /*
  * A hold was deleted or overwritten, but not by the end of its lease. Check
- * that its owner had requested the release, or had stopped waiting without
- * learning of the grant.
+ * that the hold's owner either had requested the release, or had given up
+ * waiting before it learned of the grant.
  */
 static void hold_ended(struct sim_run *run, const struct row *row,
                        bool handed_over)

@@ -36,8 +36,8 @@ uint32_t sim_oracle_copy_epoch(const struct sim_oracle_copy *copy)
 }
 
 /*
- * Update the grants after a restore. If the restore has removed a hold, that
- * grant may legitimately be written again.
+ * Update the grants after a restore. If the restore has removed a hold, the
+ * service may legitimately write that hold again with the same grant id.
  */
 static void recount_grants(struct sim_oracle *oracle, struct hf_time now)
 {

@@ -76,7 +76,9 @@ struct grant {
      * How often the hold was written, not counting writes undone by a restore.
      */
     unsigned puts;
-    /* The oracle's `restores` at the latest write of the hold. */
+    /*
+     * The number of restores that had occurred when the hold was last written.
+     */
     unsigned restores;
     bool is_in_store;
     struct hf_time put_at;

@@ -18,8 +18,9 @@ static const char *const fault_words[] = {
 
 /*
  * The faults that each kind of store can have. The embedded store executes a
- * request either immediately or not at all. In both local kinds all clients
- * read the same clock, and leases neither end early nor are removed late.
+ * request either immediately or not at all. In the two local kinds (embedded
+ * and shared), all clients read the same clock, and leases neither end early
+ * nor are removed late.
  */
 static const uint32_t kind_faults[SIM_KIND_COUNT] = {
     [SIM_EMBEDDED] = BIT(UNKNOWN) | BIT(FAILED) | BIT(WATCH) | BIT(SPACE) |
@@ -93,8 +94,9 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->traits = (struct hf_store_traits){
         .cheap_conflict = !server, .local = !server, .keeps_epoch = !server};
     /*
-     * Give the store the traits of the etcd store. Its count_seen, which
-     * estimates the number of records, is either absent or often wrong.
+     * Give the store the traits of the etcd store. The function count_seen,
+     * which estimates the number of records, is either left out or replaced
+     * with one that often guesses wrong.
      */
     if (server && store->seed % 4) {
         store->traits.shows_all_leases = true;

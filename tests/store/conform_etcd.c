@@ -207,9 +207,9 @@ static bool is_busy(const struct handle *handle)
 
 /*
  * Revoke the heartbeat leases of closed handles. A heartbeat is an etcd lease
- * that a handle renews to show that it is alive. The simulated clock runs much
- * faster than etcd's, so to the other handles a closed handle would otherwise
- * still seem to be alive.
+ * that a handle renews to show that it is alive. That lease expires by etcd's
+ * real clock, which is much slower than the simulated clock. Without the
+ * revocation, the other handles would still consider a closed handle alive.
  */
 static void end_heartbeats(struct handle *by)
 {

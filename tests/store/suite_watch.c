@@ -320,7 +320,7 @@ enum { HISTORY_MAX = 200000 };
 
 /*
  * How many changes a test makes. A store that never compacts needs fewer, since
- * no limit has to be exceeded.
+ * the test then has no limit of the store's history to exceed.
  */
 static size_t history_max(const struct kit *kit)
 {

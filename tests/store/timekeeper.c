@@ -23,7 +23,7 @@
 #include "store/etcd/txn/txn.h"
 #include "tests/lib/cmocka_all.h"
 
-enum { TTL_MS = 1000, HALF_MS = 600 /* Two such steps end a lease. */ };
+enum { TTL_MS = 1000, HALF_MS = 600 /* Two of these exceed the TTL. */ };
 
 static struct hf_sys sys;
 static struct hf_time now = {1000000000};
@@ -216,8 +216,9 @@ static void send_only(struct hf_store *store)
 }
 
 /*
- * Once the delete of a lease's record was sent, a read might overtake it and
- * still find the record. So only a write may confirm a renewal then.
+ * After the deletion of a lease's record has been sent, a later read might
+ * reach etcd first and still find the record. So from then on, only a write may
+ * confirm a renewal of that lease.
  */
 static void no_read_renews_a_lease_whose_end_was_sent(void **state)
 {
@@ -279,7 +280,10 @@ static void revocations_by_clients_hold_up_no_expiry(void **state)
     assert_false(has_key_after(a));
 }
 
-/* This happens when one identity closes many sessions that hold no keys. */
+/*
+ * Many unused etcd leases accumulate when one client identity closes many
+ * sessions that hold no keys.
+ */
 static void many_unused_leases_are_revoked_one_by_one(void **state)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)a;
@@ -294,8 +298,8 @@ static void many_unused_leases_are_revoked_one_by_one(void **state)
 }
 
 /*
- * Revocations are sent in limited numbers, so that they cannot delay renewals
- * in etcd for long.
+ * The store sends only a limited number of revocations at a time, so that they
+ * cannot delay renewals in etcd for long.
  */
 static void revocations_beyond_a_page_wait_for_their_turn(void **state)
 {
@@ -345,7 +349,7 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
 }
 
 /*
- * A minimum hold keeps a key locked for some time after its grant, with a
+ * A minimum hold keeps a key locked for some time after its grant. It uses a
  * fixed-term lease, which is never renewed. One client identity may have
  * 100,000 such leases. Their expiry must not delay the expiry of a session.
  */
@@ -389,10 +393,10 @@ static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 }
 
 /*
- * After a loss of data the store is sealed, and an advance to the next epoch
- * waits for the longest TTL. A write whose answer is outstanding may have been
- * committed before the store was sealed, so the TTL of its lease must count
- * too.
+ * After a loss of data the store is sealed: it grants nothing until its epoch
+ * is advanced. The advance waits for the longest TTL of the leases. A write
+ * that has not been answered yet may have been committed before the store was
+ * sealed, so the advance must also allow for the TTL of that write's lease.
  */
 static void an_advance_waits_for_a_grant_without_an_answer(void **state)
 {

@@ -71,8 +71,8 @@ static void do_open(struct story *story, struct client *client)
 
 /*
  * Compare the answer to an acquire with the line's expectation, in a form such
- * as "busy c2 place 3". Each client uses its number as its pid, which
- * identifies the holder.
+ * as "busy c2 place 3". Each client uses its own number as its pid, so the pid
+ * in the answer shows which client holds the key.
  */
 static void acquired(struct story *story, struct client *client)
 {

@@ -85,7 +85,7 @@ void story_run_services(struct story *story);
 void story_pass(struct story *story, int64_t ms);
 /*
  * Submit a request, and wait for its answer. Returns false, and cancels the
- * request, if none comes within a minute of simulated time.
+ * request, if no answer comes within a minute of simulated time.
  */
 bool story_ask(struct story *story, struct client *client,
                struct hf_request *request);

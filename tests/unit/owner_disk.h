@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A SQLite VFS for the tests of an arbiter's own store. It counts writes and
- * syncs, and can make a chosen one fail or kill the process. It offers no
- * shared memory, so the tests also show that the store needs none.
+ * syncs, and can make a chosen call fail, or kill the process at a chosen call.
+ * It offers no shared memory, so the tests also show that the store needs none.
  */
 #ifndef HF_TESTS_OWNER_DISK_H
 #define HF_TESTS_OWNER_DISK_H
@@ -14,7 +14,7 @@ struct owner_disk {
     unsigned int calls; /* The number of writes, truncates and syncs so far. */
     /* The number of the call that fails, or 0 if none does. */
     unsigned int fails_at;
-    bool fails_always; /* All calls after that one fail too. */
+    bool fails_always; /* All calls after `fails_at` fail too. */
     bool fails_sync;   /* The next sync fails. */
     bool has_failed;
     int code; /* The SQLite error code that a failing call returns. */

@@ -70,8 +70,9 @@ enum hf_lease_proof lab_proof(struct lab *lab, struct hf_store *store,
                               hf_lease_id lease);
 
 /*
- * Put `key` if it is absent, and return the outcome. *held is set if the key
- * was absent, and *revision to the answer's revision. Both may be NULL.
+ * Put `key` if it is absent, and return the outcome. *held tells whether the
+ * key was absent, and *revision receives the answer's revision. Both pointers
+ * may be NULL.
  */
 enum hf_outcome lab_try_take(struct lab *lab, struct hf_store *store,
                              const char *key, hf_lease_id lease, bool *held,

@@ -5,9 +5,9 @@
  * a time: each system call fails in turn, the process dies at each system call
  * in turn, and each allocation fails in turn.
  *
- * Whatever the client was told must be true: while it holds the key, no other
- * client gets it; a failure comes with a reason; and after the fault the key
- * becomes available again.
+ * Whatever the client was told must be true. While the client holds the key, no
+ * other client may get that key. Every failure must come with a reason. After
+ * the fault, the key must become available again.
  */
 #include <errno.h>
 #include <stdio.h>

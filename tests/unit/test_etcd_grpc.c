@@ -530,8 +530,9 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     pass(bench, 1900);
     assert_int_equal(bench->peers[0].calls, 1);
     /*
-     * The other member answers its probe in real time, so wait for that. The
-     * client switches to that member 200 ms of simulated time later.
+     * The other member's answer to the probe takes real time to arrive, so wait
+     * for that answer. The client switches to that member 200 ms of simulated
+     * time later.
      */
     for (int i = 0; i < ROUNDS_MAX && !bench->grpc->search.winner; i++)
         assert_null(turn(bench));

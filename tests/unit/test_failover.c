@@ -239,7 +239,7 @@ static void sleep_until(int64_t until)
         if (world.flights[i].call && world.flights[i].due < wake)
             wake = world.flights[i].due;
     }
-    /* The session must not ask for a busy loop. */
+    /* The wake-up time must be in the future, or the caller would busy-loop. */
     assert_true(wake > world.now);
     world.now = wake < until ? wake : until;
 }
@@ -266,8 +266,8 @@ static enum hf_session_event run(int64_t span)
             return event;
         }
         /*
-         * For safety, the deadline must count from when the answered attempt
-         * was sent, never from a later attempt.
+         * For safety, the deadline must count from when the client sent the
+         * last renewal that was answered, never from a later attempt to renew.
          */
         assert_true(hf_session_deadline(world.session)->sent_at.ns <=
                     hf_span_ms(world.renewed_at).ns);

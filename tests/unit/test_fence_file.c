@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests the fence for files, including every failure and kill during a write.
- * The "mark" is the file .NAME.fence, which records the highest token.
+ * Tests the fence for files, which refuses a write with an outdated token. The
+ * tests include a failure and a kill at every step of a write. The "mark" is
+ * the file .NAME.fence, which records the highest token so far.
  */
 #include "fence/file.h"
 

@@ -108,7 +108,7 @@ static void what_is_optional_and_empty_is_left_out(void **state)
 
     (void)state;
     encodes(&thing, "{\"version\":0,\"name\":\"\"}");
-    /* Bytes after the NUL of a string do not make it count as nonempty. */
+    /* A string that begins with NUL counts as empty, whatever bytes follow. */
     thing.note[1] = 'x';
     encodes(&thing, "{\"version\":0,\"name\":\"\"}");
     encodes(&(struct thing){.id = {0, 0, 0, 1}},
@@ -221,7 +221,8 @@ static void what_was_written_is_read_back(void **state)
 /*
  * Invalid UTF-8 comes from a truncated character or from another character set.
  * Each invalid byte becomes a two-byte character when it is read back, so the
- * encoder cuts the text where it would no longer fit into its member.
+ * text grows. The encoder therefore cuts the text to what will fit into the
+ * struct member after decoding.
  */
 static void bytes_that_are_no_utf8_are_read_back(void **state)
 {

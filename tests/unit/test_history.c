@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests an arbiter's trail, the SQLite file that records who held which key. It
- * runs random sequences of appends, trims, damage and queries on a real file,
- * and compares the answers with a model, which is simply a list of all holds.
- * No answer may be wrong, and an answer may be "not known" only if the model
- * knows of a loss that explains it. HF_HISTORY_SEEDS=N runs N seeds.
+ * Tests an arbiter's trail, the SQLite file that records who held which key.
+ * The test runs random sequences of appends, trims, damage and queries on a
+ * real file. It compares the answers with a model, which is simply a list of
+ * all holds. No answer may be wrong, and an answer may be "not known" only if
+ * the model knows of a loss that explains it. HF_HISTORY_SEEDS=N runs N seeds.
  */
 #include "audit/history.h"
 
@@ -347,7 +347,8 @@ static bool is_intact(const struct hold *hold)
 }
 
 /*
- * The last hold of a key that began before some time, and the first one after.
+ * Two holds of one key: the last that began before a given time, and the first
+ * that began after that time.
  */
 struct around {
     const struct hold *before;

@@ -148,8 +148,9 @@ static void long_paths_differ_still(void **state)
     is_a_key(second);
     assert_string_not_equal(first, second);
     /*
-     * The hash of the command line changes the key too, although the key has no
-     * room for its segment "line-HASH".
+     * The hash of the command line is normally added as a segment "line-HASH".
+     * This key has no room for that segment, but the hash must still change the
+     * key.
      */
     words.line_hash = "00ff";
     if (hf_key_expand("local/batch/{command path}", &words, first, &error))

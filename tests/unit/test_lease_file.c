@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests client/lease_file.h: a new lease file must end up locked and in place,
- * even if another lockrun takes it for a stale file before it is locked.
+ * even if another lockrun mistakes the new file for a stale one in the moment
+ * before the file is locked.
  */
 #include "client/lease_file.h"
 
@@ -12,14 +13,19 @@
 
 #include "tests/lib/cmocka_all.h"
 
-/* The real system, with another lockrun that sweeps for stale files just before
- * our first attempt to lock the new file. */
+/*
+ * Real system calls, plus a simulated second lockrun, the "sweeper", which
+ * removes stale lease files. The sweeper finds our new file just before our
+ * first attempt to lock that file.
+ */
 struct race {
     struct hf_sys sys; /* first, so that its address is that of the struct */
     struct hf_sys real;
     struct hf_lease_file file;
-    /* The sweeper removes the file at once. Otherwise it only locks the file,
-     * and is then delayed. */
+    /*
+     * If true, the sweeper removes the file at once. If false, the sweeper only
+     * locks the file, and is then delayed.
+     */
     bool is_sweep_complete;
     int sweeper_fd; /* -1 until the sweeper has opened the file */
 };

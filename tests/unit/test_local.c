@@ -166,8 +166,9 @@ static int64_t age_ms(struct bed *bed, struct hf_transport *transport)
 }
 
 /*
- * The age of a hold comes from the steady clock only if the store is local, so
- * that all clients share that clock. Otherwise it comes from the wall clock.
+ * With a local store, all clients share one steady clock, so the age of a hold
+ * is measured on that clock. With any other store, the age is measured on the
+ * wall clock.
  */
 static void an_age_needs_no_clock_of_another_host(void **state)
 {
@@ -286,7 +287,10 @@ static void reading_creates_no_files(void **state)
     assert_false(epoch.out.epoch.exists);
     assert_int_equal(hf_sim_world_commits(bed->world), 0);
     reader->ops->close(reader);
-    /* A client that may write does create the epoch record. */
+    /*
+     * Unlike the read-only client, a client that may write creates the record
+     * of the current epoch with its first request.
+     */
     ask(bed, bed->transport, &list);
     assert_int_equal(hf_sim_world_commits(bed->world), 1);
     hf_request_clear(&list);

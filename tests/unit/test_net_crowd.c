@@ -80,8 +80,9 @@ static void the_least_important_connection_is_closed_first(void **state)
         assert_true(i == 11 || is_open(fds[i - 3]));
     }
     /*
-     * The new clients have sent nothing yet, but are protected for one second.
-     * So the oldest long poll is closed to make room.
+     * The new clients have sent nothing yet, but they get one second before the
+     * server may close them to make room. So the server closes the oldest long
+     * poll instead.
      */
     fds[12] = net_lab_connect(lab);
     assert_ptr_equal(net_lab_next(lab), waiting[0]);

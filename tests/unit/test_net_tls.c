@@ -479,7 +479,8 @@ static void a_large_answer_arrives(void **state)
 
 /*
  * OpenSSL is a shared library, so the linker's --wrap does not affect it. These
- * allocators route its calls to the malloc that the tests can fail.
+ * allocators route its calls to the wrapped malloc, which the tests can make
+ * fail.
  */
 static void *ssl_malloc(size_t size, const char *name, int line)
 {
@@ -518,8 +519,8 @@ static void each_allocation_may_fail(void **state)
     if (getenv("HF_SANITIZED"))
         return;
     /*
-     * There are thousands of allocations, so only a sample of the later ones
-     * fails.
+     * There are thousands of allocations, so of the later ones the test makes
+     * only a sample fail.
      */
     for (unsigned int n = 1; has_failed; n += 1 + n / 10) {
         struct hf_tls *one = NULL;

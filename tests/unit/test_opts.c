@@ -216,7 +216,8 @@ static void long_names_may_be_shortened_while_they_are_one(void **state)
     assert_int_equal(line.run.status.number, 3);
     run_refuses(WORDS("--n"), "--n: ambiguous: it could be --nb or --note");
     /*
-     * The message lists --label and --leftover, but not the refused --lockfile.
+     * The message lists --label and --leftover, but not --lockfile, which the
+     * tool knows only in order to refuse it.
      */
     run_refuses(WORDS("--l"),
                 "--l: ambiguous: it could be --label or --leftover");

@@ -443,8 +443,8 @@ static void put_in_log(struct owner_lab *lab, const char *key)
 
 /*
  * An older database is restored next to the write-ahead log of a killed
- * arbiter. SQLite accepts the pair, but a change that was made between the copy
- * and the log is missing.
+ * arbiter. SQLite accepts the pair, but a change is missing that was made after
+ * the database was copied and before the log began.
  */
 static void a_database_with_a_strange_log_is_noticed(void **state)
 {
@@ -588,8 +588,8 @@ static void the_pause_covers_the_longest_lease(void **state)
 }
 
 /*
- * The files are touched while the store runs, after a clean stop, and after a
- * kill.
+ * The test runs chown, chmod, touch and cp -al on the files three times: while
+ * the store is open, after a clean stop, and after a kill.
  */
 static void chown_chmod_and_backups_cause_no_pause(void **state)
 {
@@ -611,9 +611,9 @@ static void chown_chmod_and_backups_cause_no_pause(void **state)
 
 /*
  * The operator ends the pause by creating the file arbiter.db.resume. The test
- * also shows that the pause is not lengthened by a lease of one day, such as
- * the lease of a minimum hold (which keeps a key locked after its job has
- * ended).
+ * also shows that a lease of one day does not lengthen the pause. A minimum
+ * hold, which keeps a key locked after its job has ended, can have such a long
+ * lease.
  */
 static void an_operator_sees_the_pause_and_can_end_it(void **state)
 {

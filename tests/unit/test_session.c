@@ -324,8 +324,8 @@ static void failed_renewals_end_in_doubt_term_and_kill(void **state)
     }
     assert_int_equal(doubt, 2000);
     /*
-     * The deadline is the TTL of 6 s less 1/128 of it, so 5.953 s. SIGTERM is
-     * due one second earlier.
+     * The deadline is at 5.953 s: the TTL of 6 s minus a safety margin of 1/128
+     * of the TTL. SIGTERM is due one second earlier.
      */
     assert_int_equal(term, 4954);
     assert_int_equal(kill, 5954);
@@ -460,7 +460,8 @@ static void a_lost_session_is_killed_at_once(void **state)
     script.renewal = HF_ANSWER_LOST;
     assert_int_equal(at(&script, session, 2000), HF_SESSION_KILL);
     /*
-     * After the loss, a release sends no RELEASE, but only closes the session.
+     * Once the lease is lost, hf_session_release sends no RELEASE request, but
+     * only closes the session.
      */
     hf_session_release(session, script.now, wall);
     assert_int_equal(at(&script, session, 2001), HF_SESSION_RELEASED);

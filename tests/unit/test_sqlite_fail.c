@@ -327,8 +327,8 @@ static bool cut_repair(struct lab *lab, unsigned int n)
 }
 
 /*
- * The session file proves that its holder is dead, so a repair must delete that
- * file only after the holder's keys.
+ * The session file proves that its holder is dead, so a repair must delete the
+ * holder's keys before it deletes that file.
  */
 static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
 {
@@ -424,8 +424,9 @@ static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
 }
 
 /*
- * Simulates an outage: all system calls fail from the nth one on, until the
- * store lock is released.
+ * Simulates an outage: all system calls fail from the nth one on. The outage
+ * ends when the store lock, the file lock that guards each transaction, is
+ * released.
  */
 static struct {
     struct lab *lab;
@@ -483,8 +484,8 @@ static void a_put_that_cannot_be_undone_leaves_no_key_in_the_cache(void **state)
 }
 
 /*
- * Once another handle has seen that the key is absent, it may hold a
- * conflicting lock. So a later repair must not bring the key back.
+ * Another handle that has seen the key absent may have taken a lock that
+ * conflicts with the key. So a later repair must not bring the key back.
  */
 static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
                                 hf_lease_id lease, unsigned int n)
@@ -595,9 +596,10 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
     hf_lease_id lease;
 
     /*
-     * Let a process die in the middle of a commit. Its store lock is released
-     * while it still holds its liveness lock, the kernel lock that shows which
-     * revision it relies on. That makes the next process repair the store.
+     * Let a process die in the middle of a commit. The process has released the
+     * store lock, which guards each transaction. But it still holds its
+     * liveness lock, a kernel lock that shows which revision the process relies
+     * on. This state makes the next process repair the store.
      */
     make_first(lab);
     dying = lab_open(lab);

@@ -399,7 +399,10 @@ static void the_wait_for_an_empty_cgroup_is_limited(void **state)
     assert_true(was_killed(&group));
 }
 
-/* Another user could have written any cgroup into such a session file. */
+/*
+ * If other users may write a session file, they could have put the path of any
+ * cgroup into it. So the store must not kill that cgroup.
+ */
 static void a_file_that_others_can_write_gets_nothing_killed(void **state)
 {
     struct stat file = {.st_uid = getuid(), .st_mode = 0660};

@@ -178,8 +178,9 @@ static void copy_at_once(struct lab *lab)
 }
 
 /*
- * Take a consistent copy of the database: under the store lock, and only if no
- * killed worker has left a hot journal.
+ * Take a consistent copy of the database: hold the store lock, the file lock
+ * that guards each transaction, and copy only if no killed worker has left a
+ * hot journal.
  */
 static void copy_between_commits(struct lab *lab)
 {

@@ -2,7 +2,8 @@
 /*
  * Tests the file locks of the embedded store: locks that do not work, locks
  * that are held for too long, and handles that must refuse requests because
- * they are read-only or were inherited.
+ * they are read-only or were inherited across a fork. The "store lock" is the
+ * exclusive lock that a process takes before it uses the database.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -192,8 +193,8 @@ static void a_commit_record_held_too_long_is_named_itself(void **state)
 }
 
 /*
- * The next two functions report every file as being on another device, because
- * files on different file systems may have the same inode number.
+ * The next two functions report every file as being on another device. This
+ * simulates files on different file systems that have the same inode number.
  */
 static struct sys_fake elsewhere;
 
@@ -676,7 +677,8 @@ static void a_reader_reports_a_damaged_store_and_keeps_it(void **state)
 }
 
 /*
- * Fail each write of a commit in turn, until one leaves a hot journal behind.
+ * Simulate the death of the process at each write of a commit in turn, until a
+ * death leaves a hot journal behind.
  */
 static void die_in_commit(struct lab *lab, void *argument)
 {

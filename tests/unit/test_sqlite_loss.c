@@ -270,7 +270,7 @@ static void the_holder_puts_its_session_file_back(void **state)
     /*
      * The holder has created a new session file under the old descriptor
      * number. The new file has the client's data, is locked, and has the
-     * complete cache of keys.
+     * complete cache of the lease's keys.
      */
     assert_int_equal(pread(fd, text, 6, 0), 6);
     assert_string_equal(text, "client");
@@ -391,8 +391,8 @@ static void lost_rows_and_files_mean_a_grace_period(void **state)
 }
 
 /*
- * The epoch record must be writable during a grace period, because no running
- * job could renew its lease without it.
+ * The record of the current epoch must be writable during a grace period,
+ * because running jobs need that record to renew their leases.
  */
 static void an_epoch_can_be_put_into_use_in_a_grace_period(void **state)
 {

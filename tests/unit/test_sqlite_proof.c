@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests when the embedded store can prove that a holder is dead, from file
- * locks, cgroups and reboots, and so frees its key before the TTL has passed.
+ * Tests when the embedded store can prove that a holder is dead. The evidence
+ * comes from file locks, cgroups and reboots. With such a proof, the store
+ * frees the holder's key before the TTL has passed.
  */
 #include <dirent.h>
 #include <errno.h>

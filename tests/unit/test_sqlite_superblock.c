@@ -237,8 +237,8 @@ static void many_reboots_do_not_use_revisions_up(void **state)
         last = job_alone(lab);
     }
     /*
-     * In all, the revisions may advance by what the clock would add in an hour
-     * plus 70 s for each reboot, at 2^14 revisions a second.
+     * Revisions follow the clock, at 2^14 revisions a second. Measured in that
+     * time, they may advance by one hour in all, plus 70 s per reboot.
      */
     assert_true(last - first < (UINT64_C(3600) + 200 * 70) << 14);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests that a write to the embedded store wakes the watchers of its keys, and
- * nobody else. A watcher also polls the store about once a second. The clock
- * advances only when a test says so, so that this poll cannot hide a lost
- * wake-up.
+ * nobody else. A watcher also polls the store about once a second. That poll
+ * could hide a lost wake-up, so the clock advances only when a test advances
+ * it.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -475,8 +475,8 @@ static void the_callers_own_timer_goes_on_afterwards(void **state)
     left = left_us();
     passed = hf_time_since(place->sys.steady(&place->sys), start).ns / 1000;
     /*
-     * The timer has lost at least the 30 ms of the wait, but no more than the
-     * time that has really passed.
+     * The timer has counted down by at least the 30 ms of the wait, but by no
+     * more than the time that has really passed.
      */
     assert_true(left <= 1000000000 - 30000);
     assert_true(left + passed >= 1000000000 - 1000);
@@ -524,7 +524,8 @@ static bool waits_for_lock(pid_t pid)
 /*
  * Start a child that holds the lock until the parent waits for it. Unless
  * `signal` is 0, the child then sends that signal, and waits for the parent's
- * handler to write to *answer. Then it releases the lock.
+ * handler to write to *answer. The child releases the lock once the parent is
+ * waiting for the lock.
  */
 static pid_t start_holder(struct place *place, int signal, int *answer)
 {

@@ -306,8 +306,9 @@ static void an_answer_of_something_else_is_a_failure(void **state)
 }
 
 /*
- * If an allocation fails, either the request stays as it was (packed or
- * unpacked), or it loses only its list of the records that block it.
+ * A failed allocation has one of two effects. Either the request stays as it
+ * was (packed or unpacked), or it loses only `blockers`, the list of the
+ * records that keep it from getting the key.
  */
 static void a_packed_request_comes_back_the_same(void **state)
 {

@@ -46,8 +46,8 @@ static void report_file(struct lint *lint, const char *where,
         class_cost_text(out, &review->class, "  ");
 }
 
-/* Checks the class `name` in `folder`. `where` is what the output calls it: the
- * path of its file, or the operand. */
+/* Checks the class `name` in `folder`. `where` is the label for the class in
+ * the output: either the path of its file or the command's operand. */
 static void lint_class(struct lint *lint, const char *folder, const char *name,
                        const char *where)
 {

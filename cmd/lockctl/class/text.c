@@ -60,7 +60,8 @@ void class_add_value(struct table *table, const struct hf_class *class,
  * The number of store commits that a job causes. If the key is free, there is
  * one commit for the grant and one for the release. If the job must wait, there
  * is one for joining the queue and one for the release; the job's grant is part
- * of the previous holder's release. A failed try commits nothing.
+ * of the previous holder's release. A failed attempt to take the key commits
+ * nothing.
  */
 enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 

@@ -30,8 +30,8 @@ enum hf_err class_fetch(struct lockctl *ctl, struct hf_request *request,
  * says where the classes come from. */
 void class_begin_json(struct lockctl *ctl, struct hf_json *json);
 
-/* Adds a cell with the value of the class's field number `n`, as
- * hf_class_review_field numbers them. */
+/* Adds a table cell with the value of one field of the class. `n` is the
+ * field's index, as for hf_class_review_field. */
 void class_add_value(struct table *table, const struct hf_class *class,
                      size_t n);
 /* Appends a description of what the class costs: its load on the store, and how

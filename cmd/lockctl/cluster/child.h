@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs other programs for the cluster commands, and provides a private scratch
- * folder for their files. Even if lockctl is killed, the programs that it
- * started are killed too, and a helper process removes the folder.
+ * folder for their files. If lockctl is killed, the programs that it started
+ * are killed too, and a helper process removes the folder.
  */
 #ifndef LOCKCTL_CLUSTER_CHILD_H
 #define LOCKCTL_CLUSTER_CHILD_H

@@ -57,9 +57,9 @@ bool cluster_config_file_exists(void);
  */
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
                                 struct hf_error *error);
-/* Returns the least time, in ms, to wait for old leases to expire before a new
- * epoch starts after a loss of data: `longest_ttl`, plus 1 % for clock
- * drift. */
+/* After a loss of data, the old leases must expire before a new epoch starts.
+ * Returns the minimum time to wait for that, in ms: `longest_ttl`, plus 1 % for
+ * clock drift. */
 int64_t cluster_config_lease_wait_ms(const struct cluster_config *config);
 /* Frees the configuration. */
 void cluster_config_clear(struct cluster_config *config);

@@ -62,8 +62,8 @@ static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
 
 /*
  * Checks that every witness (a record of the used epochs outside etcd) has the
- * snapshot's epoch or a higher one. A real restore needs only a majority of
- * them, but the purpose of a drill is to find any that are broken.
+ * snapshot's epoch or a higher one. A real restore needs only a majority of the
+ * witnesses, but a drill is meant to find every broken one.
  */
 static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
 {
@@ -299,8 +299,8 @@ static enum hf_err write_report(const struct drill *drill, const char *result,
     struct stat status;
     int errnum;
 
-    /* The report replaces the file by a rename, which must not happen to
-     * something like /dev/stdout. */
+    /* We write the report by renaming a new file to `path`. That would destroy
+     * a special file such as /dev/stdout. */
     if (path && lstat(path, &status) == 0 && !S_ISREG(status.st_mode))
         return hf_error_set(error, HF_ERR_USAGE,
                             "--report: %s is not a regular file", path);

@@ -50,8 +50,8 @@ enum hf_err drill_cluster_init(struct drill_cluster *cluster,
                                struct hf_error *error);
 /*
  * Starts the members and the arbiter; call this after restore_install. Waits
- * until the arbiter sees the restored data, and puts the epoch that it reports
- * into *info.
+ * until the arbiter sees the restored data, and puts the epoch that the arbiter
+ * reports into *info.
  */
 enum hf_err drill_cluster_start(struct drill_cluster *cluster,
                                 const struct restore *restore,

@@ -223,8 +223,8 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 /*
  * Asks the arbiter whether the cluster is now unsealed, with a higher epoch
  * than when the plan was made. If so, *now describes that epoch. An arbiter
- * that cannot be asked counts as "no". The question has a connection of its
- * own, because our advance may be pending on ctl->transport.
+ * that cannot be asked counts as "no". The request uses a separate connection,
+ * because our advance may be pending on ctl->transport.
  */
 static bool is_overtaken(const struct advancing *advancing,
                          struct hf_epoch_info *now)
@@ -295,7 +295,8 @@ static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
 /*
  * Sends the advance, and waits for the answer, which is expected at `end`.
  * Errors: those of the request; NOT_HELD if somebody else advances the epoch
- * meanwhile, which the arbiter would notice only at the end of its wait.
+ * meanwhile. We poll for such an advance, because the arbiter would notice it
+ * only at the end of its own wait for leases.
  */
 static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
                                 struct hf_error *error)
@@ -378,7 +379,8 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         return error->code;
     advancing->is_advanced = true;
     /* Record the actual epoch at the witnesses. It is higher than the reserved
-     * one if an arbiter has sealed the cluster in between. */
+     * epoch if an arbiter sealed the cluster between our reservation and our
+     * advance. */
     if (witnesses_record(&advancing->witnesses, request->out.epoch.epoch,
                          error))
         return hf_error_wrap(error, "the epoch has been advanced");
@@ -550,11 +552,12 @@ static int run(struct lockctl *ctl, const char *name)
 }
 
 /*
- * Checks that an epoch that somebody else has started is high enough for our
- * restore to succeed. It must be above `lost_epoch`. It may equal the highest
- * epoch that the witnesses know now, because the other operator's advance has
- * reserved it there. If it is too low, we do not advance the epoch again
- * ourselves, because new jobs may be running.
+ * Somebody else has started the epoch `other`. Checks that this epoch is high
+ * enough for our restore to succeed. It must be above `lost_epoch`, and at
+ * least as high as every epoch that the witnesses know now. Equality is allowed
+ * there, because the other advance has reserved its epoch at the witnesses. If
+ * `other` is too low, we fail rather than advance again, because new jobs may
+ * be running.
  */
 static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,

@@ -19,12 +19,13 @@ void epoch_describe_operator(char to[HF_HOST_SIZE]);
 /*
  * Advances the epoch as the last step of a restore from `snapshot`, without
  * asking for confirmation. If somebody else has already advanced the epoch, or
- * advances it while we wait for the leases, it is not advanced again. Puts the
- * resulting epoch into *info.
+ * does so while we wait for the leases, this function does not advance it
+ * again. Puts the resulting epoch into *info.
  *
- * `lost_epoch` is the highest epoch that the witnesses knew while the cluster
- * was down, or 0 if that is not known. Errors: those of an advance; NOT_HELD if
- * somebody else has started an epoch that may have been used before.
+ * `lost_epoch` is the highest epoch that the witnesses (witness.h) knew while
+ * the cluster was down, or 0 if that is not known. Errors: those of an advance;
+ * NOT_HELD if somebody else has started an epoch that may have been used
+ * before.
  */
 enum hf_err epoch_reopen(struct lockctl *ctl,
                          const struct cluster_config *config,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl cluster move` brings all etcd clusters to the arbiter's shard map,
+ * `lockctl cluster move` makes all etcd clusters adopt the arbiter's shard map,
  * which assigns keys to clusters. The command keeps no state of its own. In
  * each round it reads all clusters, and then takes one step in one cluster, on
  * condition that this cluster has not changed since it was read. So the command
@@ -142,8 +142,8 @@ static bool has_same_ids(const struct move *move,
 
 /*
  * Checks that the move is consistent with the map that `cluster` has recorded.
- * In particular, every cluster that may still serve a key by that map must take
- * part in the move.
+ * In particular, every cluster to which that recorded map assigns keys must
+ * take part in the move.
  */
 static enum hf_err check_record(struct move *move,
                                 const struct cluster *cluster)
@@ -264,8 +264,8 @@ static enum hf_err search_records(struct move *move, struct cluster *cluster,
  * Searches for a key that keeps the cluster from being drained, and puts it
  * into cluster->blocker. If the list for a prefix is longer than a page, the
  * search continues with each one-byte extension of that prefix. It does not
- * matter that these lists are read at different times, because during a move a
- * key that we must wait for gets no new holders once it is free.
+ * matter that these lists are read at different times, because the keys that we
+ * wait for stay free once they are free: during a move they get no new holders.
  */
 static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
 {
@@ -328,7 +328,7 @@ static enum hf_err drain(struct move *move, struct cluster *cluster)
 /*
  * Records in the cluster that the move has begun or, with `finish`, that it has
  * finished. If somebody else has changed the cluster since we read it, nothing
- * is written, and the next round sees the new state.
+ * is written, and the command's next pass over the clusters sees the new state.
  */
 static enum hf_err write_record(struct move *move,
                                 const struct cluster *cluster, bool finish)
@@ -346,7 +346,7 @@ static enum hf_err write_record(struct move *move,
 }
 
 /* Returns the highest epoch that another cluster recorded when the move began.
- * No key that moves here was granted in a higher epoch. */
+ * No key that moves to `cluster` was granted in a higher epoch. */
 static uint32_t epoch_of_others(const struct move *move,
                                 const struct cluster *cluster)
 {

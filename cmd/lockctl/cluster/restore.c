@@ -20,11 +20,11 @@
 #include "cmd/lockctl/main.h"
 
 /*
- * The restored cluster starts at a revision of 60,000 for each second since
- * 2026. That is twice the rate at which a cluster can use revisions, so the
- * start is above every revision that the lost cluster reached. A token consists
- * of the epoch and a revision, so tokens keep rising even if an epoch is used
- * twice.
+ * The starting revision of the restored cluster is 60,000 times the number of
+ * seconds since the start of 2026. A cluster can use at most half that many
+ * revisions per second, so the starting revision is above every revision that
+ * the lost cluster reached. A token consists of the epoch and a revision, so
+ * tokens keep rising even if an epoch is used twice.
  */
 #define START_OF_2026_MS INT64_C(1767225600000)
 enum { REVISIONS_PER_MS = 60 };
@@ -40,10 +40,10 @@ enum { REVISIONS_PER_MS = 60 };
 /* Locks the data directory, because a script of an earlier, killed restore may
  * still be running. */
 #define ONE_AT_A_TIME "exec 9<.; flock 9\n"
-/* The mark file says which restore produced a member's data. It is renamed to
- * FINISHED_MARK when that restore has finished. The file has one line: the name
- * of the snapshot, followed by the members `revision`, `lost_epoch` and `id` of
- * struct restore. */
+/* The file MARK says which restore produced a member's data. The file is
+ * renamed to FINISHED_MARK when that restore has finished. The file has one
+ * line: the name of the snapshot, followed by the fields `revision`,
+ * `lost_epoch` and `id` of struct restore. */
 #define MARK "member/holdfast-restore"
 #define FINISHED_MARK "member/holdfast-restored"
 /* Tests that etcd is not running, by taking the lock that etcd holds on its
@@ -312,8 +312,9 @@ static enum hf_err inspect_members(struct command *command,
         /*
          * All members must have the same mark file, which names the restore
          * that produced their data. The last step of a restore renames these
-         * files member by member, and may have been interrupted. So the first
-         * members may lack the file if they are running.
+         * files member by member, and may have been interrupted. So members at
+         * the start of the list may lack the file, provided that they are
+         * running.
          */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])
@@ -332,8 +333,8 @@ static enum hf_err inspect_members(struct command *command,
 
 /*
  * Checks that neither the arbiter nor any member's client URL can reach a live
- * cluster. inspect_members alone would miss one if clusters.yaml named the
- * wrong machines or directories.
+ * cluster. inspect_members alone would miss a live cluster if clusters.yaml
+ * named the wrong machines or directories.
  */
 static enum hf_err check_cluster_is_down(struct command *command,
                                          struct hf_error *error)
@@ -499,8 +500,9 @@ static enum hf_err check_origin(const struct restore *restore,
         return error->code;
     mark = last_line(&child);
     size = strcspn(mark, " ");
-    /* Every restore leaves a mark. So a member without a mark was replaced
-     * after our restore, and has copied our data from the other members. */
+    /* Every restore leaves a mark file. So a member without one must have been
+     * replaced after our restore. Such a member has copied our data from the
+     * other members. */
     if (strcmp(mark, "none") == 0)
         return HF_ERR_OK;
     if (size == strlen(ours) && strncmp(mark, ours, size) == 0)
@@ -528,7 +530,7 @@ static enum hf_err perform_restore(struct command *command,
                        restore->lost_epoch, &command->epoch, error);
     /* NOT_HELD means that somebody else has changed the epoch record or
      * reserved an epoch. Call check_origin in that case too: if another restore
-     * was the cause, we report that instead. */
+     * was the cause, we report that restore instead of NOT_HELD. */
     if (err && err != HF_ERR_NOT_HELD)
         return err;
     if (check_origin(restore, error) || err)

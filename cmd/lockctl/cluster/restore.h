@@ -17,8 +17,8 @@ struct restore {
     /* Random hex digits, from which etcd derives the new cluster id. */
     char id[17];
     uint64_t revision; /* the revision at which the new cluster starts */
-    /* The highest epoch that the witnesses knew while the cluster was down, or
-     * 0. The restored cluster must start a higher epoch. */
+    /* The highest epoch that the witnesses (witness.h) knew while the cluster
+     * was down, or 0. The restored cluster must start a higher epoch. */
     uint32_t lost_epoch;
 };
 
@@ -34,8 +34,8 @@ enum hf_err restore_check_members(const struct restore *restore,
                                   struct hf_error *error);
 /*
  * Checks once that the arbiter sees the restored data, and puts the epoch that
- * it reports into *info. Errors: CONFIG if it sees other data; those of
- * cluster_config_epoch.
+ * the arbiter reports into *info. Errors: CONFIG if the arbiter sees other
+ * data; those of cluster_config_epoch.
  */
 enum hf_err restore_check_arbiter(const struct restore *restore,
                                   struct hf_epoch_info *info,

@@ -193,10 +193,10 @@ static enum hf_err prune(const struct cluster_config *config,
 /* ---- taking a snapshot --------------------------------------------------- */
 
 /*
- * Checks that the cluster is not sealed, and that no witness knows a higher
- * epoch than the cluster does. Either would suggest that the cluster has lost
- * data, and such data must not become the newest snapshot. Then fills in the
- * description of the new snapshot.
+ * Checks that the cluster is not sealed, and that no witness (witness.h) knows
+ * a higher epoch than the cluster does. A seal or a higher epoch would suggest
+ * that the cluster has lost data, and such data must not become the newest
+ * snapshot. Then fills in the description of the new snapshot.
  */
 static enum hf_err check_and_describe(struct lockctl *ctl,
                                       const struct cluster_config *config,
@@ -316,8 +316,8 @@ static bool is_listed(const struct cluster_config_member *member,
 /*
  * Checks that clusters.yaml lists the same members as etcd does. After a
  * restore, members that were not listed could continue as a second cluster. We
- * check this with each snapshot, because etcd cannot be asked any more when a
- * restore is needed.
+ * make this check whenever we take a snapshot, because by the time of a restore
+ * etcd is down and cannot be asked.
  */
 static enum hf_err check_members(const struct cluster_config *config,
                                  const struct cluster_config_member *source,

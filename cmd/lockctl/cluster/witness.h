@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A *witness* is a blob store, outside of etcd and the arbiters, that remembers
- * which epochs a cluster has used. Witnesses keep a restored cluster from using
- * an epoch, and so its fencing tokens, a second time.
+ * which epochs a cluster has used. Witnesses prevent a restored cluster from
+ * reusing an epoch, which could repeat the fencing tokens of that epoch.
  *
  * Each witness has the files CLUSTER/epochs/1, 2, 3 and so on, which contain
  * rising epochs. To *reserve* an epoch is to create the next file, which only
@@ -40,8 +40,9 @@ struct witnesses {
     bool must_remember;
 };
 
-/* Reads the latest epoch from each witness of the cluster. A witness that fails
- * gets a note on standard error. `config` must outlive the result. */
+/* Reads the latest epoch from each witness of the cluster. Prints a note on
+ * standard error for each witness that fails. `config` must outlive the
+ * result. */
 void witnesses_read(struct witnesses *witnesses,
                     const struct cluster_config *config, bool takes_minority);
 /*

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl acquire KEY --pid PID`, and the watcher process that it leaves
- * behind; see acquire.h.
+ * behind. The command runs lockrun with a placeholder job, the keeper, to hold
+ * the key for the process PID, the owner. See acquire.h.
  */
 #include "cmd/lockctl/locks/acquire.h"
 
@@ -121,8 +122,8 @@ static bool detach(int owner, int out)
 
 /*
  * Waits until the keeper has started, and returns its pid. Returns 0 if lockrun
- * has exited without starting it. If the owner or `lockctl acquire` exits
- * first, lockrun is told to stop waiting for the key.
+ * has exited without starting the keeper. If the owner or `lockctl acquire`
+ * exits before the keeper starts, we tell lockrun to stop waiting for the key.
  */
 static pid_t await_keeper(int from_keeper, pid_t lockrun)
 {
@@ -143,8 +144,9 @@ static pid_t await_keeper(int from_keeper, pid_t lockrun)
     return read(from_keeper, &keeper, sizeof(keeper)) > 0 ? keeper : 0;
 }
 
-/* Waits until the keeper exits. If it did so without writing its final byte, it
- * was killed, and so we kill the owner too. */
+/* Waits until the keeper exits. The keeper writes one byte to `from_keeper`
+ * before a normal exit. If that byte is missing, the keeper was killed, so we
+ * kill the owner too. */
 static void watch_keeper(int from_keeper, pid_t keeper)
 {
     struct pollfd ready[] = {
@@ -192,8 +194,9 @@ static int run_watcher(const struct lockctl_options *options, const char *key,
 /* ---- the command --------------------------------------------------------- */
 
 /*
- * Reads the keeper's variables, which are enclosed in two NUL bytes, into `to`.
- * Any text before them is a message of lockrun, and is copied to standard
+ * Reads the environment variables that the keeper prints, such as LOCK_TOKEN,
+ * into `to`. One NUL byte precedes them and another follows them. Any text
+ * before the first NUL is a message of lockrun, and is copied to standard
  * error. Returns false if the variables did not arrive.
  */
 static bool read_variables(int from, struct hf_buf *to)
@@ -250,8 +253,8 @@ int lockctl_acquire(struct lockctl *ctl)
         return lockctl_failf(HF_ERR_USAGE,
                              "acquire needs --pid, the process that the hold "
                              "is for; in a script, use --pid=$$");
-    /* Fill any closed standard descriptor, so that none of the descriptors that
-     * we open gets its number. */
+    /* Open /dev/null on any standard descriptor that is closed, so that no
+     * descriptor that we open later gets the number 0, 1 or 2. */
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) != fd)
             return fail_with_errno("cannot open /dev/null");

@@ -20,9 +20,9 @@ struct lockctl;
 
 /*
  * Replaces the output of a failed acquire with a shell command that exits with
- * `status`. Scripts pass the output to eval, which would succeed on an empty
- * text, so that the script would continue without the key. With --json or on a
- * terminal, the output is only emptied.
+ * `status`. Scripts pass the output to eval. If the output were empty, eval
+ * would succeed and the script would continue without the key. With --json or
+ * on a terminal, the output is only emptied.
  */
 void acquire_failed(struct lockctl *ctl, int status);
 

@@ -78,8 +78,11 @@ static void wait_for_owner(int signals)
             continue;
         if (arrived.ssi_signo == SIGTERM)
             (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGTERM, NULL, 0);
-        /* Only a SIGUSR1 from sigqueue(3) is from `lockctl release`. One from
-         * kill(2) may be meant for a whole service. */
+        /*
+         * Only a SIGUSR1 from sigqueue(3) is from `lockctl release`. A SIGUSR1
+         * from kill(2) is ignored, because it may have been sent to all
+         * processes of a service.
+         */
         if (arrived.ssi_signo != SIGTERM && arrived.ssi_code == SI_QUEUE)
             return;
     }

@@ -13,8 +13,8 @@
 /*
  * The descriptors that the keeper inherits: a pidfd of the owner, and a pipe to
  * the watcher. The keeper writes its pid into the pipe when it starts, and one
- * more byte before it exits normally. It prints the variables on standard
- * output, between two NUL bytes.
+ * more byte before it exits normally. It prints the job's LOCK_* variables on
+ * standard output, between two NUL bytes.
  */
 enum { KEEPER_OWNER_FD = 3, KEEPER_WATCHER_FD = 4 };
 

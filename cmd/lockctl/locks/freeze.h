@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Queries about freezes for other commands of lockctl. A freeze keeps new jobs
- * below a key prefix from starting for a while. The store must be open for
- * these functions.
+ * Functions with which other commands of lockctl ask about freezes. A freeze
+ * temporarily prevents new jobs from starting if their key has a given prefix.
+ * The store must be open for these functions.
  */
 #ifndef LOCKCTL_FREEZE_H
 #define LOCKCTL_FREEZE_H

@@ -34,8 +34,11 @@ static bool is_live_on_this_host(const struct hf_hold_info *info)
     return !tree.has_lost_holder;
 }
 
-/* Returns this host's hold of the key. If it has none and `counts_waiters` is
- * set, returns its place in the queue instead. Otherwise returns NULL. */
+/*
+ * Returns this host's hold of the key. If there is none and `counts_waiters` is
+ * set, returns the record of a job on this host that waits for the key.
+ * Otherwise returns NULL.
+ */
 static const struct hf_hold_info *find_ours(const struct hf_records *records,
                                             bool counts_waiters)
 {

@@ -13,8 +13,8 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 
-/* list_read_parts passes on a part once it has read this many records. They
- * take about 7 MB. */
+/* list_read_parts passes a part of the list to its callback each time it has
+ * read this many records, which take about 7 MB. */
 enum { PART_RECORDS = 5000 };
 
 /* On a narrow terminal, the columns with the highest `drop` are left out
@@ -207,9 +207,9 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     begin_list(prefix, list);
     /*
-     * `lockctl ls` gets here with --sort and for the store of another user, and
-     * needs all pages. `ls --live` and the other commands read one page,
-     * because they must be quick or only suggest names.
+     * `lockctl ls` needs all pages. It calls this function if --sort is given,
+     * and to read the store of another user. `ls --live` and the other commands
+     * read one page, because they must be quick or only suggest names.
      */
     list->request.in.list.all = ctl->opts.command &&
                                 ctl->opts.command->id == LOCKCTL_LS &&
@@ -311,8 +311,8 @@ static enum hf_err read_page(struct lockctl *ctl, struct list *list,
 
 /*
  * Whether a listing that has reached `cursor` has returned all records of
- * `key`. Its shared holds and waiters are listed under "KEY//" (api/page.h), so
- * the cursor must be past those.
+ * `key`. The key's shared holds and waiters are listed under "KEY//"
+ * (api/page.h), so the cursor must be past those.
  */
 static bool is_complete(const char *key, const char *cursor)
 {

@@ -65,9 +65,9 @@ void list_clear(struct list *list);
 /*
  * Lets the user name a command by its path alone, although its key also depends
  * on its arguments. `key` is the key that operand_key has made of `operand`. If
- * the operand is a path, that key is not in use, and exactly one command line
- * with that program is in use, `key` is replaced by the key of that command
- * line. Errors: as for list_read.
+ * the operand is a path and `key` is not in use, this looks for keys in use
+ * that belong to the same program with arguments. If there is exactly one such
+ * key, it is copied to `key`. Errors: as for list_read.
  */
 enum hf_err list_find_command_line(struct lockctl *ctl, const char *operand,
                                    char key[HF_KEY_SIZE],

@@ -195,8 +195,8 @@ static int run_batch(struct live_view *view)
 
         if (status || round == count)
             return status;
-        /* `never` was not submitted, so this call only sleeps until the
-         * timeout. */
+        /* The request `never` is not sent and so gets no answer. Therefore this
+         * call only sleeps until the timeout. */
         (void)hf_call_wait(&ctl->sys, ctl->transport, &never,
                            hf_time_add(ctl->sys.steady(&ctl->sys),
                                        hf_span_ms(every_ms(view))));

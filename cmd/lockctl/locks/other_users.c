@@ -118,8 +118,8 @@ static int64_t sanitize_ms(int64_t ms)
     return ms > -(INT64_C(1) << 43) && ms < INT64_C(1) << 43 ? ms : 0;
 }
 
-/* Reads a bool whose byte may have any value, which would be undefined
- * behaviour for a plain read. */
+/* Reads a bool whose byte may have any value. Reading it directly would be
+ * undefined behaviour unless the byte is 0 or 1. */
 static bool sanitize_bool(const bool *any)
 {
     return *(const unsigned char *)any != 0;
@@ -163,7 +163,7 @@ static bool copy_run(const struct history_run *from, uid_t uid,
         .info.left = {sanitize_ms(info->left.wall_ms), info->left.status},
         .info.result = info->result,
         .info.refused = info->refused,
-        /* The store's owner, whatever the record claims. */
+        /* Use the uid of the store's owner, whatever uid the record claims. */
         .info.who.uid = uid,
         .info.who.pid = info->who.pid,
         .info.who.epoch = info->who.epoch,

@@ -36,8 +36,8 @@ struct process_tree {
  * Lists the holder's process and its descendants. The list is empty if they
  * cannot be seen from here. The holder counts as gone if no process has its
  * pid, or if that process is younger than the hold. The job's remaining
- * processes are then found by the LOCK_SESSION in their environment, as far as
- * we may read it.
+ * processes are then found by the LOCK_SESSION in their environment, provided
+ * that we have permission to read that environment.
  */
 void process_tree_read(const struct hf_hold_info *info,
                        struct process_tree *tree);

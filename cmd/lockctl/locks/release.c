@@ -3,9 +3,10 @@
  * `lockctl release KEY --token TOKEN` ends exactly the hold with that token. It
  * refuses if the kernel reports that the job is alive, because a running job
  * must not lose its lock. The store checks the token again when it commits the
- * release. If the job has already ended, the same command ends its minimum
- * hold, the record that would otherwise keep the key locked until --hold-min
- * has passed.
+ * release. If the job has already ended, the command ends the job's minimum
+ * hold, which is the record that keeps the key locked until --hold-min has
+ * passed. A hold made by `lockctl acquire` is released even though its job is
+ * alive; see release_through_keeper.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -248,9 +249,10 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
 }
 
 /*
- * Releases a hold that `lockctl acquire` has made. Only the lockrun behind it
- * can release the key, so we end that lockrun's job, the keeper process
- * (acquire.h), and then check that the hold is gone.
+ * Releases a hold that `lockctl acquire` has made. Such a hold belongs to a
+ * lockrun in the background, whose job is the keeper process (acquire.h). We
+ * end the keeper so that lockrun releases the key, and then check that the hold
+ * is gone.
  */
 static int release_through_keeper(struct releasing *releasing, pid_t keeper)
 {

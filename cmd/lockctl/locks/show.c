@@ -49,7 +49,8 @@ struct shown {
 /*
  * Estimates the time until the holder's lockrun kills the job if the lease is
  * not renewed. The real deadline is slightly earlier, because lockrun counts
- * from when it sent its request.
+ * the lease from the moment at which it sent the request for the grant or
+ * renewal.
  */
 static int64_t deadline_ms(const struct hf_hold_info *info)
 {
@@ -285,8 +286,8 @@ static void slots_json(const struct shown *shown, struct hf_json *json)
         hf_json_array_end(json);
 }
 
-/* Writes the "why" sentence for a key that has slots. Returns false if no slot
- * is taken. */
+/* Writes the "why" sentence for a key that has slots (--slots), which let
+ * several jobs hold the key at once. Returns false if no slot is taken. */
 static bool explain_slots(struct shown *shown)
 {
     size_t size = strlen(shown->show.key);
@@ -581,8 +582,8 @@ static void explain_key(struct shown *shown)
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }
 
-/* Reads the epoch of the cluster that serves the key, to learn whether it is
- * sealed. */
+/* Reads the epoch of the cluster that serves the key, to learn whether that
+ * cluster is sealed, which means that it grants and renews nothing. */
 static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {
     memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));

@@ -11,7 +11,8 @@ struct sum {
     const struct hf_hold_info *holder; /* the exclusive holder, or NULL */
     /* The first waiter that can still get the key, or NULL. */
     const struct hf_hold_info *first;
-    /* The minimum hold that is in force, or NULL. */
+    /* The minimum hold that is in force, or NULL. A minimum hold keeps the key
+     * locked after its job has ended, as for --hold-min. */
     const struct hf_hold_info *min_hold;
     size_t shared;
     size_t shared_live;
@@ -76,7 +77,8 @@ static void say_kept(const struct why *why, const struct sum *sum,
     say_waiting(why, to);
 }
 
-/* Appends who gets the key next, given that its holder is gone. */
+/* Appends who gets the key next, for the case that the key's holders are dead
+ * or their leases have expired. */
 static void say_next(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {

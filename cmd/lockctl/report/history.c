@@ -60,7 +60,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
             user = hf_user_name(who->uid);
         table_add(&table, user.text);
         table_add(&table, who->program);
-        /* "%.0" prints nothing for 0 */
+        /* The precision ".0" leaves the cell empty if the token is 0. */
         table_addf(&table, "%.0" PRIu64, run->info.token);
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);

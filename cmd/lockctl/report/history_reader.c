@@ -140,8 +140,8 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
     /*
      * If the run has not ended, assume that its lease is valid. add_current
-     * replaces this with the real state, unless the run began only after the
-     * holds were listed.
+     * later replaces this assumption with the real state, unless the run began
+     * after history_read had listed the current holds.
      */
     run.info.lease_known = !run.has_ended;
     if (run.has_ended)
@@ -209,9 +209,9 @@ void history_note_gaps(const struct history *history)
 
 /*
  * Merges a current hold or waiter, or the record of a key's last run, into the
- * history. The past changes alone are not enough: such a run may have begun
- * before the oldest of them, and only the current record shows whether a holder
- * is alive.
+ * history. The list of past changes is not enough, for two reasons: the run may
+ * have begun before the oldest change in that list, and only the current record
+ * shows whether a holder is alive.
  */
 static void add_current(struct history *history,
                         const struct hf_hold_info *info)
@@ -299,8 +299,9 @@ static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
 }
 
 /*
- * Sorts the runs by their start. The holds of one key stay in the order of
- * their tokens, even if a wrong clock has given them other times.
+ * Sorts the runs by their start time. The holds of one key stay in the order of
+ * their tokens, even if a wrong clock has made their start times disagree with
+ * that order.
  */
 static enum hf_err sort_runs(struct history *history, struct hf_error *error)
 {

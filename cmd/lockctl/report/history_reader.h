@@ -43,8 +43,11 @@ struct history_run {
     /* When the holder began to wait, in ms since 1970; 0 if it is not known to
      * have waited. */
     int64_t queued_ms;
-    /* This is not a run, but the record of a job's --expect-every. Only the
-     * key, `owner` and `due` are set. */
+    /*
+     * This is not a run, but the record that says how often a job should
+     * succeed (lockrun --expect-every). Only the key, `owner` and `due` are
+     * set.
+     */
     bool is_expectation;
     struct hf_due due;
     /* The uid of the user from whose store the run was read (other_users.h), or
@@ -59,8 +62,8 @@ struct history_runs {
 };
 
 struct history {
-    /* The caller sets the members up to `wants_sums`. `key` is one key if
-     * `is_whole` is set, and otherwise a prefix. */
+    /* The caller sets the members `key` through `wants_sums`. `key` is one key
+     * if `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
     /* Ignore the etcd clusters that had the keys before a `cluster move`. */
@@ -72,7 +75,8 @@ struct history {
     int64_t from_ms;
     /*
      * Allows an arbiter to return only the last run of each key. The arbiter
-     * then counts the runs since `from_ms` in `sums`, which is sorted by key.
+     * then also returns the number of each key's runs since `from_ms`. These
+     * counts are stored in `sums`, sorted by key.
      */
     bool wants_sums;
     struct hf_job_sum *sums;
@@ -93,10 +97,10 @@ struct history {
 };
 
 /*
- * Reads the changes that the open store still has, and the present holds and
- * waiters, into history->runs, sorted by their start. Call history_clear
- * afterwards, even after an error. Errors: NOMEM, and those of lockctl_call and
- * hf_source_read.
+ * Fills history->runs with the past runs that the open store still knows of,
+ * and with the present holds and waiters. The runs are sorted by their start
+ * time. Call history_clear afterwards, even after an error. Errors: NOMEM, and
+ * those of lockctl_call and hf_source_read.
  */
 enum hf_err history_read(struct lockctl *ctl, struct history *history,
                          struct hf_error *error);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Prints a report as one self-contained web page. To prevent HTML injection,
- * text from the store passes only through add_text, and never goes into an
+ * text from the store is always escaped by add_text, and is never put into an
  * attribute. The page's Content-Security-Policy also forbids all scripts and
  * downloads.
  */

@@ -39,8 +39,8 @@ static const struct table_column columns[] = {
     {.title = NULL}};
 
 struct job {
-    /* The job's last run. If no run is known, this is the record of its
-     * --expect-every. */
+    /* The job's last run. If no run is known, this is instead the record that
+     * says how often the job should succeed (lockrun --expect-every). */
     const struct history_run *last;
     /* A run that is in progress, or NULL. */
     const struct history_run *running;
@@ -53,7 +53,8 @@ struct job {
     /* Why the job is overdue or fails --check, or "". The text is not
      * escaped. */
     char why[1024];
-    /* A failure after which no run has reported an outcome, or NULL. */
+    /* A failed run that was followed only by runs without a recorded outcome,
+     * or NULL. */
     const struct history_run *earlier_failure;
     size_t runs;
     size_t failures;
@@ -83,9 +84,10 @@ static bool is_outlasted(const struct history_run *run,
 }
 
 /*
- * Whether `run` is a failed attempt to start the command, made while `holder`
- * had the key, and `holder` failed afterwards. `holder` is then the job's last
- * run, although its token is lower.
+ * Whether `run` is a failed attempt to start the command, and `holder` is a
+ * failed run that still had the key at the time of that attempt. In that case
+ * `holder` ended later, so it counts as the job's last run, although its token
+ * is lower.
  */
 static bool precedes_failure(const struct history_run *run,
                              const struct history_run *holder)
@@ -253,10 +255,11 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 
 /*
  * Returns the time since the job's last success, measured with our own clock.
- * If the arbiter's trail of past runs shows that the last run ended before the
- * recorded time of that success, we count from the end of that run. This
- * cross-checks the arbiter, which compares its own clock with that of the
- * arbiter that recorded the success; either clock may be wrong.
+ * The result is used to check the age that the arbiter reports. That age
+ * depends on the clocks of two arbiters, the one that answers and the one that
+ * recorded the success, and either clock may be wrong. If the trail (the
+ * arbiter's file of past runs) shows that the last run ended before the
+ * recorded time of the success, we count from the end of that run.
  */
 static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 {
@@ -264,8 +267,11 @@ static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 
     if (!due->ok_ms)
         return asked_ms - due->since_ms;
-    /* The success of any slot of a semaphore is recorded for its first slot, so
-     * the last run of that slot says nothing about the last success. */
+    /*
+     * If a key has several slots (--slots), a success in any slot is recorded
+     * under the first slot. So the last run in the first slot does not tell
+     * when the last success was.
+     */
     if (job->last->latest_ms && hf_is_hold(&job->last->info) &&
         !hf_key_slot(job->last->info.key) && !job->is_unknown)
         return asked_ms - MIN(due->ok_ms, job->last->latest_ms);
@@ -444,8 +450,8 @@ static int print_jobs(struct lockctl *ctl, struct history *history,
     size_t count = 0;
     /*
      * Whether we have found anything, which shows that the user named the right
-     * store and key. Without an operand even a retired job is enough; an
-     * operand must match a job that is not retired.
+     * store and key. If no operand was given, any job counts, even a retired
+     * one. If an operand was given, it must match a job that is not retired.
      */
     bool is_known = *history->key ? all : history->runs.count;
 

@@ -11,8 +11,11 @@
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"
 
-/* Adds one arbiter's count for a key. If another arbiter has reported the same
- * key, in an entry from index `first` on, the two counts are added up. */
+/*
+ * Adds one arbiter's count for a key. If `to` already has an entry for that key
+ * at index `first` or later, the entry came from another arbiter, and the new
+ * count is added to it.
+ */
 static void add_count(struct history *to, size_t first,
                       const struct hf_hold_info *info)
 {

@@ -14,10 +14,11 @@
 #include "cmd/lockctl/report/history_reader.h"
 
 /*
- * Adds one entry to to->runs for each refused key that begins with to->key. An
- * entry has only the key, the owner, the count in info.refused, and the time of
- * the last refusal in info.who.since_wall_ms. If an arbiter does not answer, a
- * note says that the counts are incomplete. Call history_clear afterwards.
+ * Adds one entry to to->runs for each key that begins with to->key and for
+ * which requests were refused. An entry has only the key, the owner, the count
+ * in info.refused, and the time of the last refusal in info.who.since_wall_ms.
+ * If an arbiter does not answer, a note says that the counts are incomplete.
+ * Call history_clear afterwards.
  */
 void refused_read(struct lockctl *ctl, struct history *to);
 /* Like refused_read, but for root it also reads the stores of all other users

@@ -59,8 +59,8 @@ struct report {
 
     /*
      * The classes that need a fence but have only a waiver, sorted by the
-     * waiver's expiry date. With a waiver, somebody accepts the risk of having
-     * no fence until that date.
+     * waiver's expiry date. A waiver states that, until this date, somebody
+     * accepts the risk of running without a fence.
      */
     struct hf_class *risks;
     size_t risk_count;

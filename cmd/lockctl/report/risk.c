@@ -26,8 +26,11 @@ static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
     return err;
 }
 
-/* Reads the risks from the class files. An invalid file is an error, because a
- * register without that class would wrongly look complete. */
+/*
+ * Reads the risks from the class files. An invalid file is an error and is not
+ * skipped, because the report would otherwise look complete although a class is
+ * missing.
+ */
 static enum hf_err read_files(struct lockctl *ctl, struct report *report,
                               struct hf_error *error)
 {

@@ -28,7 +28,8 @@ static bool is_in_progress(const struct history_run *run)
 
 /*
  * Whether the run holds the key KEY/next-slot. The holder of that key is not
- * running a job; it is the first in line for a slot, and so counts as waiting.
+ * running a job; it is the first in line for one of the slots of KEY (--slots),
+ * and so counts as waiting.
  */
 static bool is_turn(const struct history_run *run)
 {
@@ -43,7 +44,7 @@ static bool has_held(const struct history_run *run)
     return hf_is_hold(&run->info) && !is_turn(run);
 }
 
-/* Returns when the run ended, or 0 if that is unknown. It is unknown for a
+/* Returns when the run ended, or 0 if that is unknown. The end is unknown for a
  * waiter that died, because the store knows only when the death was noticed. */
 static int64_t end_of(const struct report *report,
                       const struct history_run *run)

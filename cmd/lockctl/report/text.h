@@ -18,7 +18,7 @@ struct phrase report_namespace(const struct report_row *row);
 /* Formats a duration, such as "250ms", "1.5s" or "3m12s". */
 struct phrase report_span(int64_t ms);
 
-/* Appends a few sentences that sum up a part. */
+/* Appends a few sentences that sum up one part of the report. */
 void report_finding(const struct report *report, enum report_part part,
                     struct hf_buf *to);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Completion for `lockctl shell`. It offers what lockctl's command line offers,
- * plus the shell's own commands.
+ * Completion for `lockctl shell`. It offers the same completions as for
+ * lockctl's command line, plus the commands that only the shell has.
  */
 #ifndef LOCKCTL_SHELL_COMPLETION_H
 #define LOCKCTL_SHELL_COMPLETION_H

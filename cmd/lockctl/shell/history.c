@@ -46,8 +46,11 @@ static int enter_folder(int *at, const char *name, bool is_last)
     return errnum;
 }
 
-/* Opens the directory of the history file. Returns -1 on failure, with the
- * reason in *errnum; that is 0 if the environment names no home directory. */
+/*
+ * Opens the directory of the history file. Returns -1 on failure, with the
+ * errno in *errnum. *errnum is 0 if the failure is that the environment names
+ * no home directory.
+ */
 static int open_folder(struct shell_history *history, int *errnum)
 {
     static const char *const below_home[] = {".local", "state", NULL};

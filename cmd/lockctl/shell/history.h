@@ -22,17 +22,17 @@ struct shell_history {
 
 /*
  * Opens the history file, and creates its directory (0700) and the file (0600)
- * if necessary. Errors: UNAVAILABLE if the file cannot be opened, although a
- * missing HOME is not an error; DENIED if it is not a regular file that only we
- * can write; NOMEM. After an error `history` can still be used, but keeps
- * nothing.
+ * if necessary. If the environment names no directory for the file, this
+ * succeeds but no history is kept. Errors: UNAVAILABLE if the file cannot be
+ * opened; DENIED unless it is a regular file that only we can write; NOMEM.
+ * After an error `history` can still be used, but keeps nothing.
  */
 enum hf_err shell_history_open(struct shell_history *history,
                                struct hf_error *error);
 /*
  * Reads the next line into *buffer, without its newline. Returns false at the
- * end. As with getline(3), the next call reuses *buffer, and the caller frees
- * it.
+ * end. As with getline(3), *buffer is reused from call to call, and the caller
+ * frees it at the end.
  */
 bool shell_history_next(struct shell_history *history, char **buffer,
                         size_t *size);

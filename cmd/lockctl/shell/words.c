@@ -42,8 +42,8 @@ enum hf_err shell_words_split(struct shell_words *words, const char *line,
     char *to;
 
     memset(words, 0, sizeof(*words));
-    /* The words fit into the size of the line, because the NUL after each word
-     * takes the place of a blank. */
+    /* The words need hardly more room than the line, because the NUL after each
+     * word except the last takes the place of a blank. */
     words->text = to = malloc(size + 2);
     if (!to)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");

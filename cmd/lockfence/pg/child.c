@@ -14,10 +14,11 @@
 enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };
 
 /*
- * The sentinel (job/signal_sentinel.h) is a second process of ours, which gets
- * a signal only if the sender signals the whole job. Such a sender may signal
- * the processes one by one. So we wait HELD_MS before we ask the sentinel
- * whether it got the same signal within the last GOT_WITHIN_MS.
+ * The sentinel (job/signal_sentinel.h) is an idle helper process. If it gets
+ * the same signal as we do, the sender has signalled the whole job. Such a
+ * sender may signal the processes one by one, and reach the sentinel after us.
+ * So when we get a signal, we wait HELD_MS, and then ask the sentinel whether
+ * it got the same signal within the last GOT_WITHIN_MS.
  */
 enum { HELD_MS = 50, GOT_WITHIN_MS = 1000 };
 
@@ -46,7 +47,7 @@ static void fill_watched(sigset_t *watched)
 
 /*
  * Has the command received this signal directly, so that we need not forward
- * it? It has if the kernel generated the signal, as for the keys of a terminal.
+ * it? It has if the kernel generated the signal, as for ^C at a terminal.
  * It also has if the signal was sent to the process group or to all processes
  * of the job, as lockrun and systemd do.
  *

@@ -123,7 +123,11 @@ static enum hf_err show_status(const struct lockfence_run *run,
             run->error, HF_ERR_UNFENCED,
             "%s has no mark: nothing was written under this key yet", key);
     if (!err && key) {
-        /* A failure here is reported only after the marks have been printed. */
+        /*
+         * If the lock store cannot be read or the comparison fails, the error
+         * is kept in `warning`, and is reported after the marks have been
+         * printed.
+         */
         if (!key_status_read(run->sys, frame_store(run->options), key, &answer,
                              &warning))
             compare_with_store(&answer, token_of(&rows, 0), key, &warning);

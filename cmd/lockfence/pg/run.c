@@ -73,8 +73,8 @@ static const char *given_name(const struct lockfence_run *run)
 
 /*
  * Show key and token in the application_name of the command's sessions, so that
- * a newer holder's claim can find and terminate them. The user's own name for
- * the sessions follows, as far as it fits.
+ * a newer holder's claim can find and terminate them. The name that the
+ * sessions would otherwise have is appended, and truncated if it does not fit.
  *
  * PgBouncer must not recognize this name, or it would leave the name in the
  * pooled connection for the next client. So the name is sent in PGOPTIONS, and
@@ -119,10 +119,11 @@ static const char other_keys_sql[] =
     "HAVING NOT bool_or(key = $1::text)";
 
 /*
- * Fail if all guarded tables are guarded by other keys than ours, because they
- * will refuse the token. We report this before the command starts, because psql
- * may continue after a refused statement and exit with 0. A database without
- * guarded tables is accepted, because its functions may call holdfast.guard.
+ * Fail if the database has guarded tables but our key guards none of them,
+ * because all of those tables would refuse our token. We report this before the
+ * command starts, because psql may continue after a refused statement and exit
+ * with 0. A database without guarded tables is accepted, because its functions
+ * may call holdfast.guard.
  */
 static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
                               const struct hf_fence_holder *holder)
@@ -203,8 +204,9 @@ static enum hf_err open_database(const struct lockfence_run *run,
 /* ---- before the command ------------------------------------------------- */
 
 /*
- * Check that the token in PGOPTIONS reaches the server, which a pooler may
- * prevent, and that it is not stale. Also read the count of refusals.
+ * Check that the token in PGOPTIONS reaches the server, because a connection
+ * pooler may drop it. Also check that the token is not stale, and read how many
+ * refusals the guard has recorded.
  */
 static enum hf_err check_token(const struct lockfence_run *run,
                                struct hf_pg *pg,

@@ -83,8 +83,8 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
         err = hf_s3_explain(session->s3, &session->name, &answer, run->error);
         if (err == HF_ERR_UNSETTLED)
             err = HF_ERR_UNAVAILABLE;
-        /* Bytes on standard output cannot be taken back, so a partial transfer
-         * is not retried there. */
+        /* A partial transfer is retried only if it went to a file, because
+         * bytes on standard output cannot be taken back. */
         *again = outcome == HF_S3_RETRYABLE || outcome == HF_S3_CONFLICT ||
                  (target->path && outcome == HF_S3_MAYBE_DONE);
     }
@@ -110,7 +110,7 @@ static enum hf_err admit_reader(const struct lockfence_run *run,
 
     /*
      * A job that holds another key may read the object: its token cannot be
-     * compared with this mark.
+     * compared with the object's mark, which is a token of a different key.
      */
     if (!holder->token ||
         hf_fence_decide(&object->mark, holder) == HF_FENCE_OTHER_KEY)

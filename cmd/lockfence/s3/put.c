@@ -223,7 +223,7 @@ enum hf_err command_s3_put(const struct lockfence_run *run)
 
     /*
      * Check first that the file is readable, so that a wrong path fails without
-     * waiting for the store.
+     * waiting for the S3 service.
      */
     if (!err && strcmp(path, "-") != 0 && access(path, R_OK))
         err = hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errno,

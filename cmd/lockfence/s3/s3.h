@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the s3 commands share: the store that options and environment select. */
+/* Opens the S3 store that the options and the environment select. All s3
+ * commands of lockfence use this. */
 #ifndef LOCKFENCE_S3_S3_H
 #define LOCKFENCE_S3_S3_H
 

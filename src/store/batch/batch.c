@@ -169,8 +169,9 @@ static struct members *queue_for(struct batch *batch,
     if (hf_store_txn_writes(request))
         return &batch->writes;
     /* A read is not grouped if it has conditions, because etcd would turn a
-     * group of such reads into a commit. Nor is a read that consists mostly of
-     * lists, because it would delay the other members. */
+     * group of such reads into a commit. A read is not grouped either if fewer
+     * than half of its actions get a single key, because reading ranges of keys
+     * would delay the rest of the group. */
     if (request->branch_count != 1 || branch->condition_count ||
         2 * count_of(branch->then, branch->then_count, HF_DO_GET) <
             branch->then_count)
@@ -289,8 +290,9 @@ static void send_group(struct batch *batch, struct members *queue,
 
 /*
  * Returns whether the members of the group must be sent again one by one. That
- * is so if nothing was executed and a single member may be the cause: its lease
- * is gone, it needs space, or it made the transaction too large.
+ * is so if nothing was executed and a single member may be the cause. For
+ * example, that member's lease may be gone, the store may have no space for its
+ * write, or the member may have made the transaction too large.
  */
 static bool must_split(const struct group *group)
 {
@@ -440,8 +442,9 @@ static void batch_cancel(struct hf_store *store,
 }
 
 /*
- * Groups are sent only after all ready answers have been returned. The requests
- * that follow from those answers can then join the same group.
+ * Groups are sent only after all ready answers have been returned. The new
+ * requests that the caller submits in response to those answers can then share
+ * one group.
  */
 static struct hf_store_request *batch_next(struct hf_store *store,
                                            struct hf_time now)

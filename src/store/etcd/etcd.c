@@ -75,7 +75,8 @@ static bool start_request(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_lease_show(etcd, task);
         return true;
     case HF_STORE_LEASE_PHASE:
-        /* This store ignores phases: only the TTL ends a lease. */
+        /* This store ignores the phase that a client reports for its lease (see
+         * store.h). A lease expires only when its TTL has run out. */
         hf_etcd_peek(etcd, task, HF_PEEK_COMMIT);
         return true;
     case HF_STORE_WATCH:

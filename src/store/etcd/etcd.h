@@ -102,9 +102,9 @@ enum { HF_ETCD_SECRET_SIZE = 16 };
 const uint8_t *hf_etcd_secret(const struct hf_store *store);
 
 /*
- * Returns whether the handle has met a problem that needs an operator: a member
- * had an unsafe version, a different store or an unreadable store record, or it
- * rejected the user or the password.
+ * Returns whether the handle has met a problem that needs an operator: an etcd
+ * member ran an unsafe version, held a different store, had an unreadable store
+ * record, or rejected the user or the password.
  */
 bool hf_etcd_is_unusable(const struct hf_store *store);
 

@@ -27,8 +27,9 @@ void hf_etcd_space_note_call(struct hf_etcd *etcd, const struct hf_rpc *call);
 bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
 /*
- * Handle the answer to an HF_TASK_GUARD, and free the task. If the store record
- * is unchanged, this starts the compaction.
+ * Handle the answer to an HF_TASK_GUARD, and free the task. That task checks,
+ * before a compaction, that the store record (see state.h) is unchanged. If the
+ * record is unchanged, this function starts the compaction.
  */
 void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task);
 

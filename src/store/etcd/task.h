@@ -26,7 +26,8 @@ enum hf_task_kind {
     HF_TASK_BEAT,       /* send our heartbeat */
     HF_TASK_BEAT_GRANT, /* grant the etcd lease of our heartbeat */
     HF_TASK_PEER,       /* ask for the heartbeat of another handle */
-    HF_TASK_SWEEP,      /* read one page of the sweep */
+    /* Read one page of the periodic scan of all leases (lease/sweep.h). */
+    HF_TASK_SWEEP,
     HF_TASK_LOOKUP, /* Read the former values of deleted keys, for a watch. */
     HF_TASK_SPACE,  /* ask how full etcd's database is */
     HF_TASK_WATCH,  /* the stream that carries all watches */
@@ -58,8 +59,8 @@ struct hf_task {
     uint64_t revision;
     hf_lease_id lease;
     uint64_t peer; /* for HF_TASK_PEER: the name of the other handle */
-    /* For a renewal: the `own_revision` that its lease had when the renewal was
-     * queued. */
+    /* For a renewal: the member `own_revision` of its lease (lease/lease.h) at
+     * the time when the renewal was queued. */
     uint64_t own_revision;
     /* For a renewal: the index of its operation in the shared transaction. For
      * HF_TASK_LOOKUP: the position of its first change in the watch's buffer
@@ -72,9 +73,10 @@ struct hf_task {
     bool is_split;
     /* The branches are nested one level deeper, inside a common transaction. */
     bool is_wrapped;
-    /* A condition of the outermost transaction has failed before. It may have
-     * been a condition that txn.c moved there because several branches share
-     * it. So the next try leaves that condition in the branches. */
+    /* In an earlier try, a condition of the outermost transaction failed. txn.c
+     * moves a condition there if several branches share it, and that shared
+     * condition may be the one that failed. So the next try leaves the shared
+     * condition in the branches. */
     bool has_outer_failed;
     /* The renewal, or at least one renewal in this page, is confirmed by a
      * compare rather than by a read. */
@@ -150,7 +152,8 @@ bool hf_task_send_message(struct hf_etcd *etcd, struct hf_task *task,
 /*
  * Finish the request with `outcome`, and queue the task so that `next` returns
  * the request. If the task has no request, it is freed. The caller must not use
- * the task afterwards. The next three functions end in the same way.
+ * the task afterwards. The next three functions also queue or free the task in
+ * this way.
  */
 void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
                     enum hf_outcome outcome);

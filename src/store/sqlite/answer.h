@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What both modes of the store do with requests: keep them in lists, complete
- * their answers, and check watches. Also collects the notices for the user.
- * Only for src/store/sqlite. Errors are sticky, as db.h describes.
+ * What both modes of the store (embedded.h and owner.h) do with requests: keep
+ * them in lists, complete their answers, and check watches. Also collects the
+ * notices for the user. Only for src/store/sqlite. Errors are sticky, as db.h
+ * describes.
  */
 #ifndef HF_STORE_SQLITE_ANSWER_H
 #define HF_STORE_SQLITE_ANSWER_H

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The cgroup in which the job of a lease runs. An empty cgroup proves that the
- * job is dead, and the cgroup of an expired lease is killed before its keys are
- * taken. None of these functions records an error.
+ * job is dead, and the cgroup of an expired lease is killed before the keys of
+ * that lease are taken over. None of these functions records an error.
  */
 #ifndef HF_STORE_SQLITE_CGROUP_H
 #define HF_STORE_SQLITE_CGROUP_H

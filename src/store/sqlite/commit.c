@@ -65,8 +65,9 @@ static void handle_failed_commit(struct hf_sqlite *sq, bool was_begun)
     is_unchanged = hf_db_begin(db) && hf_db_read_meta(db) && db->has_tables &&
                    db->meta.revision == sq->commit.revision;
     if (is_unchanged) {
-        /* If the failed commit was to write our keys back after a recovery,
-         * keep the key caches: they are the only record of our keys. */
+        /* If the purpose of the failed commit was to write our keys back after
+         * a recovery, keep the key caches: they are the only record of our
+         * keys. */
         if (sq->reclaimed == sq->recovery)
             hf_sqlite_cache_update(sq);
         hf_sqlite_record_commit(sq);

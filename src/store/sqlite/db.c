@@ -113,8 +113,8 @@ bool hf_db_check(struct hf_db *db, int rc)
     if (!rc || !hf_db_ok(db))
         return hf_db_ok(db);
     /* Use the saved errno only for I/O errors. Both our VFS and SQLite keep the
-     * errno of the last failed call, which may be unrelated to any other
-     * error. */
+     * errno of the last failed call, and for other kinds of error that errno
+     * may be unrelated. */
     if (rc == SQLITE_IOERR || rc == SQLITE_CANTOPEN)
         errnum = db->io_errno ? db->io_errno : sqlite3_system_errno(db->sqlite);
     if (rc == SQLITE_READONLY && db->read_only)

@@ -195,8 +195,8 @@ struct hf_db_value {
 #define HF_EXECUTE(db, ...) ((void)hf_db_step(db, HF_QUERY(db, __VA_ARGS__)))
 
 /*
- * Return the prepared statement for `sql`, with a copy of one of `values` bound
- * to each parameter. `sql` must be a string literal, because statements are
+ * Return the prepared statement for `sql`, with copies of `values` bound to its
+ * parameters in order. `sql` must be a string literal, because statements are
  * cached by its address. The statement is valid until the same literal is used
  * again. Returns NULL after an error or without a connection; the other
  * functions treat NULL as a result without rows.

@@ -117,8 +117,8 @@ static void run_locked(struct hf_sqlite *sq, struct hf_store_request *request)
     struct hf_db *db = &sq->db;
 
     try_request_and_wait(sq, request, false);
-    /* Try again, because taking the store lock quarantines a damaged
-     * database. */
+    /* Try again after damage was found. When the second try takes the store
+     * lock, the damaged database is moved aside and replaced. */
     if (db->error.code == HF_ERR_DAMAGED && !db->is_unknown && !db->read_only)
         try_request_and_wait(sq, request, false);
     if (db->error.code == HF_ERR_NOSPACE && !db->is_unknown &&

@@ -191,8 +191,8 @@ struct hf_sqlite {
     bool liveness_is_old;
     /* The last request was a renewal that did not take the store lock. */
     bool has_renewed;
-    /* A copy, in the format of a key cache, of the last key that a GET has read
-     * and that has no lease, such as the epoch. */
+    /* Of the keys without a lease (such as the epoch), a copy of the one that a
+     * GET has read most recently. It has the format of a key cache. */
     struct hf_buf unleased;
     uint64_t unleased_at; /* commit.unleased at the time of that GET */
     /* A database was quarantined since the last recovery. */

@@ -19,9 +19,9 @@
 #include "store/sqlite/store_lock.h"
 
 /*
- * Fail because a file belongs to another user. If the user has named this store
- * explicitly, it may be in use by its owner, so the message does not advise
- * removing it.
+ * Fail because a file belongs to another user. If our user has named this store
+ * explicitly, the other user may be using the store, so the message does not
+ * advise removing the file.
  */
 static bool refuse_owner(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)
@@ -64,9 +64,9 @@ static bool is_for_group(const struct stat *about)
 
 /*
  * Returns whether the directory was created by a member of a group that we are
- * in. Normally only members can create a directory with that group. The
- * exception is a parent directory that everybody may write to and that passes
- * its own group on (setgid).
+ * in. Normally only members can create a directory with that group. But anybody
+ * can do so inside a world-writable parent that passes that group on (setgid),
+ * so the result is false in that case.
  */
 static bool is_of_member(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)
@@ -143,9 +143,10 @@ static bool is_default_store(struct hf_sqlite *sq)
 /*
  * Choose the session directory, RUN. For a user's default store it is on a file
  * system in memory, for speed. For any other store it is next to the database,
- * so that everybody who can use the store can use it too: the members of its
- * group, and containers that share the volume. /dev/shm is used because it
- * exists for every user and usually survives a logout, unlike /run/user.
+ * so that RUN is accessible to everybody who can use the store: the members of
+ * the store's group, and containers that share the volume. /dev/shm is used
+ * because it exists for every user and usually survives a logout, unlike
+ * /run/user.
  */
 static void find_run(struct hf_sqlite *sq)
 {

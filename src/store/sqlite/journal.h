@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * SQLite's rollback journal of an embedded store. The file is never deleted. It
- * is "hot", and SQLite rolls it back, while it has a valid header. embedded.h
- * explains the terms, and how errors are reported.
+ * SQLite's rollback journal of an embedded store. The file is never deleted.
+ * While it has a valid header it is called "hot", and SQLite uses it to roll
+ * back an unfinished transaction. embedded.h explains the terms, and how errors
+ * are reported.
  */
 #ifndef HF_STORE_SQLITE_JOURNAL_H
 #define HF_STORE_SQLITE_JOURNAL_H

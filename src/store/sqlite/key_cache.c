@@ -115,10 +115,10 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
 {
     uint64_t before = sq->liveness;
 
-    /* Nothing has to be refreshed if the caches are current, or if our leases
-     * have no keys, because other processes then do not know of those leases.
-     * But after a failed commit (`cached` is 0) the caches may be empty
-     * although the keys still exist. */
+    /* Nothing has to be refreshed if the caches are current. The same is true
+     * if our leases have no keys, because other processes do not know of such
+     * leases. The exception is that after a failed commit (`cached` is 0) the
+     * caches may be empty although the keys still exist. */
     if ((!before && (sq->cached || !sq->leases)) ||
         sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);
@@ -175,8 +175,9 @@ static bool find_cached(struct hf_sqlite *sq, struct hf_bytes key,
 }
 
 /*
- * After a renewal the core reads the epoch and the keys of the lease. Like the
- * renewal itself, that read must not wait for the store lock.
+ * After a renewal the lock logic in src/core reads the epoch and the keys of
+ * the lease. Like the renewal itself, that read must not wait for the store
+ * lock.
  */
 bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
                              struct hf_store_request *request)

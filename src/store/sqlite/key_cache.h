@@ -31,9 +31,9 @@ bool hf_sqlite_cache_find(const struct hf_buf *cache, struct hf_bytes key,
                           struct hf_record *record);
 
 /*
- * Update the key caches of our leases, their copies in the session files, and
- * our liveness lock from the open transaction. This must happen before the
- * client is told that it has a key.
+ * Read the keys of our leases in the open transaction, and use them to update
+ * the key caches, the copies of those caches in the session files, and our
+ * liveness lock. This must happen before the client is told that it has a key.
  */
 bool hf_sqlite_cache_update(struct hf_sqlite *sq);
 

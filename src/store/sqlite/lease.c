@@ -183,9 +183,9 @@ static void touch_files(struct hf_sqlite *sq)
 /*
  * Renew a lease of ours without the store lock. Returns false if the lock is
  * needed. We write the new expiry and then read the clock, while a process that
- * wants our keys reads the clock and then the expiry. So if the old expiry has
- * not passed after our write, no process can take the keys because of the old
- * expiry.
+ * wants our keys reads the clock and then the expiry. So if our reading of the
+ * clock is still before the old expiry, no process can take the keys because of
+ * the old expiry.
  */
 static bool renew_unlocked(struct hf_sqlite *sq,
                            struct hf_store_request *request,
@@ -274,7 +274,7 @@ static void renew_locked(struct hf_sqlite *sq,
     }
     /* The lease belongs to another handle. If its session file is missing,
      * there is nothing to write: the TTL then counts from the moment when a
-     * process wants its keys. */
+     * process wants the keys of the lease (see add_placeholder). */
     fd = hf_sqlite_session_open(sq, request->lease, HF_SQLITE_IF_THERE);
     if (fd >= 0)
         hf_sqlite_session_renew(sq, fd, request->ttl_ms, expires);
@@ -366,8 +366,8 @@ hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
             add_placeholder(sq, &row);
             break;
         }
-        /* db->now was read before the expiry, which is the order that
-         * renew_unlocked relies on. */
+        /* We read the clock (db->now) first and the session file second.
+         * renew_unlocked relies on that order. */
         if (found.proof != HF_PROOF_DEAD &&
             !hf_time_reached(found.expires, db->now))
             break;

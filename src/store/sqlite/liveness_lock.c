@@ -25,8 +25,8 @@ enum level { FOLDER, PARENT };
 #define TTL_AT HF_DB_REVISION_END
 /*
  * The longest TTL that a lock can show. The limit is lower for the parent
- * directory, because usually every user can lock it, and could so fake a long
- * TTL.
+ * directory, because usually every user can lock that directory, and could fake
+ * a long TTL in this way.
  */
 static const uint64_t ttl_max_ms[] = {[FOLDER] = 86400000, [PARENT] = 3600000};
 
@@ -163,11 +163,11 @@ struct search {
 };
 
 /*
- * Handle an error while examining a process. A process that still exists may
- * hold the highest lock, so we normally assume that it does. The exception is
- * EACCES, because most machines have processes that even their own user cannot
- * examine, such as ssh-agent. After EACCES we make the assumption only if the
- * name of the process contains "lockrun" or cannot be read.
+ * Handle an error while examining a process. If the process still exists, we
+ * normally assume that it holds the highest lock. But EACCES is common, because
+ * most machines have processes that even their own user cannot examine, such as
+ * ssh-agent. So after EACCES we assume this only if the name of the process
+ * contains "lockrun" or cannot be read.
  */
 static void handle_search_error(struct search *search, int errnum)
 {
@@ -223,9 +223,9 @@ static void search_descriptor(struct search *search, long pid, long fd)
         handle_search_error(search, (int)-got);
         return;
     }
-    /* Ignore descriptors without O_CLOEXEC, which ours always have. Another
-     * user could let a setuid program of our user inherit a locked
-     * descriptor. */
+    /* Ignore descriptors without O_CLOEXEC; the descriptors of our liveness
+     * locks always have that flag. Otherwise another user could fake a lock by
+     * letting a setuid program of our user inherit a locked descriptor. */
     next = strstr(text, "flags:");
     if (!next || !(strtoul(next + strlen("flags:"), NULL, 8) & O_CLOEXEC))
         return;

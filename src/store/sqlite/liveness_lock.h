@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A liveness lock is a kernel lock on the store's directory by which a running
- * holder shows which revision it relies on, and its TTL. These locks are not
- * copied or restored with the store's files, so they reveal that the database
- * was replaced by an older copy while jobs are running. embedded.h explains the
- * terms, and how errors are reported.
+ * A liveness lock is a kernel lock on the store's directory that a running
+ * holder takes to show two things: the revision that it relies on, and its
+ * longest TTL. These locks are not copied or restored with the store's files,
+ * so they reveal that the database was replaced by an older copy while jobs are
+ * running. embedded.h explains the terms, and how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_LIVENESS_LOCK_H
 #define HF_STORE_SQLITE_LIVENESS_LOCK_H
@@ -36,8 +36,9 @@ uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above,
 uint64_t hf_sqlite_trusted_revision(struct hf_sqlite *sq, bool above);
 
 /*
- * Return the longest TTL in the liveness locks on both directories, or 0. This
- * ignores the locks of other users in the same way.
+ * Return the longest TTL in the liveness locks on the store's directory and on
+ * its parent, or 0. Like hf_sqlite_trusted_revision, this ignores the locks
+ * that are known to belong to other users.
  */
 int64_t hf_sqlite_trusted_ttl_ms(struct hf_sqlite *sq);
 

@@ -5,10 +5,11 @@
  *
  * The commit record is an empty file named .NAME.commit-REVISION-EPOCH, which
  * is renamed after each commit. The database stores a hash of that file's inode
- * number and birth time. chown, chmod and backups change none of this. But in a
- * copy of the directory, the commit record has another inode number or birth
- * time. And if an older copy is written over the files, the record with the
- * newer name remains. Both reveal that the database may lack commits.
+ * number and birth time. chown, chmod and backups change none of this. Two
+ * signs reveal that the database may lack commits. First, in a copy of the
+ * directory, the commit record has another inode number or birth time. Second,
+ * if an older copy is written over the files, the commit record with the newer
+ * name remains.
  */
 #include "store/sqlite/owner_files.h"
 

@@ -60,7 +60,7 @@ struct plan {
      * holders may have liveness locks that we cannot see. */
     bool has_hidden_holders;
     /* The commit record was last used with a database in another directory, as
-     * with a unit that has PrivateTmp. */
+     * happens with a systemd unit that has PrivateTmp. */
     bool has_other_folder;
     /* The sum of the lease ids of all session files that list keys. */
     uint64_t files;
@@ -78,8 +78,9 @@ static uint64_t folder_of(const struct hf_sqlite *sq)
 }
 
 /*
- * Returns whether all three files belong to the same store, boot and epoch, and
- * cover every revision and epoch that this handle has seen.
+ * Returns whether the database, the superblock and the commit record belong to
+ * the same store, boot and epoch, and cover every revision and epoch that this
+ * handle has seen.
  */
 static bool files_agree(const struct hf_sqlite *sq)
 {
@@ -116,8 +117,8 @@ static bool was_only_interrupted(const struct hf_sqlite *sq)
 /* ---- what we know ---- */
 
 /*
- * Decide the id of the store. If two of the three files agree on an id, the
- * third was replaced.
+ * Decide the id of the store. The database, the superblock and the commit
+ * record each contain an id. If two of them agree, the third file was replaced.
  */
 static void find_id(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -237,9 +238,9 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
  * Decide where revisions continue, and whether to raise the epoch.
  *
  * The commit record of this boot knows every revision that was issued, whatever
- * happened to the database. Without it, the bound in the superblock is above
- * every issued revision. Without either, the clock must certainly be ahead of
- * all issued revisions, or else the epoch is raised.
+ * happened to the database. If that record is missing, we can rely on the bound
+ * in the superblock, which no issued revision exceeds. If both are missing, the
+ * epoch is raised unless the clock is certainly ahead of all issued revisions.
  *
  * A jump to the bound puts revisions ahead of the clock. If a copy from before
  * the jump were restored later, that copy would continue below the revisions
@@ -248,8 +249,8 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
  *
  * The epoch is also raised if the database is a copy from before the epoch was
  * last raised, because one revision could otherwise name two different changes.
- * And it is raised if all files were deleted and created again, as soon as a
- * process that remembers a higher epoch uses the store.
+ * Finally, if all files were deleted and created again, the epoch is raised as
+ * soon as a process that remembers a higher epoch uses the store.
  */
 static void find_floor(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -355,8 +356,9 @@ static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
 
 /*
  * Write the keys of another holder back to the database from its session file,
- * as the holder would itself. A unit with PrivateTmp needs this: it shares the
- * session files with other jobs, but they cannot reach its database.
+ * as the holder would itself. A systemd unit with PrivateTmp needs this: the
+ * unit shares the session files with other jobs, but those jobs cannot reach
+ * its database.
  */
 static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
                                void *argument)
@@ -595,7 +597,7 @@ void hf_sqlite_recover(struct hf_sqlite *sq)
     examine_store(sq, &plan);
     if (plan.is_current && was_only_interrupted(sq)) {
         /* If the interrupted commit was ours, our session files may list keys
-         * that it did not write. So update them first. */
+         * that the commit did not write. So update the session files first. */
         if (sq->reclaimed != sq->recovery || hf_sqlite_cache_update(sq))
             hf_sqlite_record_commit(sq);
     } else if (plan.db_ok && !hf_sqlite_is_same(plan.id, sq->db.meta.id)) {

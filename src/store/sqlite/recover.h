@@ -16,8 +16,9 @@
 bool hf_sqlite_is_in_order(const struct hf_sqlite *sq);
 
 /*
- * Take a step towards making the three files agree, using the open transaction.
- * Afterwards the caller must begin a new transaction and check the store again.
+ * Take a step towards making the database, the commit record and the superblock
+ * agree, using the open transaction. Afterwards the caller must begin a new
+ * transaction and check the store again.
  */
 void hf_sqlite_recover(struct hf_sqlite *sq);
 

@@ -276,8 +276,9 @@ bool hf_sqlite_session_phase(struct hf_sqlite *sq,
     struct hf_sqlite_session session = {.changed = 0};
 
     describe_job(sq, own, &session);
-    /* Write the path first. It is ignored until `job` gives its size, so a
-     * reader never sees a size without the path. */
+    /* Write the path of the cgroup first. Readers ignore the path until
+     * job.cgroup_size is set, so a reader never sees a size without the
+     * path. */
     if (session.job.cgroup_size)
         write_at(sq, own->fd, session.cgroup, session.job.cgroup_size,
                  AT(cgroup));
@@ -445,8 +446,9 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
     if (sq->waits_for_jobs && found->proof == HF_PROOF_LIVES &&
         !job->is_fixed &&
         !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
-        /* Note in the file that the keys are wanted. The job's guardian then
-         * stops waiting for a renewal, and kills the job. */
+        /* Note in the file that the keys are wanted. The job's guardian (the
+         * process that should kill the job) then stops waiting for a renewal,
+         * and kills the job. */
         write_word(sq, job->lease, (uint64_t)session->term.expires, AT(wanted));
         return false;
     }

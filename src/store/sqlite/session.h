@@ -21,8 +21,8 @@ enum { HF_SQLITE_CGROUP_MAX = 1024 };
 #define HF_SQLITE_ENDED UINT64_C(0xffffffff454e4445)
 
 /*
- * The store's part of a session file. `job`, `term` and the two words between
- * them are written separately, and by different processes.
+ * The store's part of a session file. Its members `job`, `wanted`, `changed`
+ * and `term` are written separately, and by different processes.
  */
 struct hf_sqlite_session {
     /* This part is written when a phase of the lease begins. */
@@ -96,12 +96,15 @@ struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number);
  * Create the session file of `lease`, replacing any existing file. If the lease
  * had a file open, the descriptor keeps its number and the client's bytes are
  * kept. If lease->path is NULL, the new file is a placeholder for the lost file
- * of another process. That process replaces the placeholder if it is still
- * alive.
+ * of another process. If that process is still alive, it replaces the
+ * placeholder.
  */
 bool hf_sqlite_session_create(struct hf_sqlite *sq,
                               struct hf_sqlite_lease *lease);
-/* Open the session file of a lease, with the results of hf_sqlite_open_file. */
+/*
+ * Open the session file of a lease. The return value is the same as for
+ * hf_sqlite_open_file.
+ */
 int hf_sqlite_session_open(struct hf_sqlite *sq, hf_lease_id lease,
                            enum hf_sqlite_how how);
 /* Delete the session file of a lease. Errors are ignored. */
@@ -145,7 +148,8 @@ bool hf_sqlite_session_write_cache(struct hf_sqlite *sq, int fd,
                                    const struct hf_buf *cache);
 /*
  * Read the copy of the key cache. The result is empty if the copy is damaged or
- * cannot be read. The caller clears it in any case.
+ * cannot be read. In any case the caller must free the result with
+ * hf_buf_clear.
  */
 struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd);
 /*

@@ -96,7 +96,8 @@ enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
  * marked as ended, so that it proves nothing.
  *
  * hf_sqlite_lease_has_ended sets *has_ended if the lease was revoked or
- * removed, or if another process has asked for its keys since it lapsed.
+ * removed, or if the lease has expired and another process has since asked for
+ * its keys.
  */
 int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd,
                               bool *has_ended);

@@ -222,10 +222,11 @@ static bool read_records(struct hf_sqlite *sq)
 }
 
 /*
- * Protect unrelated files in case --store names the wrong path. A file that
- * does not begin like our database, and has neither a superblock nor a session
- * directory, is refused instead of being quarantined. An unrelated PATH.mark is
- * refused as well, so that no superblock is written over it.
+ * Protect unrelated files in case --store names the wrong path. If the file
+ * does not begin like our database, and neither a superblock nor a session
+ * directory exists for it, the file is refused rather than moved aside as a
+ * damaged database. An unrelated PATH.mark is refused as well, so that no
+ * superblock is written over it.
  */
 static bool check_header(struct hf_sqlite *sq)
 {
@@ -301,8 +302,8 @@ static bool open_and_lock(struct hf_sqlite *sq)
 
 /*
  * Take the store lock with the files that are already open. The SQLite
- * connection is opened first. That does not read the database, so it need not
- * happen while others wait for the lock.
+ * connection is opened first. Opening it does not read the database, so it can
+ * be done before we hold the lock and make others wait.
  */
 static bool lock_again(struct hf_sqlite *sq)
 {

@@ -116,8 +116,9 @@ bool hf_sqlite_write_superblock(struct hf_sqlite *sq,
 
 /*
  * The bound is an hour ahead of the clock, so the superblock is written once an
- * hour. If revisions are already beyond that, the bound is only a minute ahead
- * of them, so that many recoveries in a row do not use the revisions up.
+ * hour. If revisions have already run about that far ahead of the clock, the
+ * bound is only a minute ahead of the next revision, so that many recoveries in
+ * a row do not use the revisions up.
  */
 uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
 {
@@ -143,9 +144,10 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     bool raises = db->epoch > super.epoch_min;
 
     /* A recovery may have made revisions jump ahead of the clock. They must
-     * still rise with time, so that a copy which is restored later continues
-     * above them. They rise at about half the clock's speed, one revision in
-     * 2^17 ns, so that the clock catches up. */
+     * still rise with time, so that an older copy of the store, if it is
+     * restored later, continues above the revisions that were issued in the
+     * meantime. They rise at about half the clock's speed, one revision in 2^17
+     * ns, so that the clock catches up. */
     if (super.jumped_to && db->now.ns >= super.jumped_at)
         revision = MAX(revision, super.jumped_to + (since_ns >> 17));
     if (revision <= super.bound && !raises)

@@ -416,9 +416,9 @@ bool hf_sqlite_connect(struct hf_sqlite *sq)
     sq->db.io_errno = 0;
     sq->lock_level = SQLITE_LOCK_NONE;
     sq->journal_buffer->size = 0;
-    /* Make ours the default VFS while SQLite seeds its random numbers, for
-     * which it would otherwise open /dev/urandom. The connection keeps a
-     * pointer to the VFS, so it can be unregistered afterwards. */
+    /* Make ours the default VFS while SQLite seeds its random numbers, so that
+     * SQLite does not open /dev/urandom for the seed. The VFS can be
+     * unregistered afterwards, because the connection keeps a pointer to it. */
     sqlite3_vfs_register(vfs, 1);
     hf_db_connect(&sq->db, sq->vfs_name);
     sqlite3_randomness(1, &ignored);

@@ -28,9 +28,9 @@
  */
 enum { POLL_MS = 750, POLL_JITTER_MS = 500 };
 /*
- * For every CROWD watchers, the interval grows by its base length. So all
- * watchers together poll about 30 times a second at most, up to CROWD_MAX
- * watchers.
+ * For every CROWD watchers, the interval grows by its base length. So with up
+ * to CROWD_MAX watchers, all of them together poll at most about 30 times a
+ * second.
  */
 enum { CROWD = 32, CROWD_MAX = 4096 };
 
@@ -102,10 +102,11 @@ static void visit_watcher(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
 }
 
 /*
- * Wake the processes that watch a prefix of `key` that has at least `least`
- * bytes. All prefixes sort at or before the key, so the rows are read backwards
- * from there. If a row is not a prefix of the key, the search continues at the
- * longest prefix that the row and the key have in common.
+ * Wake the processes that watch a prefix of `key`, provided that the prefix has
+ * at least `least` bytes. All prefixes sort at or before the key, so the rows
+ * are read backwards from there. If a row is not a prefix of the key, the
+ * search continues at the longest prefix that the row and the key have in
+ * common.
  */
 static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
 {

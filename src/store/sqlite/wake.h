@@ -22,7 +22,10 @@ void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
 /* Delete our rows in the table `watcher`, and our FIFO. */
 void hf_sqlite_unregister(struct hf_sqlite *sq);
 
-/* Close and delete our FIFO. Other processes delete its rows later. */
+/*
+ * Close and delete our FIFO. Other processes later delete the rows of that FIFO
+ * from the table `watcher`.
+ */
 void hf_sqlite_close_fifo(struct hf_sqlite *sq);
 
 /* Return a descriptor that is readable when another process has woken us, or

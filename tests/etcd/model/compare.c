@@ -28,8 +28,8 @@ static const ProtobufCMessageDescriptor *const answer_types[ETCD_METHODS] = {
     [ETCD_RANGE] = &hf__range_response__descriptor,
     [ETCD_TXN] = &hf__txn_response__descriptor,
     /*
-     * The store reads only the header of these three answers, so one message
-     * type can decode them all.
+     * Holdfast's etcd store reads only the header of these three answers, so
+     * one message type can decode them all.
      */
     [ETCD_COMPACT] = &hf__lease_revoke_response__descriptor,
     [ETCD_LEASE_GRANT] = &hf__lease_revoke_response__descriptor,
@@ -238,8 +238,8 @@ static void print_outcome(struct etcd_status status, ProtobufCMessage *answer,
 
 /*
  * Is this the one known difference? The model refuses every transaction that
- * can write a key twice. etcd overlooks some of those if they are nested, but
- * the store must not rely on that.
+ * can write a key twice. etcd accepts some such transactions if the writes are
+ * in nested transactions, but Holdfast's etcd store must not rely on that.
  */
 static bool is_stricter_on_purpose(const struct comparison *run,
                                    struct etcd_status status)
@@ -368,8 +368,8 @@ static size_t cancel_watch(struct comparison *run, int64_t id)
 
 /*
  * Wait until etcd has processed all earlier messages of the watch stream,
- * including those that get no answer. It processes them in order, so create a
- * dummy watch and wait for that answer.
+ * including those that get no answer. etcd processes the messages in order, so
+ * create a dummy watch and wait until etcd has answered that request.
  */
 static void wait_until_stream_is_read(struct comparison *run)
 {

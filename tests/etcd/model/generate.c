@@ -186,8 +186,9 @@ static Hf__Op **new_ops(struct generator *generator, int depth, size_t *count)
         ops[i] = new_op(generator, depth, is_wide && i > 0);
         if (is_wide && i > 0)
             /*
-             * Read the current revision. Among so many random revisions, one
-             * would nearly always be invalid and make the request fail.
+             * Make this operation read at the current revision. If each of so
+             * many operations had a random revision, at least one would nearly
+             * always be invalid, and the request would fail.
              */
             ops[i]->range->revision = 0;
     }

@@ -15,9 +15,10 @@ struct generator {
     /* The store's current revision, which the caller keeps up to date. */
     int64_t revision;
     /*
-     * If true, the reads of the current request may fail; if false, its puts
-     * may. They must not both fail, because etcd 3.5 and later versions
-     * disagree on which of the two errors to report.
+     * If true, the reads of the current request may fail. If false, its puts
+     * may fail. A read and a put must not both fail in one request, because
+     * etcd 3.5 and later versions disagree on which of the two errors to
+     * report.
      */
     bool may_reads_fail;
     int64_t watch_id; /* The id of the watch that was created last. */

@@ -338,8 +338,9 @@ static bool holds(const struct execution *run, const Hf__Compare *compare)
 }
 
 /*
- * Evaluate the comparisons, and select the success or the failure branch. They
- * use the state before the request, so the result is the same after writes.
+ * Evaluate the comparisons, and select the success or the failure branch. The
+ * comparisons use the state before the request, so the request's own writes do
+ * not change the result.
  */
 static bool choose(const struct execution *run, const Hf__TxnRequest *txn,
                    Hf__Op *const **ops, size_t *count)

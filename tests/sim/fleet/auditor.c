@@ -156,11 +156,12 @@ static int64_t wall_at_start(void)
 }
 
 /*
- * Read the whole timeline of a key, and set *at to a time at which it shows a
- * job that did not hold the key then. Returns false if there is no such time.
- * Such a time is not yet a failure, because a timeline may be wrong where it
- * also shows a gap in the history. The caller asks `who` about that time, and
- * checks that answer.
+ * Read the whole timeline of a key, and look for a time at which the timeline
+ * shows a job as the holder although that job did not hold the key. Set *at to
+ * that time, or return false if there is none. Such a mismatch is not yet a
+ * failure, because a timeline may be wrong where it also shows a gap in the
+ * history. The caller runs `lockaudit who` for the time *at, and checks the
+ * tool's answer.
  */
 static bool find_misplaced_hold(struct tool_place place, const char *key,
                                 int64_t *at)
@@ -288,8 +289,9 @@ static void check_job(const char *key, const struct truth *truth,
 }
 
 /*
- * Must `jobs --check` report a failure? It must if the last run has failed,
- * that run has ended in the store, and the tool shows no later run.
+ * Must `jobs --check` report a failure? It must if three things are true. The
+ * last run has failed. The tool shows no later run. And either the failed run
+ * has released its key, or the tool does not show the job as running.
  */
 static bool must_raise_alarm(const struct truth *truth, const json_t *job)
 {
@@ -305,9 +307,9 @@ static const json_t *job_in(const struct jobs_result *result)
 
 /*
  * Check the answers of `lockctl jobs` and of `jobs --check`. An exit status of
- * 0 from --check is wrong only if, for the whole time that --check ran, the
- * last run was one that had failed and ended. So the jobs are listed both
- * before and after --check.
+ * 0 from --check is wrong only if the last run was a finished, failed run
+ * during the whole execution of --check. To establish that, the jobs are listed
+ * both before and after --check.
  */
 static void ask_jobs(struct tool_place place, struct job_record about)
 {

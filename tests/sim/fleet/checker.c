@@ -14,14 +14,15 @@
 
 #define TICK (100 * MS)
 /*
- * How long an abandoned lease may outlive its TTL. This allows for an election
- * in etcd, for the arbiters to switch to another member, and for them to notice
- * that the arbiter which was timing the lease (its timekeeper) is dead.
+ * How long a lease that nobody renews may outlive its TTL. This allows for
+ * three delays: etcd elects a leader, the arbiters switch to another member,
+ * and they notice the death of the arbiter that ran the lease's timer.
  */
 #define LEASE_SLACK (20 * SECOND)
 /*
  * How long a dead waiter may block the key. An arbiter gives a disconnected
- * client 2 s to reconnect, and the other waiters notice its removal by polling.
+ * client 2 s to reconnect, and the other waiters learn only by polling that the
+ * dead waiter has left the queue.
  */
 #define DEAD_WAITER_LIMIT (7 * SECOND)
 /*
@@ -156,8 +157,8 @@ void checker_grant_sent(const char *path)
 }
 
 /*
- * If this waiting client is killed now, will its arbiter notice that before it
- * grants the key to the client?
+ * If this waiting client is killed now, will its arbiter notice the death
+ * before granting the key to the client?
  */
 static bool is_death_noticed_in_time(const struct run *run)
 {
@@ -359,8 +360,9 @@ void checker_advanced(const struct cluster *cluster, uint32_t epoch,
 
 /*
  * Fail if the job starts within the minimum hold or duplicate window of the
- * previous run, and record the new one. The period is measured from when the
- * previous client requested the key, because it cannot have begun earlier.
+ * previous run, and record the period that this run begins. The previous period
+ * is measured from when the previous client requested the key, which is the
+ * earliest time at which that period can have begun.
  */
 static void check_min_hold(const struct run *run)
 {

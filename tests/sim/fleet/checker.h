@@ -83,7 +83,10 @@ struct line {
     int64_t frozen_until;
     /* Runs that began before this time may be stopped. */
     int64_t may_stop_until;
-    /* Runs that began before this time may overlap until one TTL after it. */
+    /*
+     * Runs that began before this time may overlap until this time plus one
+     * TTL.
+     */
     int64_t may_overlap_until;
 
     /* The remaining members are maintained by the checker. */
@@ -103,7 +106,7 @@ struct line {
     int64_t min_hold_since;
     /* The host that owns the duplicate window. */
     const struct host *window_owner;
-    /* The latest epoch that an advance or the token of a job has shown. */
+    /* The latest epoch seen so far, in an epoch advance or in a job's token. */
     uint32_t epoch;
     int64_t epoch_since;
     uint64_t mark; /* The highest token that the simulated fence has seen. */
@@ -120,8 +123,8 @@ void checker_begin(void);
 /*
  * Report an event that may restart the timers of leases, or may leave a request
  * in flight without its client. A key that was in use may then stay taken for
- * longer. Every start or end of a fault is such an event, except for those that
- * the next two functions report.
+ * longer. Call this at the start and the end of a fault, unless
+ * checker_clean_stop or checker_stray_request applies instead.
  */
 void checker_disturbance(void);
 /*
@@ -138,9 +141,9 @@ void checker_stray_request(struct line *line, bool may_take_key);
 /* Report that an arbiter answers a request for the URL `path` with a grant. */
 void checker_grant_sent(const char *path);
 /*
- * Report that an advance has begun `epoch` in `cluster`. `has_waited` is true
- * for an advance without --now, which must not finish while a job of an earlier
- * epoch is running.
+ * Report that the epoch of `cluster` was advanced to `epoch`. `has_waited` is
+ * true for an advance without --now, which must not finish while a job of an
+ * earlier epoch is running.
  */
 void checker_advanced(const struct cluster *cluster, uint32_t epoch,
                       bool has_waited);

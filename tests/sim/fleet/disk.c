@@ -120,7 +120,10 @@ static bool worker_park(struct arbiter_worker *base)
     task_wake(worker->loop);
     while (worker->is_parked && !task_is_killed())
         task_wait(NEVER);
-    /* A real worker does not write to the disk each time it is resumed. */
+    /*
+     * Wait for the disk only one time in four, because a real worker does not
+     * write each time it is resumed.
+     */
     if (one_in(&worker->disk->random, 4))
         task_sleep(draw_write_time(worker->disk));
     return !task_is_killed();

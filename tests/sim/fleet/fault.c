@@ -424,8 +424,8 @@ static void bad_disk(struct fault *fault)
     server->disk.write_time += delay;
     server->disk.full_count += is_full;
     /*
-     * With a full disk the arbiter cannot record a TTL that is longer than any
-     * it has granted before, so it may refuse new jobs.
+     * The arbiter records on its disk the longest TTL that it has granted. With
+     * a full disk it cannot raise that value, so it may refuse new jobs.
      */
     if (is_full)
         paths_begin_allowance(MAY_REFUSE);
@@ -494,7 +494,9 @@ static void kill_run(struct run *run)
     task_kill(run->task);
 }
 
-/* Kill one client, or one client after the other while the fault lasts. */
+/*
+ * Kill a single client, or keep killing clients for as long as the fault lasts.
+ */
 static void kill_client(struct fault *fault)
 {
     int64_t until =

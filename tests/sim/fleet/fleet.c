@@ -13,8 +13,9 @@
 #include "tests/sim/fleet/workload.h"
 
 /*
- * How long the simulation continues after the last fault may have begun. This
- * is long enough for the fault to end, and for an endless wait to be detected.
+ * How long the simulation continues after the period in which faults begin.
+ * This is long enough for the fault to end, and for an endless wait to be
+ * detected.
  */
 #define COOL_DOWN (75 * SECOND)
 #define SET_UP_LIMIT (60 * SECOND)

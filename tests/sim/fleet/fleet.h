@@ -18,9 +18,7 @@
 
 struct host {
     struct machine *machine;
-    /*
-     * The index of the server with which this host's list of arbiters begins.
-     */
+    /* The index of the first server in this host's list of arbiters. */
     size_t first_server;
     bool is_revoked;
     /*

@@ -20,13 +20,14 @@
 static bool is_set_up;
 static struct etcd_data *first_snapshots[CLUSTERS_MAX];
 /*
- * The highest epoch seen so far. At a real site, the witnesses record it. They
- * keep it outside etcd, so that it survives a restore.
+ * The highest epoch seen so far. At a real site, witnesses record this value
+ * outside etcd, so that it survives a restore.
  */
 static uint32_t highest_epoch;
 /*
- * Operators coordinate with each other: only one freeze is in progress at a
- * time, and only one action that ends holds.
+ * Operators coordinate with each other: at any time, at most one operator
+ * freezes a key, and at most one does something that ends the holds of running
+ * jobs.
  */
 static bool is_freezing, is_ending_holds;
 
@@ -278,8 +279,8 @@ static void finish_move(const struct server *server,
 }
 
 /*
- * Perform the next step of a move, as cmd/lockctl/cluster/move.c does. Returns
- * true if no step is left.
+ * Perform the next step of moving keys between clusters, as
+ * cmd/lockctl/cluster/move.c does. Returns true if no step is left.
  */
 static bool take_step_of_move(const struct server *server)
 {
@@ -361,8 +362,9 @@ void operator_move(struct fault *fault)
 /* ---- disasters ---------------------------------------------------------- */
 
 /*
- * Make a disaster hit one arbiter too. Arbiters usually run on the same servers
- * as etcd, so they may die with it, lose their disks, and come back one by one.
+ * Kill one arbiter together with etcd, sometimes wipe the arbiter's disk, and
+ * restart the arbiter after a random delay. This is realistic because arbiters
+ * usually run on the same servers as etcd.
  */
 static void crash_server_with_etcd(void *argument)
 {
@@ -425,8 +427,8 @@ static void restore(struct fault *fault, struct cluster *cluster,
 }
 
 /*
- * The snapshot is either the one from before the first job, or a new one that
- * ages for the duration of the fault before it is restored.
+ * Restore one of two snapshots: either the one taken before the first job, or
+ * one that is taken now and restored after the duration of the fault.
  */
 void operator_restore(struct fault *fault)
 {

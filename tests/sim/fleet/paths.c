@@ -138,7 +138,8 @@ void paths_end_allowance(enum allowance allowance)
 static int64_t healthy_since(const struct host *host, size_t server)
 {
     /*
-     * The link gets two seconds, because TCP may take that long to retransmit.
+     * A link counts as healthy only two seconds after it has recovered, because
+     * TCP may take that long to retransmit.
      */
     return MAX(server_bad_at[server] + SETTLE,
                link_bad_at[host - fleet.hosts][server] + 2 * SECOND);

@@ -15,12 +15,17 @@
 #include "tests/sim/fleet/fleet.h"
 
 /*
- * What the service is allowed to do even to a host with a healthy path, during
- * an operator's action or an abnormal state of the store.
+ * An allowance is an exception to the promise of progress. It applies even to
+ * hosts with a healthy path, during an operator's action or an abnormal state
+ * of the store.
  */
 enum allowance {
-    MAY_REFUSE, /* It may refuse new jobs, for example under overload. */
-    /* It may also stop running jobs, for example when the store is full. */
+    /* The service may refuse new jobs, for example under overload. */
+    MAY_REFUSE,
+    /*
+     * The service may also stop jobs that are running, for example when the
+     * store is full.
+     */
     MAY_STOP_JOBS
 };
 

@@ -89,7 +89,7 @@ struct plan {
     /* Faults begin within this time. The workload continues for longer. */
     int64_t duration;
     /*
-     * Faults that coincide are the most dangerous, but they rarely coincide if
+     * Faults are most dangerous when they coincide, but they rarely do so if
      * their times are drawn uniformly. So in some plans most faults begin and
      * end close to one of these moments.
      */

@@ -15,7 +15,10 @@
 
 struct copy {
     TAILQ_ENTRY(copy) entry;
-    /* Only for comparisons, because the run may already have been freed. */
+    /*
+     * Compare this pointer, but never dereference it: the run may already have
+     * been freed.
+     */
     const struct run *run;
     const struct host *host;
     struct line *line;
@@ -84,8 +87,9 @@ static void repeat(void *argument)
 }
 
 /*
- * Only requests that the arbiters could recognize are duplicated. An ACQUIRE
- * without a grant id is indistinguishable from a new request.
+ * The proxy duplicates a request only if the arbiters could recognize the copy
+ * as a duplicate. An ACQUIRE without a grant id is indistinguishable from a new
+ * request.
  */
 static bool can_be_recognized(const struct hf_buf *request)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A simulated server. It runs the real arbiter, from arbiter/node/node.h down
- * to the dialer of the etcd store, and takes the place of arbiter/daemon and of
- * systemd.
+ * A simulated server. It runs the real arbiter's code, from the interface in
+ * arbiter/node/node.h down to the etcd store. It takes the place of
+ * arbiter/daemon and of systemd. The connections to etcd are simulated
+ * (dialer.h).
  */
 #ifndef TESTS_SIM_FLEET_SERVER_H
 #define TESTS_SIM_FLEET_SERVER_H
@@ -55,8 +56,9 @@ void server_start(struct server *server);
 
 /*
  * Delete some old rows from each trail (history file) of the server, as the
- * arbiter does when a trail has outgrown --trail-size. This has to be forced,
- * because no simulation is long enough to reach the smallest allowed size.
+ * arbiter does when a trail has outgrown --trail-size. The simulator calls this
+ * directly, because no simulation is long enough for a trail to reach even the
+ * smallest allowed --trail-size.
  */
 void server_trim_trails(const struct server *server);
 

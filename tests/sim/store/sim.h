@@ -136,7 +136,7 @@ void hf_sim_set_clock(struct hf_store *handle, struct hf_sim_clock clock);
  *   NONE otherwise.
  */
 void hf_sim_kill(struct hf_store *handle, bool tree_dead);
-/* Simulate the later death of a job whose process was killed without it. */
+/* Simulate the death of a job that had survived when its process was killed. */
 void hf_sim_kill_tree(struct hf_sim_world *world, uint32_t process);
 /* Return the number of the handle's process. The numbers begin with 1. */
 uint32_t hf_sim_process(const struct hf_store *handle);

@@ -42,7 +42,8 @@ struct sim_lease {
     struct hf_lease_left left;
     bool has_cgroup;
     /*
-     * The revision of the last transaction that named this lease in `disturbs`.
+     * The revision of the last transaction that named this lease in `disturbs`
+     * (see store/store.h).
      */
     uint64_t disturbed;
     struct sim_key *keys;

@@ -34,7 +34,10 @@ struct sim_handle {
 
 /* Return a random delay from 0 to faults.delay_max. */
 struct hf_span sim_random_delay(struct sim_state *state);
-/* Deliver the answer at the time op->answer_at, or at once if that has come. */
+/*
+ * Deliver the answer at the time op->answer_at, or at once if that time has
+ * come.
+ */
 void sim_answer_later(struct hf_sim_world *world, struct sim_op *op);
 
 /* ---- execute.c ---- */

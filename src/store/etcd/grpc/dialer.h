@@ -24,9 +24,11 @@ enum hf_channel_state {
 struct hf_channel;
 
 struct hf_channel_ops {
-    /* Send and receive as much as is possible without blocking, and return the
-     * new state. Calls that receive a message or end are added to the channel's
-     * ready list. Sets *has_received if any bytes have arrived. */
+    /*
+     * Send and receive as much as is possible without blocking, and return the
+     * new state. A call is added to the channel's ready list when it receives a
+     * message and when it ends. Sets *has_received if any bytes have arrived.
+     */
     enum hf_channel_state (*run)(struct hf_channel *channel,
                                  bool *has_received);
     /* Returns whether there is data to send, so that `run` must be called

@@ -44,8 +44,9 @@ size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
 /*
  * Create a side handle: a second handle that connects only to the address with
  * the index `endpoint`, with the same TLS settings and login token. The
- * descriptor of `grpc` also signals its events. Its time limits are a few
- * seconds. Close it before `grpc`. Returns NULL if memory ran out.
+ * descriptor of `grpc` also becomes readable when the side handle has work. The
+ * side handle's time limits are a few seconds. Close the side handle before
+ * `grpc`, because it uses the dialer of `grpc`. Returns NULL if memory ran out.
  */
 struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint);
 /* Close the connection and free the handle. Open calls are forgotten. */

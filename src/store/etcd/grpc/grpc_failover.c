@@ -72,7 +72,9 @@ static void note_delay(struct hf_grpc *grpc, struct hf_time since,
     grpc->slowest_until = hf_time_add(now, SLOWEST_FOR);
 }
 
-/* Notes whether the member lags, when its probe has been answered. */
+/*
+ * Records whether the member lags. Called when the member has answered a probe.
+ */
 static void note_lag(struct hf_grpc *grpc, struct hf_time now)
 {
     struct hf_span delay = hf_time_since(now, grpc->probe.started);
@@ -176,8 +178,8 @@ static struct hf_time waiting_since(const struct hf_grpc *grpc)
 /*
  * Returns the side connection of another member that answers quickly, or NULL.
  * The result is also NULL if the member in use answers quickly on its side
- * connection. Our own calls are then what makes it slow, and they would slow
- * down any other member too.
+ * connection. In that case the load of our own calls causes the delay, and that
+ * load would slow down any other member too.
  */
 static const struct hf_grpc *find_quicker_member(const struct hf_grpc *grpc)
 {
@@ -218,7 +220,8 @@ static void check_lagging_member(struct hf_grpc *grpc, struct hf_time now)
     hf_grpc_stop_search(&grpc->search);
 }
 
-/* Leaves a member that makes no progress, once another member does. */
+/* Leaves a member that makes no progress, as soon as a probe on a side
+ * connection shows that a working member can be reached. */
 static void check_member(struct hf_grpc *grpc, struct hf_time now)
 {
     struct search *search = &grpc->search;

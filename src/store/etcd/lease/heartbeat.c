@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Detects timekeepers that have died, so that their leases are adopted; see
- * heartbeat.h. Safety does not depend on this detection. Adopting a lease is
- * safe at any time, because it only restarts the timer of the lease.
+ * Detects that a timekeeper (the handle that runs the timer of a lease) has
+ * died, so that another handle can adopt its leases; see heartbeat.h. Safety
+ * does not depend on this detection. Adopting a lease is safe at any time,
+ * because it only restarts the timer of the lease.
  *
  * Each handle has an etcd lease without keys, and its heartbeat is a keep-alive
  * of that lease. The other handles ask etcd for the remaining TTL, which shows

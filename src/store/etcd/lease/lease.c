@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Granting and revoking leases, and the pool of backing leases; see lease.h. A
- * backing lease has a TTL of a day and is kept alive, so etcd's clock never
- * ends one of our leases. timekeeper.c decides when a lease is over. Backing
- * leases are granted in advance, and are reused when they are certainly empty.
+ * backing lease is the etcd lease to which the keys of one of our leases are
+ * attached. It has a TTL of a day and is kept alive, so etcd's clock never ends
+ * one of our leases. timekeeper.c decides when a lease is over. Backing leases
+ * are granted in advance, and are reused when they are certainly empty.
  */
 #include "store/etcd/lease/lease.h"
 
@@ -172,10 +173,11 @@ void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records)
 }
 
 /*
- * Send keep-alives for the backing leases that have no lease record, and start
- * a sweep, which sends them for all the others. Both can miss a backing lease
- * whose record is deleted just now. That does no harm: this runs every hour,
- * and the TTL is 24 hours.
+ * Send keep-alives for the backing leases that have no lease record. Also start
+ * a sweep (the scan of all lease records; see sweep.h), which sends keep-alives
+ * for the other backing leases. Both steps can miss a backing lease whose
+ * record is being deleted at this moment. That does no harm: this function runs
+ * every hour, and the TTL is 24 hours.
  */
 static void keep_all_alive(struct hf_etcd *etcd)
 {
@@ -406,8 +408,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     else
         task = hf_task_new(etcd, HF_TASK_REVOKE, path);
     if (!task)
-        /* A later sweep finds the leftover keys and revokes their backing
-         * lease. */
+        /* A later sweep (the periodic scan of etcd; see sweep.h) finds the
+         * leftover keys and revokes their backing lease. */
         return;
     task->lease = lease;
     task->is_unqueued = is_unqueued;

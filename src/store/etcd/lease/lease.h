@@ -49,8 +49,8 @@ struct hf_etcd_lease {
     /* The timer of the lease has run out. This is cleared if a newer lease
      * record is seen. */
     bool has_lapsed;
-    /* What a renewal returns as `lease_version` (store.h). A new value makes
-     * the client read its keys again. */
+    /* What a renewal returns as `lease_version` (store.h). When the client sees
+     * a new value, it reads the keys of this lease again. */
     uint64_t version;
     /* The number of unanswered transactions that change this lease's keys in a
      * way that its client must learn of (`disturbs` in store.h). */

@@ -21,10 +21,10 @@
 enum { READS, WRITES };
 
 /*
- * One call costs etcd as much as 50 renewals inside a call, so it pays to
- * collect renewals. Such a shared call is a page. A page that is not full is
- * sent GATHER after the previous page. If the previous page has no answer yet,
- * the delay is GATHER_BEHIND.
+ * The overhead of one call costs etcd as much as handling 50 renewals, so it
+ * pays to collect many renewals in one call, which is called a page. A page
+ * that is not full is sent GATHER after the previous page. If the previous page
+ * has no answer yet, the delay is GATHER_BEHIND.
  */
 #define GATHER hf_span_ms(8)
 #define GATHER_BEHIND hf_span_ms(50)
@@ -100,8 +100,8 @@ static void answer_show(struct hf_etcd *etcd, struct hf_task *task,
 }
 
 /*
- * The remaining time that is reported is the whole of the longest TTL, plus 1 %
- * for clock drift, because another handle may just have renewed any lease.
+ * Another handle may just have renewed any of the leases. So report the longest
+ * TTL as the remaining time, plus 1 % for clock drift.
  */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -165,11 +165,12 @@ static Hf__Op *write_record(struct hf_build *build,
 }
 
 /*
- * Add the request `member` to the page `task`. A renewal at the timekeeper is
- * confirmed by a compare if possible. A compare costs etcd half as much as a
- * read, but if the page fails, etcd does not say which compare was the cause.
- * Requests for the same lease share one operation, because etcd allows only one
- * put of a key in a transaction.
+ * Add the request `member` to the page `task`. If this handle is the
+ * timekeeper, a renewal only has to check that the lease record is unchanged,
+ * and uses a compare for that check if possible. A compare costs etcd half as
+ * much as a read, but if the page fails, etcd does not say which compare was
+ * the cause. Requests for the same lease share one operation, because etcd
+ * allows only one put of a key in a transaction.
  */
 static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
                        struct hf_task *task, struct hf_task *member,
@@ -242,7 +243,7 @@ static bool send_page(struct hf_etcd *etcd, int which)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
     /* The next page waits for more requests only if several clients are active.
-     * A single client would wait for nothing. */
+     * With a single client, no other request would arrive during the wait. */
     queue->is_busy = task->members->next || queue->in_flight;
     queue->in_flight++;
     queue->sent_at = etcd->now;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The sweep; see sweep.h. It reads all lease records about once a minute, in
- * case the watch has missed a change. Less often it also reads all keys. If a
- * key is on a backing lease that has no lease record, an arbiter has died while
- * it was ending that lease, and the sweep revokes the backing lease.
+ * The sweep is a periodic scan of etcd; see sweep.h. It reads all lease records
+ * about once a minute, in case the watch has missed a change. Less often it
+ * also reads all keys. If a key is on a backing lease that has no lease record,
+ * an arbiter has died while it was ending that lease, and the sweep revokes the
+ * backing lease.
  *
  * All pages are read at one revision. Otherwise the keys of a lease that was
  * created between two pages would seem to have no lease record.

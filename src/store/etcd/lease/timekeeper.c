@@ -2,12 +2,13 @@
 /*
  * Expiry, adoption and hand-over of leases. The handle that wrote the lease
  * record last is the timekeeper of the lease. It keeps the revision of that
- * write and a timer, and it expires the lease when that timer runs out. Two
- * kinds of lease have no timekeeper, and any handle may expire them: a lease
- * that is never renewed, and a lease whose timekeeper has shut down and written
- * the remaining time into the record (the hand-over). The numbered rules are
- * those in docs/internals/etcd-store.md. If any of the first five is left out,
- * two clients can hold the same key.
+ * write and a timer, and it expires the lease when that timer runs out. If the
+ * timekeeper dies, another handle adopts the lease by writing the record. Two
+ * kinds of lease have no timekeeper, and any handle may expire them. The first
+ * is a lease that is never renewed. The second is a lease whose timekeeper
+ * wrote the remaining time into the record when it shut down (the hand-over).
+ * The numbered rules are those in docs/internals/etcd-store.md. If any of the
+ * first five is left out, two clients can hold the same key.
  */
 #include "store/etcd/lease/timekeeper.h"
 
@@ -262,8 +263,10 @@ static bool handle_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         return false;
     }
     if (!lease->changed) {
-        /* No record is known, so forget the lease. If a record exists after
-         * all, the watch or the sweep will report it. */
+        /*
+         * No record is known, so forget the lease. If a record exists after
+         * all, the watch or the periodic scan of etcd (sweep.h) will report it.
+         */
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
     }

@@ -14,8 +14,9 @@
 struct hf_h2;
 
 /*
- * Create an HTTP/2 session. Calls that receive a message or end are added to
- * `ready`. `authority` is not copied. Returns NULL if memory ran out.
+ * Create an HTTP/2 session. A call is added to the list `ready` when it
+ * receives a message and when it ends. `authority` is not copied. Returns NULL
+ * if memory ran out.
  */
 struct hf_h2 *hf_h2_new(struct hf_rpc_list *ready, const char *authority,
                         bool is_https);

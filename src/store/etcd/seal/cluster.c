@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Rounds of checks; see cluster.h. This file makes the calls of a round, and
- * seal.c evaluates their answers. Requests wait for the round on a new
- * connection, after a Raft election, and when the store record has changed. The
- * periodic rounds run alongside the requests. See docs/internals/etcd-seal.md.
+ * seal.c evaluates their answers. Requests must wait for a round to pass in
+ * three cases: the connection is new, a Raft election has taken place, or the
+ * store record has changed. The periodic rounds run alongside the requests. See
+ * docs/internals/etcd-seal.md.
  */
 #include "store/etcd/seal/cluster.h"
 
@@ -161,8 +162,9 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
  * Send the first read of a round. A member reports its status and the member
  * list from its local state, however far it lags. So this linearizable read
  * comes first, and makes the member catch up. Such a read is only guaranteed to
- * show the writes that were acknowledged before it was sent. So the newest
- * known revision and our last put, which the round checks, are noted now.
+ * show the writes that were acknowledged before it was sent. The round will
+ * check that etcd still has the newest known revision and our last put, so this
+ * function notes both before it sends the read.
  */
 static void ask_first(struct hf_etcd *etcd)
 {
@@ -319,8 +321,9 @@ static bool is_corrupt(const Hf__StatusResponse *answer)
 }
 
 /*
- * etcd accepts no write while the alarm is raised. So the seal is saved in the
- * state file now, and is written to etcd after the alarm has been cleared.
+ * etcd accepts no write while its CORRUPT alarm is raised. So the fact that the
+ * store is sealed (see seal.h) is saved in the state file now, and is written
+ * to etcd after the alarm has been cleared.
  */
 void hf_etcd_found_corrupt(struct hf_etcd *etcd)
 {
@@ -491,8 +494,9 @@ static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
     if (call->end != HF_RPC_ANSWERED)
         abort_round(etcd, "it does not answer");
     else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)
-        /* The revision of our last put is compacted or not reached yet, so the
-         * put cannot be checked. Other checks cover both cases. */
+        /* etcd has compacted the revision of our last put, or has not reached
+         * that revision, so the put cannot be checked. Other checks cover both
+         * cases. */
         ask_txn(etcd, HF_STEP_LAST);
     else if (step == HF_STEP_CANARY && call->status != HF_RPC_OK)
         /* Continue without the canary key, because releases must still work

@@ -35,8 +35,8 @@ struct hf_etcd_round {
      * stop waiting for the comparison of the members. */
     struct hf_time at;
     struct hf_time canary_at;
-    /* etcd has recently answered a call of a round that needs a quorum. Until
-     * this time the quorum is assumed to exist. */
+    /* Until this time, etcd is assumed to have a quorum, because it has
+     * recently answered one of the transactions of a round. */
     struct hf_time quorum_until;
     bool needs_login;
     /* The next round must write the store record again, so that older

@@ -189,7 +189,7 @@ static bool handle_answer(struct hf_etcd *etcd, struct member *member,
     if (member->call.end != HF_RPC_ANSWERED)
         return false;
     /* A member forgets our login token when it restarts, so log in again in the
-     * next round. */
+     * next round of checks (cluster.h). */
     if (member->call.status == HF_RPC_UNAUTHENTICATED)
         etcd->round.needs_login = true;
     if (member->call.status == HF_RPC_OK)

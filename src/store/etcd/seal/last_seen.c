@@ -16,9 +16,9 @@
 enum { FILE_VERSION = 1, FILE_SIZE = 4096 };
 
 /*
- * The newest put and revision are saved this often, in the background, so that
- * a slow disk delays no renewal. Epochs and seals are saved at once, before
- * they are used.
+ * The newest put and revision are saved at most this often. They are saved in
+ * the background, so that a slow disk delays no renewal. Epochs and seals are
+ * saved at once, before they are used.
  */
 #define SAVE_EVERY hf_span_ms(1000)
 
@@ -249,8 +249,9 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
                            const struct hf_store_request *request,
                            uint64_t revision)
 {
-    /* While the cluster is being checked, keep the older put. A put on data
-     * that may have been restored must not replace the evidence of the loss. */
+    /* While the cluster is being checked, keep the older put. The checks detect
+     * lost data by finding that this put is missing, so a newer put, made on
+     * data that may have been restored, must not replace it. */
     if (!etcd->is_ready)
         return;
     for (size_t i = 0; i < request->branch_count; i++) {

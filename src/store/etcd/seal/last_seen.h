@@ -33,7 +33,8 @@ struct hf_etcd_memory {
     /* The identity of the store. Its epoch_min is 0 if no store is known
      * yet. */
     struct hf_store_identity identity;
-    /* That store had never had an epoch or a seal when it was last seen. */
+    /* When this handle last saw that store, the store had never had an epoch or
+     * a seal. */
     bool is_unused;
     uint32_t open_epoch; /* the last epoch that was seen without a seal */
     uint64_t revision;   /* the newest revision that was seen */
@@ -49,8 +50,9 @@ struct hf_etcd_memory {
     /* The largest number of arbiters in the roster (roster.h) in the last
      * minute or two. */
     uint32_t arbiters;
-    /* The failed check of a seal that has not been written to the cluster yet,
-     * or "". That seal has the epoch identity.epoch_min. */
+    /* If this handle has sealed the store but has not written the seal to the
+     * cluster yet, the text of the check that failed. Otherwise "". That seal
+     * has the epoch identity.epoch_min. */
     char failed[HF_ETCD_FAILED_SIZE];
 };
 

@@ -25,8 +25,9 @@ struct hf_roster_entry {
     /* Another arbiter has joined with the same `place`, so the state file of
      * this arbiter is gone. This arbiter cannot grant another lease without
      * joining again, which clears this flag. So all its leases were granted
-     * before the flag was set. Restored data that has the flag therefore has
-     * those leases too, and nobody needs to wait for this arbiter's report. */
+     * before the flag was set. If restored data contains the flag, it therefore
+     * contains those leases too, and nobody needs to wait for this arbiter's
+     * report. */
     bool is_replaced;
 };
 

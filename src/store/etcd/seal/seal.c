@@ -176,8 +176,8 @@ static const char *check_record(const struct hf_etcd *etcd,
         return "cluster-id: the data was restored or copied into another etcd "
                "cluster";
     /* Check the members only on a new connection. If the connection has stayed
-     * open since the last successful round, the cluster was not rebuilt, and
-     * any change of its members was a regular one. */
+     * open since the last successful round of checks, the cluster was not
+     * rebuilt, and any change of its members was a regular one. */
     if (round->passed_on != etcd->connection &&
         2 * common_members(etcd, record) <= record->member_count)
         return "members: half or more of the members are gone, as after "
@@ -228,11 +228,11 @@ static const char *check_memory(const struct hf_etcd *etcd,
 }
 
 /*
- * Fail if the store in the cluster is not the one that this handle remembers,
- * is unsealed, and has a later epoch than the remembered store. The cluster may
- * have been rebuilt while the handle was away, but the former store may just as
- * well still be in use, and only an operator can know. If the epoch of the
- * other store is not later, check_memory seals that store instead.
+ * Fail if the cluster has a different store than this handle remembers, and
+ * that other store is unsealed and has a later epoch than the remembered store.
+ * The cluster may have been rebuilt while the handle was away, but the former
+ * store may just as well still be in use, and only an operator can know. If the
+ * epoch of the other store is not later, check_memory seals that store instead.
  */
 static enum hf_err check_other_store(const struct hf_etcd *etcd,
                                      const struct record *record,
@@ -355,11 +355,11 @@ static void forget_data(struct hf_etcd *etcd)
 }
 
 /*
- * Forget the remembered store if it was never used, and the cluster no longer
- * has it. An arbiter remembers such a store if it was started on an empty
- * cluster before a restore, or with a wrong prefix. Nothing was lost with the
- * unused store, so it is no reason to seal or refuse another store. `record` is
- * the store that the cluster has now, or NULL if it has none.
+ * Forget the remembered store if it was never used and the cluster no longer
+ * has it. This happens if the arbiter was started on an empty cluster before a
+ * restore, or with a wrong prefix. Nothing was lost with the unused store, so
+ * it is no reason to seal or refuse another store. `record` is the store that
+ * the cluster has now, or NULL if it has none.
  */
 static void forget_unused_store(struct hf_etcd *etcd,
                                 const struct record *record)

@@ -57,8 +57,8 @@ enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
  * Up to this many branches are direct children of the outermost transaction.
  * More are wrapped in an extra child. That costs time, because etcd checks all
  * writes again at each level of nesting. But it helps to stay within etcd's
- * limit of 128 operations, which applies to the sum of the longest operation
- * lists of all levels.
+ * limit of 128 operations, which etcd applies by taking the longest list of
+ * operations at each level of nesting and adding up their lengths.
  */
 enum { UNWRAPPED_MAX = 48 };
 /*
@@ -261,9 +261,9 @@ static void require_lease_record(struct plan *plan, Hf__TxnRequest *txn,
                 HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     if (lease)
         return;
-    /* Another handle has granted this lease. Put a marker under more/, which
-     * tells that handle that the backing lease has keys that it does not know
-     * of, and so must not be reused. */
+    /* Another handle has granted this lease. Put a marker under more/. The
+     * marker tells the granting handle that other handles have put keys on the
+     * backing lease, so the backing lease must not be reused. */
     snprintf(name, sizeof(name), "%016llx/%zu", (unsigned long long)id, branch);
     txn->success[txn->n_success++] = hf_build_put(
         build,
@@ -316,12 +316,12 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
 }
 
 /*
- * Build the operation that tells the timekeeper of a lease that the lease was
- * disturbed: a transaction has changed its keys in a way that its client must
- * learn of (rule 6 in etcd-store.md). It puts the lease record again,
- * unchanged, so that the timekeeper finds a new revision. The put is skipped if
- * this handle is still the timekeeper, because this handle knows of the change
- * anyway.
+ * A lease is disturbed when a transaction changes its keys in a way that its
+ * client must learn of (rule 6 in etcd-store.md). Build the operation that
+ * reports this to the timekeeper of the lease. The operation puts the lease
+ * record again, unchanged, so that the timekeeper finds a new revision. The put
+ * is skipped if this handle is still the timekeeper, because this handle knows
+ * of the change anyway.
  */
 static Hf__Op *touch_lease_record(struct hf_build *build,
                                   const struct hf_etcd_use *use)
@@ -358,10 +358,10 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 
 /*
  * Build the operation that deletes the lease record, provided that no other
- * handle has put a key on the lease (there is no marker under more/). A branch
- * with `is_weak` may fail although its own conditions hold. So for such a
- * branch, the condition that there is no marker is added to the branch itself,
- * which saves etcd two nested transactions.
+ * handle has put a key on the lease (there is no marker under more/). store.h
+ * allows a branch with `is_weak` to fail although its own conditions hold. So
+ * for such a branch, the condition that there is no marker is added to the
+ * branch itself, which saves etcd two nested transactions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

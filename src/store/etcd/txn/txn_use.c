@@ -262,7 +262,8 @@ static void end_use(struct hf_etcd *etcd, const struct hf_task *task,
  * Remember the key that a put has attached to a lease of this handle. A backing
  * lease may be reused only if all its keys are known to be gone. So reuse is
  * forbidden if the lease has more keys than can be remembered, or if other
- * transactions on it are in flight, because their order is unknown.
+ * transactions on the lease are in flight, because the order in which etcd
+ * executes them is unknown.
  */
 static void note_put(struct hf_etcd *etcd, const struct side *side,
                      size_t index)
@@ -335,7 +336,8 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
             end_use(etcd, task, answer, use, lease);
         if (is_unknown && use->kind != HF_USE_PUT) {
             lease->is_record_unknown = true;
-            /* Sweep now, to find out whether the lease record exists. */
+            /* Have the sweep (lease/sweep.h) read the lease records now, to
+             * find out whether this record exists. */
             etcd->sweep.leases_at = etcd->now;
         }
         /* Make sure that etcd cannot execute the transaction later. Otherwise

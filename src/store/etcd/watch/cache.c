@@ -103,8 +103,9 @@ static void attach(struct hf_etcd *etcd, const struct hf_record *record)
 }
 
 /*
- * A sweep reads at an older revision, so it must not overwrite a key that the
- * live feed has reported since.
+ * A sweep (the periodic reading of all keys in sweep.c) reads at an older
+ * revision, so it must not overwrite a key that the live feed has reported
+ * since.
  */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record)
 {

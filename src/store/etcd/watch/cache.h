@@ -13,9 +13,12 @@
  * Return a hash of the key, which is never 0 and differs from handle to handle.
  */
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
-/* Estimate from the cache whether `key` exists on a lease (for a queue, how
- * many keys it has), and how many keys are on `lease`. These are the functions
- * `count_seen` and `count_keys` of struct hf_store_traits. */
+/*
+ * Two estimates from the cache. hf_etcd_count_seen tells whether `key` exists
+ * on a lease or, if `key` names a queue, how many keys the queue has.
+ * hf_etcd_count_keys tells how many keys are on `lease`. These are the
+ * functions `count_seen` and `count_keys` of struct hf_store_traits.
+ */
 uint64_t hf_etcd_count_seen(const void *etcd, struct hf_bytes key);
 int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
 /*
@@ -25,8 +28,9 @@ int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                        hf_lease_id lease);
 /*
- * Add a record that the sweep has read, unless the watch has reported a newer
- * state of its key.
+ * Add a record that the sweep (the periodic reading of all keys; see
+ * lease/sweep.h) has read, unless the watch has reported a newer state of its
+ * key.
  */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
 /*

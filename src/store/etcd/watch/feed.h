@@ -77,9 +77,9 @@ void hf_feed_rewind(struct hf_etcd *etcd, struct hf_feed *feed);
  */
 void hf_feed_look_up(struct hf_etcd *etcd, struct hf_feed *feed);
 /*
- * Store the records from the answer to such a task. Returns false if the lookup
- * has failed. `*compacted` is then the revision of a delete whose record etcd
- * no longer has, or 0 after any other failure.
+ * Store the records from the answer to an HF_TASK_LOOKUP. Returns false if the
+ * lookup has failed. `*compacted` is then the revision of a delete whose record
+ * etcd no longer has, or 0 after any other failure.
  */
 bool hf_feed_lookup_answer(struct hf_etcd *etcd, struct hf_feed *feed,
                            struct hf_task *task, uint64_t *compacted);

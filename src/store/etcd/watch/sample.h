@@ -15,15 +15,16 @@ static inline struct hf_bytes hf_etcd_bytes(ProtobufCBinaryData data)
 }
 
 /*
- * Update the sample with a key that the watch or the sweep has returned. `kv`
- * may be the event of a delete.
+ * Update the sample with a key that the watch has reported, or that the sweep
+ * (the periodic reading of all keys; see lease/sweep.h) has read. `kv` may be
+ * the event of a delete.
  */
 void hf_etcd_sample(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 /*
- * Shorten a range that has a limit, if the sample shows that it contains far
- * more keys than the limit. Returns true if the range was shortened. In that
- * case an answer whose count is not above the limit may be incomplete. The new
- * range_end is valid until the sample changes.
+ * Shorten the key range of a read that has a limit, if the sample shows that
+ * the range contains far more keys than the limit. Returns true if the range
+ * was shortened. In that case an answer whose count is not above the limit may
+ * be incomplete. The new range_end is valid until the sample changes.
  */
 bool hf_etcd_narrow(const struct hf_etcd *etcd, Hf__RangeRequest *range);
 /* Free the sample when the handle is closed. */

@@ -537,7 +537,8 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     } else if (revision) {
         /* The watch has been created. A progress notification that was
          * requested earlier may still arrive, and does not cover this watch. So
-         * if one was requested, accept only those with a later revision. */
+         * if any was requested, accept only notifications whose revision is
+         * later than that of this answer. */
         feed->reported_from =
             revision + (feeds->asked_id && feed->id >= feeds->asked_id);
     }
@@ -636,8 +637,8 @@ static bool start_live(struct hf_etcd *etcd)
         return true;
     feed_start(etcd, feeds->live);
     hf_etcd_cache_reset(etcd);
-    /* Sweep now, to fill the cache with the keys that existed before this
-     * feed. */
+    /* Have the sweep (lease/sweep.h) read all keys now, to fill the cache with
+     * the keys that existed before this feed. */
     etcd->sweep.keys_at = etcd->now;
     return true;
 }
@@ -720,9 +721,10 @@ static void maintain_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 /*
  * Request a progress notification if a feed with waiting requests lags behind
  * the newest revision, and return when to check again. Writes of other programs
- * outside our prefix raise the revision without any event for our watches.
- * Unsafe versions of etcd are not asked, because they may report progress
- * before they have sent the changes.
+ * outside our prefix raise the revision without any event for our watches. With
+ * `allow_unsafe`, no notification is requested, because the unsafe versions of
+ * etcd that this option admits may report progress before they have sent the
+ * changes.
  */
 static struct hf_time ask_for_progress(struct hf_etcd *etcd)
 {
