@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests arbiters on several real clusters, and `lockctl cluster move`. Each test has its own
 # prefix in the clusters a, b and c.
+load ../fence/pg # first, because we need the arbiter's function ask, and not this one
 load ../arbiter/arbiter
 load ../cli/cron
 load etcd
@@ -20,7 +21,10 @@ setup() {
     arbiter_setup
     etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
 }
-teardown() { arbiter_teardown; }
+teardown() {
+    arbiter_teardown
+    pg_stop
+}
 
 use() { export socket=$D/$1 HOLDFAST_STORE=unix:$D/$1; }
 
@@ -359,4 +363,19 @@ at_most_one() {
     [ "$(holds_at "$url_a" | grep -o 'shop/.*')" = shop/db/backup ]
     holds_at "$url_b" | grep -E 'shop/(orders|carts)/'
     holds_at "$url_c" | grep -E 'shop/(orders|carts)/'
+}
+
+@test "lockfence compares a mark in PostgreSQL with the tokens of the key's cluster" {
+    local key
+    serve one 'a b' "$ENTITY_B"
+    move a b
+    lockctl epoch advance --cluster=b --why=test --yes --now
+    pg_start
+    pg_fresh
+    for key in t/n/k e/n/k; do
+        lockrun --key=$key -- lockfence pg run -- psql -XAtc 'SELECT 1'
+        lockfence pg bump $key
+        lockrun --key=$key -- lockfence pg run -- psql -XAtc 'SELECT 1'
+        lockfence pg status $key
+    done
 }

@@ -30,7 +30,7 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
 {
     const struct hf_open_options options = {.store = store, .read_only = true};
     struct hf_request show = {.kind = HF_REQUEST_SHOW};
-    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW, .whole = true};
     struct hf_transport *transport = NULL;
     enum hf_err err;
 
@@ -39,6 +39,8 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
     if (err)
         return err;
     memcpy(show.key, key, strlen(key) + 1);
+    /* Each etcd cluster has its own epoch, so ask for that of the key. */
+    memcpy(epoch.key, show.key, sizeof(epoch.key));
     err = hf_call(sys, transport, &show, error);
     if (!err)
         record_holder(&show, answer);
