@@ -35,7 +35,8 @@ static const struct {
 enum {
     SCAN_SEATS = 4,
     COUNT_SEATS = 32, /* the cost of a grant that counts a large namespace */
-    /* A SHOW that returns more records than this costs as much as a list. */
+    /* If a SHOW returns more records than this, the next SHOWs of the same
+     * identity are charged SCAN_SEATS extra; see scans_until. */
     SCAN_RECORDS = 64,
     /* A request costs one more seat for every BYTES_PER_SEAT bytes of its body,
      * since a renewal may list 500 holds. */
@@ -52,8 +53,8 @@ enum {
     /* The arbiter counts as loaded if non-urgent requests ask for this many
      * seats within DEMAND_WINDOW. */
     DEMAND_MIN = 100,
-    /* A renewal is slow if it takes more than its TTL divided by this
-     * number. */
+    /* A renewal is slow if it takes at least SLOW_MIN, and also at least its
+     * session's TTL divided by this number. */
     SLOW_TTL_DIVISOR = 60
 };
 
@@ -100,7 +101,8 @@ struct account {
      * has no per-identity limits. */
     bool is_exempt;
     unsigned int connections;
-    /* Until this time, each SHOW of the identity costs as much as a list. */
+    /* Until this time, each SHOW of the identity costs SCAN_SEATS extra,
+     * because a recent SHOW returned many records. */
     struct hf_time scans_until;
     /* Until this time, each grant of the identity costs at least COUNT_SEATS.
      * The reason is that the identity uses a namespace that is near its quota.
@@ -529,9 +531,10 @@ exceeded_limit(const struct admission *admission,
         (ticket->priority != HF_PRIORITY_URGENT ||
          flow_of(ticket)->requests >= admission->connections.most))
         return &admission->connections;
-    /* Allow twice the limit for grants here, because a waiting client counts
-     * twice whenever it polls: once for its wait, and once for the queued poll.
-     * admission_check applies the real limit to new grants. */
+    /* Allow twice the limit for grants here. A client that waits for a key
+     * counts twice whenever it polls: its original ACQUIRE is still running,
+     * and the poll is queued as a second request. admission_check applies the
+     * real limit to new grants. */
     if (ticket->priority == HF_PRIORITY_GRANT)
         requests_max *= 2;
     if (flow_of(ticket)->requests >= requests_max)

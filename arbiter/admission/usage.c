@@ -150,8 +150,8 @@ static uint64_t record_id(const struct usage *usage,
            account->id + request->kind;
 }
 
-/* Return 1 if the request records the outcome of a job, which is a record
- * without a lease, and 0 otherwise. */
+/* Return 1 if the request records the outcome of a job, and 0 otherwise. An
+ * outcome is stored as a record without a lease. */
 static uint64_t result_weight(const struct hf_request *request)
 {
     return request->kind == HF_REQUEST_NOT_STARTED ||

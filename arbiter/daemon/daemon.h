@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state of the arbiter daemon. The daemon implements struct
- * arbiter_platform for its node.
+ * The state of the arbiter daemon. The daemon runs one node (see
+ * arbiter/node/node.h), and gives that node access to the operating system
+ * through struct arbiter_platform.
  */
 #ifndef ARBITER_DAEMON_DAEMON_H
 #define ARBITER_DAEMON_DAEMON_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Connects the built-in CA to the node, so that hosts can enroll and renew
- * their certificates over the network.
+ * Lets the arbiter use its built-in CA while it serves requests, so that hosts
+ * can enroll and renew their certificates over the network.
  */
 #ifndef ARBITER_DAEMON_OWN_CA_H
 #define ARBITER_DAEMON_OWN_CA_H

@@ -17,9 +17,9 @@
  * or to reconnect. */
 #define RECONNECT_LIMIT hf_span_ms(2000)
 /*
- * If a client's connection is still open, its wait is kept for a third of its
- * session's TTL while the next long poll is late. This constant is the limit if
- * that TTL is unknown.
+ * If a client's next long poll is late but its connection is still open, we
+ * keep its wait for a third of the session's TTL. If the TTL is unknown, we
+ * keep the wait for this time instead.
  */
 #define LATE_POLL_LIMIT hf_span_ms(10000)
 /* How long a wait is kept after we have told its client to try the other
@@ -30,12 +30,11 @@
  * other arbiters. If the waiter comes back, we do not send it away for slowness
  * again during STAY_TIME.
  *
- * STAY_TIME must be longer than FAILOVER_LIMIT, so that the other arbiters have
- * forgotten the waiter by the time we next send it away. If they are slow too,
- * they then treat the waiter as new and send it away as well. So the waiter
- * returns to this arbiter, which holds the waiter's place in the key's queue.
- * An arbiter that still remembered the waiter would treat it as having come
- * back, and would keep it.
+ * If all arbiters are slow, the waiter should end up here again, because this
+ * arbiter holds its place in the key's queue. But another arbiter that
+ * remembers the waiter from an earlier round would let it stay there. So
+ * STAY_TIME must be longer than FAILOVER_LIMIT: the other arbiters have then
+ * forgotten the waiter by the time we next send it away.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -92,9 +91,9 @@ static void close_own_session(struct dispatcher *dispatcher,
     pending->has_own_session = false;
 }
 
-/* If the arbiter has opened a session for this ACQUIRE, close it and undo any
- * grant that it got. The client has not learned of such a grant, so its job has
- * not started. */
+/* If the arbiter has opened a session for this ACQUIRE, close the session and
+ * undo any grant to it. This arbiter has not told the client of such a grant.
+ * For `unless_adopted`, see pending_take_back. */
 static void take_back_own_session(struct dispatcher *dispatcher,
                                   struct pending_request *pending,
                                   bool unless_adopted)
@@ -332,8 +331,8 @@ static void resume_acquire(struct dispatcher *dispatcher,
         reply_still_waiting(dispatcher, pending);
     pending->exchange = again->exchange;
     pending->exchange->pending = pending;
-    /* The session that the arbiter has opened is renewed only when the client
-     * polls. So a client that has vanished leaves the queue after one TTL. */
+    /* A session that the arbiter has opened is renewed only when the client
+     * polls. So if the client vanishes, the session expires within one TTL. */
     memcpy(again->box.request->secret, pending->box.request->secret,
            HF_SECRET_SIZE);
     again->shard = pending->shard;
@@ -492,10 +491,10 @@ static bool is_surely_not_granted(const struct hf_request *request)
 
 /*
  * If the session that the arbiter has just opened is already lost, open another
- * session, but only once for each request. The first session is lost if this
- * arbiter opened it before learning that the epoch had been advanced. The
- * client has never seen the lost session, so the client need not be told.
- * Returns true if a new session is being opened.
+ * session, but only once for each request. This happens if the store's epoch
+ * had been advanced, and this arbiter still opened the session in the old
+ * epoch. The client has never seen the lost session, so the client need not be
+ * told. Returns true if a new session is being opened.
  */
 static bool reopen_session(struct dispatcher *dispatcher,
                            struct pending_request *pending)

@@ -65,8 +65,9 @@ static bool is_mentioned(const char *list, const char *name)
 }
 
 /* Is this the name of a server, a proxy or an etcd user? No join token may
- * enroll such a name. If etcd trusted the arbiter's CA, etcd would treat the
- * name in the host's certificate as a user name. */
+ * enroll such a name, because the enrolled host could pose as that server,
+ * proxy or user. For example, if etcd trusted the arbiter's CA, etcd would
+ * treat the name in the host's certificate as a user name. */
 static bool is_name_of_server(const struct arbiter_options *options,
                               const char *name)
 {

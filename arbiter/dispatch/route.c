@@ -10,8 +10,9 @@
 
 #include "api/page.h"
 
-/* Must the request go to every cluster? Freezes are stored in all clusters, so
- * that a key stays frozen when it moves to another cluster. */
+/* Must the request go to every cluster? A freeze, which blocks grants below a
+ * key prefix, is stored in all clusters. So a key stays frozen when it moves to
+ * another cluster. */
 static bool is_for_all(const struct hf_request *request)
 {
     const struct hf_request_row *row = hf_request_row(request);
@@ -79,10 +80,10 @@ static struct shard *by_name(struct shard_list *shards, const char *name,
 }
 
 /*
- * Does any cluster have a shard map that differs from ours? (Sealed clusters,
- * which refuse all grants, are ignored.) Our map may then be outdated, and we
- * must grant nothing, even in a cluster that agrees with us: that cluster may
- * have been restored from a snapshot with the old map.
+ * Does any cluster have a shard map that differs from ours? If so, our map may
+ * be outdated, and we must grant nothing. Even a cluster that agrees with us is
+ * no exception, because it may have been restored from a snapshot with the old
+ * map. This function ignores sealed clusters, which refuse all grants.
  */
 static bool has_other_map(const struct shard_list *shards,
                           struct hf_error *error)

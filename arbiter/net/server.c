@@ -67,9 +67,9 @@ enum hf_err hf_server_new(const struct hf_server_options *options,
     return HF_ERR_OK;
 }
 
-/* Dequeue the next connection that has work to do. Queues that have used up
- * their budget for this turn are skipped. Returns NULL if the remaining queues
- * are empty. */
+/* Dequeue the next connection that has work to do. There is one queue for each
+ * rank (enum hf_conn_rank), and a queue is skipped once it has used TURN_STEPS
+ * in this turn. Returns NULL if all queues are empty or skipped. */
 static struct hf_conn *next_ready(struct hf_server *server)
 {
     for (int rank = 0; rank < HF_RANKS; rank++) {

@@ -27,10 +27,12 @@
  * would not help: whoever can steal the arbiter's key can also steal the CA's
  * key from the same folder. HOST_DAYS, the lifetime of a certificate from
  * "arbiter enroll", is long because an expired certificate stops all jobs of a
- * host. A stolen certificate does less harm, because the thief can only take
- * locks. CA certificates, arbiter certificates and the certificates for etcd
- * are backdated by EARLY_SECONDS, so that machines whose clocks are behind
- * accept them.
+ * host. That is worse than the theft of a host's key, which only lets the thief
+ * take locks.
+ *
+ * CA certificates, arbiter certificates and the certificates for etcd are
+ * backdated by EARLY_SECONDS, so that machines whose clocks are behind accept
+ * them.
  */
 enum {
     CA_DAYS = 7300,

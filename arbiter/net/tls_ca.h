@@ -68,10 +68,10 @@ enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
                           struct hf_error *error);
 /*
  * Issue a certificate for use with etcd, signed by the CA in `authority_pem`
- * (from hf_tls_ca_new), and append the certificate and its key to `to`. It is
- * for the etcd member on the host `member`, or for a client of etcd if `member`
- * is NULL. If `ca` is not NULL, the CA's certificate is appended to `ca`.
- * Errors: CONFIG, NOMEM.
+ * (from hf_tls_ca_new), and append the certificate and its key to `to`. If
+ * `member` is NULL, the certificate is for a client of etcd. Otherwise it is
+ * for the etcd member on the host `member`. If `ca` is not NULL, the CA's
+ * certificate is appended to `ca`. Errors: CONFIG, NOMEM.
  */
 enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
                            struct hf_buf *ca, struct hf_buf *to,

@@ -211,8 +211,8 @@ static int unquote(const char *at, char *to)
             byte = high * 16 + low;
             at += 2;
         }
-        /* PEM text contains a colon only if it is encrypted, and OpenSSL would
-         * then prompt for a password. */
+        /* Refuse colons. They occur only in the headers of encrypted PEM text,
+         * for which OpenSSL would prompt for a password. */
         if (byte == ':')
             return 0;
         to[size++] = (char)byte;

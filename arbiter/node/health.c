@@ -23,9 +23,10 @@ bool health_can_grant(const struct arbiter_node *node, struct hf_error *why)
     return !policy_require(node->policy, why) && !health_check_load(node, why);
 }
 
-/* One healthy shard is enough. A cluster that this arbiter cannot reach is
- * probably down for all arbiters, and the jobs in the other clusters still need
- * an arbiter. */
+/* One healthy shard is enough. If this arbiter cannot reach a cluster, the
+ * other arbiters probably cannot either. If all arbiters then failed this
+ * check, a load balancer would have nowhere to send the renewals for the
+ * healthy clusters. */
 bool health_can_renew(const struct arbiter_node *node, struct hf_error *why)
 {
     for (size_t i = 0; i < node->shards.count; i++) {

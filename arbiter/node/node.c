@@ -86,11 +86,13 @@ void arbiter_node_close(struct arbiter_node *node)
 
 /*
  * Refuse an https client that has no verified credentials, unless it is
- * enrolling or is a pod that uses an existing session. In those two cases the
- * client is served, but its connection is closed after the answer. So every
- * client without credentials needs a new connection for each request, and the
- * server gives new connections only a small share of its time. Returns true if
- * the request was refused.
+ * enrolling or is a pod that uses an existing session. Returns true if the
+ * request was refused.
+ *
+ * Whether such a client is refused or served, its connection is closed after
+ * the answer, so it needs a new connection for each request. That limits the
+ * load it can cause, because the server gives new connections only a small
+ * share of its time.
  */
 static bool refuse_unenrolled(struct arbiter_node *node,
                               struct hf_exchange *exchange)

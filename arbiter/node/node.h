@@ -60,8 +60,8 @@ void arbiter_node_close(struct arbiter_node *node);
  * disconnected. `now` is the time that was passed to the server. */
 void arbiter_node_receive(struct arbiter_node *node,
                           struct hf_exchange *exchange, struct hf_time now);
-/* Do all work that is possible now. Returns when to call this again at the
- * latest. */
+/* Do all work that is possible now. Returns the time by which this function
+ * must be called again. */
 struct hf_time arbiter_node_step(struct arbiter_node *node);
 /* Begin a graceful shutdown. From now on the node ends every long poll at
  * once. */

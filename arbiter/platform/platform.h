@@ -92,10 +92,10 @@ struct arbiter_platform_ops {
      * clients. */
     void (*mark_long_poll)(struct arbiter_platform *platform,
                            struct hf_exchange *exchange, struct hf_time now);
-    /* Add 1 to *counter until the connection of the exchange closes. A
-     * connection is counted only once; later calls return true and add nothing.
-     * If *counter has already reached `most`, this adds nothing and returns
-     * false, and the connection is closed after the answer. */
+    /* Increment *counter now, and decrement it when the exchange's connection
+     * closes. A connection is counted only once; later calls return true and
+     * add nothing. If *counter has already reached `most`, this adds nothing
+     * and returns false, and the connection is closed after the answer. */
     bool (*count_connection)(struct arbiter_platform *platform,
                              struct hf_exchange *exchange,
                              unsigned int *counter, unsigned int most);
@@ -133,8 +133,9 @@ struct arbiter_platform_ops {
      * Verify the token of a Kubernetes pod in the value of an Authorization
      * header, and set `identity`. This is called only if the settings name a
      * Kubernetes cluster. Errors: DENIED (the token is invalid); SUSPENDED (the
-     * signing key is not known). After SUSPENDED, `identity` is what the token
-     * claims if the cluster's keys cannot be fetched, and is empty otherwise.
+     * signing key is not known). After SUSPENDED, `identity` is normally empty.
+     * But if the cluster's keys cannot be fetched, it is the unverified
+     * identity that the token claims.
      */
     enum hf_err (*verify_pod)(struct arbiter_platform *platform,
                               const char *header,

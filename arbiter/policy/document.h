@@ -63,8 +63,8 @@ bool policy_document_fill(struct policy_document *to,
 /* Return the class with this name, or NULL. */
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name);
-/* Does the document have a class with the same name as `class` that forms its
- * keys differently? */
+/* Does `class` form its keys differently from the document's class of the same
+ * name? Returns false if the document has no such class. */
 bool policy_document_renames_keys(const struct policy_document *document,
                                   const struct hf_class *class);
 /* Return the revocation of this identity, ignoring case, or NULL if the

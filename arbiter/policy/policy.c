@@ -677,8 +677,10 @@ static uint64_t hash_of(const struct hf_action_result *found)
 }
 
 /*
- * Decode the policy from the records that were read, and adopt whatever is
- * newer than ours. The first record is the head, because its path sorts first.
+ * Decode the stored policy from the records that were read, and merge its
+ * revocations into the current policy. On etcd, also put the stored rules into
+ * force if they are newer than the current rules. The first record is the head,
+ * because its path sorts first.
  */
 static enum hf_err handle_parts(struct policy *policy,
                                 const struct hf_action_result *found,
@@ -708,9 +710,10 @@ static enum hf_err handle_parts(struct policy *policy,
             return error->code;
         install_policy(policy, &copy);
     }
-    /* With its own database, the arbiter's files always win over the stored
-     * policy. Our version number must then exceed the stored one, even if we
-     * have lost the state file that remembered it. */
+    /* If the arbiter has its own database, its class files always override the
+     * stored policy. So where the two policies differ, the current version must
+     * be higher than the stored version. It may not be yet, for example if the
+     * state file was lost and versions began again at 1. */
     if (stored.at_ms != policy->current.at_ms &&
         stored.version >= policy->current.version &&
         !policy->context->is_on_etcd) {

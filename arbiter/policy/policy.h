@@ -31,7 +31,8 @@ struct policy_files {
 void policy_files_close(const struct policy_files *files);
 
 /*
- * Read the state file and the class files. The shards need not be open yet. The
+ * Read the state file. If the arbiter has its own database, or has no saved
+ * classes, read the class files too. The shards need not be open yet. The
  * policy takes ownership of both `files`. `context` and `shards` must outlive
  * it. Call policy_close on *policy even after an error. Errors: CONFIG,
  * DAMAGED, DENIED, NOMEM.
@@ -75,7 +76,7 @@ enum hf_err policy_require(const struct policy *policy, struct hf_error *error);
  * renewal never waits. */
 bool policy_must_wait(struct policy *policy,
                       const struct hf_exchange *exchange);
-/* Return whether an identity has been revoked since the last call. */
+/* Return whether any identity has been revoked since the last call. */
 bool policy_take_new_revocations(struct policy *policy);
 
 /*

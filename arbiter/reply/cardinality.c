@@ -50,9 +50,10 @@ static struct cardinality_row *row_of(struct cardinality *cardinality,
     for (size_t i = 0; i < CARDINALITY_ROWS; i++)
         if (cardinality->names[i] == hash && strcmp(rows[i].name, name) == 0)
             return &rows[i];
-    /* Replace the row with the fewest keys. The search starts at a position
-     * that depends on the name, because otherwise all new namespaces would keep
-     * evicting each other from the same row. */
+    /* Reuse the row that has the fewest keys. If several rows tie, the first
+     * one found is taken, so the search starts at a position that depends on
+     * the name. Otherwise new namespaces would keep evicting each other from
+     * the same row. */
     for (size_t i = 0; i < CARDINALITY_ROWS; i++) {
         size_t at = (hash + i) % CARDINALITY_ROWS;
 

@@ -157,7 +157,8 @@ static enum hf_err find_etcd(struct join *join, struct hf_error *error)
                   : strstr(join->output.data, "etcd Version: ");
     if (version)
         version += strlen("etcd Version: ");
-/* An arbiter that was built without etcd refuses to start anyway. */
+/* A build without etcd support skips the version check. Such an arbiter refuses
+ * to start on etcd anyway. */
 #ifdef ARBITER_HAS_ETCD
     if (version && !hf_etcd_is_safe_version(version))
         return hf_error_set(error, HF_ERR_CONFIG,
@@ -425,11 +426,10 @@ static enum hf_err etcdctl(struct join *join, const char *server,
 }
 
 /*
- * etcdctl has just failed to list the members. Check that this is because no
- * server answered, since only that can mean that the cluster does not exist
- * yet. A timeout does not prove this, because etcdctl also times out if TLS
- * fails. It then logs the TLS error of only one server, so we ask each server
- * separately.
+ * etcdctl has just failed to list the members. We may assume that the cluster
+ * does not exist yet only if no server answers, so check that none does. A
+ * timeout is no proof, because etcdctl also times out if TLS fails. We ask each
+ * server separately, because etcdctl logs the TLS error of only one server.
  *
  * A cluster that has lost its quorum does not answer either. Mistaking it for a
  * cluster that does not exist is safe: the local etcd asks its peers before it
@@ -593,9 +593,10 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
     if (arbiter_join_file_read(&join->plan, path, error) ||
         find_etcd(join, error))
         return error->code;
-    /* Refuse a join file that is meant for another server. Behind NAT no server
-     * name resolves to this machine, so we refuse only if the name of a
-     * different server does. */
+    /* Refuse a join file that is meant for another server. We refuse it only if
+     * another server's name resolves to this machine and the name of the file's
+     * own server does not. We cannot require the latter to resolve here,
+     * because behind NAT no server's name does. */
     for (size_t i = 0; i < join->plan.server_count; i++)
         if (is_this_machine(join, join->plan.servers[i]) &&
             !is_this_machine(join, join->plan.server))

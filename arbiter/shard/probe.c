@@ -30,7 +30,7 @@ struct probe {
     bool was_slow; /* the last answer took SLOW_ANSWER or longer */
     struct hf_time next_at;
     uint64_t uncounted; /* rounds since holds and waiters were counted */
-    /* rounds since the jobs with --expect-every were read */
+    /* answers to LIST since the jobs with --expect-every were requested */
     uint64_t unlisted;
     struct probe_report report;
 };

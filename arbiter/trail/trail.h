@@ -49,8 +49,8 @@ bool trail_handle_answer(struct trail *trail, const struct hf_request *request);
 
 /* Queue a client's TRAIL request. trail_next_answer returns it later. */
 void trail_submit_query(struct trail *trail, struct hf_request *request);
-/* Return the next queued request that has been answered, with rows or with
- * FAILED, or NULL. */
+/* Return the next TRAIL request that has been answered, or NULL if there is
+ * none. The answer either contains rows or is FAILED. */
 struct hf_request *trail_next_answer(struct trail *trail);
 
 /* Return the state of the trail, for metrics. It is updated in place. */

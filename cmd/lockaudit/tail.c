@@ -115,9 +115,9 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
 
 /*
  * The callback `ask` of struct hf_follow, which sends a request to the store.
- * The embedded store answers a WATCH at once if there are changes. So we cancel
- * a WATCH that would wait, and fill in the answer that there are no changes up
- * to the requested revision.
+ * The embedded store answers a WATCH at once if there are changes. A WATCH
+ * without an immediate answer has therefore found none. We cancel such a WATCH,
+ * and report that there are no changes up to the requested revision.
  */
 static enum hf_err ask_store(struct hf_follow *follow,
                              struct hf_request *request, struct hf_error *error)
@@ -186,10 +186,10 @@ enum page_end { END_OF_PAGE, END_OF_BATCH, END_OF_TRAIL };
 
 /*
  * Add rows from `page` to the batch until the batch is full. Skip rows whose
- * lineage (store id) is not that of the current store. The batch also ends
- * where unconfirmed changes begin. A change is unconfirmed if this arbiter read
- * it too late to know when it happened. The next batch can then look for an
- * arbiter that has read those changes in time.
+ * lineage (store id) is not that of the current store. A change is unconfirmed
+ * if this arbiter read it too late to know when it happened. End the batch
+ * early where unconfirmed changes begin, so that the next batch can come from
+ * an arbiter that read those changes in time.
  */
 static enum page_end take_page(struct hf_follow *batch,
                                struct progress *progress,
@@ -206,8 +206,9 @@ static enum page_end take_page(struct hf_follow *batch,
             continue;
         *row = page->rows[i];
         /*
-         * The arbiter's trail begins after the last row of the sink. That is a
-         * gap, unless we know that nothing happened in between.
+         * A "watching" row marks the start of the arbiter's trail. If the sink
+         * already has earlier rows, record a gap, unless we know that nothing
+         * happened between those rows and this one.
          */
         if (progress->last.epoch && strcmp(row->change, "watching") == 0) {
             if (is_covered(progress, &row->at))
@@ -473,8 +474,9 @@ static enum hf_err run_for_ever(struct tail *tail, struct hf_error *error)
                        "copying changes again");
         pause_ms = err || is_done ? PAUSE_MS : 0;
         /*
-         * Pause a failing cluster for twice as long as its attempt took, so
-         * that its timeouts leave time for the other clusters.
+         * If one of several clusters fails, extend its pause by twice the
+         * duration of the failed attempt. Otherwise its timeouts would leave
+         * little time for the other clusters.
          */
         if (err && tail->count > 1)
             pause_ms +=

@@ -7,9 +7,10 @@
 #include "cmd/lockctl/lockctl.h"
 
 /*
- * Appends the keys in use or the classes that start with `prefix`, one per
- * line. Keys in local/default/ are listed by their name alone, unless `prefix`
- * contains a slash. Opens and closes the store, and ignores all errors.
+ * Appends the names that start with `prefix`, one per line. `offer` selects
+ * either the keys in use or the classes. Keys in local/default/ are listed by
+ * their name alone, unless `prefix` contains a slash. Opens and closes the
+ * store, and ignores all errors.
  */
 void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
                    const char *prefix, struct hf_buf *to);

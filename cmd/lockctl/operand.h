@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Turns the operands of lockctl's commands into keys and key prefixes. A name
+ * Turns the operands of lockctl's commands into keys and key prefixes. A KEY
  * without a slash is a key in local/default/. An absolute path, as in a
  * crontab, means the key that `lockrun` without --key gives to the command at
- * that path. With an arbiter, a command's key depends on the user and the host,
- * so the functions below ask the arbiter for it. They can then also fail as
- * lockctl_call does. Call them while the store is closed, because they may open
- * and close it themselves.
+ * that path.
+ *
+ * With an arbiter, a command's key depends on the user and the host. So the
+ * functions below query the arbiter to compute such a key, and may return the
+ * errors of lockctl_call. Call these functions while the store is closed,
+ * because they may open and close the store themselves.
  */
 #ifndef LOCKCTL_OPERAND_H
 #define LOCKCTL_OPERAND_H

@@ -59,9 +59,9 @@ int frame_main(int argc, char **argv,
                                 .out = &out,
                                 .answer = &answer};
     /*
-     * Parse a copy of argv, because the parser reorders it, and
-     * lockfence-helper, which runs the pg and s3 commands, must get the
-     * arguments in their original order.
+     * Parse a copy of argv, because the parser reorders the arguments. The pg
+     * and s3 commands pass argv on to lockfence-helper, which needs the
+     * original order.
      */
     char **words = calloc((size_t)argc + 1, sizeof(*words));
     enum hf_err err = HF_ERR_NOMEM;

@@ -73,9 +73,10 @@ enum hf_err frame_print(const struct lockfence_run *run);
 void frame_warn(const char *text);
 
 /*
- * Declares command_NAME for every command. Each function is linked into the
- * program that commands.def names. It prints its own output, and returns an
- * error if it fails or the fence refuses the token.
+ * Declares a function command_NAME for every command. commands.def determines
+ * whether the function is linked into lockfence or lockfence-helper. Each
+ * function prints its own output, and returns an error if the command fails or
+ * the fence refuses the token.
  */
 #define LOCKFENCE_COMMAND(id, program, function, ...)                          \
     enum hf_err command_##function(const struct lockfence_run *run);

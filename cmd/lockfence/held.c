@@ -28,8 +28,9 @@ static int cannot_tell(const struct lockfence_run *run, const char *why)
 }
 
 /*
- * Does the state file have another token than the LOCK_TOKEN of this process?
- * Then the file is about another acquisition, and says nothing about our lease.
+ * Whether the token in the state file differs from this process's LOCK_TOKEN.
+ * If it does, the file describes another acquisition, and says nothing about
+ * our lease.
  */
 static bool is_of_other_grant(const struct hf_state_file *state)
 {

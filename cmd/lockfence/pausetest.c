@@ -38,14 +38,13 @@ enum { FENCED = 0, NOT_FENCED = 1, INCONCLUSIVE = 2 };
 enum { CONTENTS_MAX = 1 << 24, VARIABLES_MAX = 16384, OUTPUT_MAX = 4096 };
 
 /*
- * Writers are stopped at up to STOPS different moments of their write, one
- * moment in each round. Once such a series of rounds has taken BUDGET_MS, it
- * starts no further round.
+ * stop_halfway runs up to STOPS rounds, and stops the writer at a different
+ * point of its write in each round. After BUDGET_MS it starts no further round.
  *
  * A stopped writer may hold a lock that the next holder needs, such as a row
- * lock. So the writer is resumed after PATIENCE_MS plus four times the duration
- * of a write. Such a wait is no failure, because the resource has then
- * serialized the two writes.
+ * lock. So the writer is resumed, at the latest, after PATIENCE_MS plus four
+ * times the duration of a write. If the next holder has to wait for that, the
+ * test does not fail, because the resource has serialized the two writes.
  */
 enum { STOPS = 32, BUDGET_MS = 5000, PATIENCE_MS = 200 };
 
@@ -157,9 +156,10 @@ static enum hf_err acquire_key(const struct test *test, struct holder *holder)
 /* ---- writers ------------------------------------------------------------ */
 
 /*
- * Which token a writer presents: the token that lockrun gave to its holder,
- * "9", or none. 9 is lower than every real token, but sorts after them if a
- * resource compares tokens as text.
+ * The token that a writer presents: the token that lockrun gave to the holder,
+ * the token 9, or none. As a number, 9 is lower than every real token. The
+ * token 9 exposes a resource that compares tokens as text, where "9" sorts
+ * after a token that begins with a lower digit.
  */
 enum presented_token { AS_GRANTED, TOKEN_NINE, NO_TOKEN };
 
@@ -421,7 +421,8 @@ static enum hf_err try_late_write(struct test *test, struct round *round,
 
 /*
  * Let the next holder read, then the first writer write, and then the next
- * holder write. Sets *has_hole if both writes were accepted, which means that
+ * holder write. Sets *has_hole if the first writer has changed the contents
+ * after the read and the next holder's write was accepted too. That means that
  * an update was lost.
  */
 static enum hf_err try_lost_update(struct test *test, struct round *round,

@@ -47,12 +47,12 @@ uint64_t busy_pid_namespace(void)
 }
 
 /*
- * Appends the time at which the hold began. Normally this is the date in the
- * record, which lockctl shows too. But our wall clock may have been changed
- * since then, or may differ from that of the holder's host. So if the recorded
- * date and the hold's age disagree by more than SLEW_NS, the date is instead
- * computed from the age, so that it is never in the future. Date and age are
- * truncated to whole seconds.
+ * Appends when the hold began and how long ago that was, in whole seconds.
+ * Normally we print the date in the record, which lockctl shows too. But our
+ * wall clock may have been changed since then, or may differ from that of the
+ * holder's host, and the recorded date could then lie in the future. So if that
+ * date and the hold's age disagree by more than SLEW_NS, we compute the date
+ * from the age instead.
  */
 static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
                       struct hf_buf *to)

@@ -117,8 +117,11 @@ static void add_times(const struct lockrun_options *options,
         add_span("hold-min", limits_hold_min(options, class), "", out);
 }
 
-/* Reports what --nested would do, if this lockrun runs inside the job of
- * another lockrun that holds the key. */
+/*
+ * Applies if this lockrun runs inside the job of another lockrun that holds the
+ * key. Appends a line if the run would join that hold, or returns the error
+ * with which the run would be refused. Does nothing if both use shared mode.
+ */
 static enum hf_err check_nesting(const struct lockrun_options *options,
                                  const char *key, const struct hf_request *show,
                                  struct hf_buf *out, struct hf_error *error)
@@ -264,9 +267,10 @@ static enum hf_err check_store_access(const char *store_path,
 }
 
 /*
- * Checks that the store and the descriptor of --json-fd are writable. A real
- * run would fail otherwise, but a dry run would not notice, because it opens
- * the store read-only.
+ * Checks that the descriptor of --json-fd is writable. If a local store was
+ * named explicitly, also checks that this store is writable. A real run needs
+ * both. A dry run opens the store read-only, and would not notice a problem
+ * without these checks.
  */
 static enum hf_err check_write_access(const struct lockrun_options *options,
                                       struct hf_transport *transport,

@@ -9,9 +9,11 @@
 
 #include "api/token.h"
 
-/* The variables that lockrun sets or removes. For a job it controls only the
- * first JOB_NAME_COUNT; the others pass unchanged from lockrun's caller to the
- * job. For a hook it controls all of them. */
+/*
+ * The variables that lockrun sets or removes. In a hook's environment, lockrun
+ * controls all of them. In the job's environment, lockrun controls only the
+ * first JOB_NAME_COUNT, and passes the others on unchanged from its caller.
+ */
 static const char *const names[] = {
     "LOCK_TOKEN",       "LOCK_KEY",          "LOCK_CLASS",
     "LOCK_SESSION",     "LOCK_EPOCH",        "LOCK_REVISION",

@@ -223,10 +223,12 @@ static int report_busy(struct run *run)
     struct hf_hold_info outer;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     bool is_duplicate = busy->out.acquire.is_duplicate;
-    /* A duplicate means that another host or user is running this job or has
-     * just run it. Report that only on a terminal. If many hosts have the same
-     * cron line, all but one of them get this answer, and each would send a
-     * mail. */
+    /*
+     * A duplicate means that another host or user is running this job or has
+     * just run it. Report a duplicate only on a terminal. If many hosts have
+     * the same cron line, all but one of them get this answer, and cron would
+     * mail the message from each of those hosts.
+     */
     bool is_silent = options->skips || (is_duplicate && !isatty(STDERR_FILENO));
     const char *what;
 

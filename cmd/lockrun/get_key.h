@@ -6,11 +6,12 @@
 #include "cmd/lockrun/run.h"
 
 /*
- * Waits for the key. If the job may start, sets *is_held and
- * returns 0. That includes a job that may run without the key, for which
- * run->is_unlocked is set too. Otherwise returns the exit status, and prints
- * the reason unless a busy key is to be skipped silently or a signal ended the
- * wait.
+ * Waits for the key. If the job may start, sets *is_held and returns 0. If the
+ * job may start without the key, run->is_unlocked is set as well.
+ *
+ * If the job may not start, returns the exit status and normally prints the
+ * reason. The reason is not printed if a busy key is to be skipped silently, or
+ * if a signal ended the wait.
  */
 int run_get_key(struct run *run, bool *is_held);
 

@@ -92,8 +92,8 @@ static void signal_all(struct job *job, int number, enum tree_whom whom)
     struct pids refused = {.list = NULL};
 
     tree_signal(&job->tree, number, whom, &refused);
-    /* Report processes that we may not signal only if the signal was meant to
-     * end the job. */
+    /* `refused` lists the processes that we were not permitted to signal.
+     * Report them only if the signal was meant to end the job. */
     if (number == SIGTERM || number == SIGKILL)
         job_report_refused(job, &refused);
     pids_clear(&refused);
@@ -354,10 +354,10 @@ static void command_changed(struct job *job, const struct tree_change *change,
 
 /*
  * Called when the command has exited but other processes of the job are
- * running. A signal that told lockrun to end was meant for the whole job, but
- * lockrun has forwarded it only to the command. If there was such a signal,
- * signal the other processes now. They get the forwarded signal if the command
- * died of it, and SIGTERM otherwise.
+ * running. If a signal has told lockrun to end, signals those processes now.
+ * The signal was meant for the whole job, but lockrun has forwarded it only to
+ * the command. The other processes get the forwarded signal if the command died
+ * of it, and SIGTERM otherwise.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
@@ -540,10 +540,10 @@ int job_hangup_fd(const struct job *job)
 }
 
 /*
- * Stops waiting for the processes that have outlived the command if all of them
- * are daemons, so that the key is released while the daemons run on. This does
- * not apply after lockrun was told to end: a worker in a session of its own
- * looks like a daemon, and must exit before the key is released.
+ * If only daemons have outlived the command, stops waiting for them. The key is
+ * then released while the daemons keep running. This does not apply after
+ * lockrun was told to end: a worker in a session of its own looks like a
+ * daemon, and must exit before the key is released.
  */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {

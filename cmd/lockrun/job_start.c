@@ -52,7 +52,8 @@ void job_drop_cgroup(struct job *job)
         (void)cgroup_remove(&job->tree.cgroup);
 }
 
-/* Reads the interpreter from a script's first line, for the message. */
+/* Reads the interpreter from the "#!" line of a script, so that an error
+ * message can name the interpreter. */
 static bool read_interpreter(const char *path, char to[128])
 {
     char text[128];

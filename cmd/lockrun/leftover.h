@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * --leftover: what happens to processes of the job that are still running when
- * the command has exited by itself. If lockrun is ending the job, they are
- * ended with it.
+ * the command has exited by itself. If lockrun itself ends the job, all
+ * processes are ended, regardless of this option.
  */
 #ifndef LOCKRUN_LEFTOVER_H
 #define LOCKRUN_LEFTOVER_H

@@ -79,11 +79,11 @@ static int finish(const struct say *say_, struct hf_buf *out,
 }
 
 /*
- * Applies the defaults from the configuration file. If the file is invalid and
- * the store is taken from it, hf_open reports the error later. If --store or
- * HOLDFAST_STORE names the store, the job runs without the invalid file. We
- * print a warning then, unless the file is unreadable: such a file may be meant
- * for root alone.
+ * Applies the defaults from the configuration file. If the file is invalid but
+ * --store or HOLDFAST_STORE names the store, we print a warning and ignore the
+ * file. An unreadable file causes no warning, because it may be meant for root
+ * alone. If the store is not named in either way, hf_open reports the invalid
+ * file later.
  */
 static void read_defaults(struct hf_sys *sys, const struct say *say_,
                           struct lockrun_options *options,

@@ -52,7 +52,8 @@ static bool depends_on_folder(char *const *command)
 /*
  * Hashes the parts of the command line that the program's path does not cover:
  * the arguments, and the working directory if the line depends on it. Each part
- * is hashed with its terminating NUL, so that "a b" and "ab" differ.
+ * is hashed with its terminating NUL, so that the two arguments "a" and "b"
+ * differ from the one argument "ab".
  */
 static enum hf_err hash_line(char *const *command,
                              const uint8_t key[HF_SIPHASH_KEY_SIZE],
@@ -98,8 +99,9 @@ enum hf_err naming_key(const struct lockrun_options *options,
     char user[16];
     char host[HF_HOST_SIZE] = "";
     char hash[17];
-    /* The machine's secret stays all zero for a key that all hosts share, so
-     * that every host computes the same hash. */
+    /* The command line is hashed with the machine's secret. If all hosts share
+     * the lock, the secret stays all zero, so that every host computes the same
+     * hash. */
     struct hf_machine machine = {.name = ""};
     struct hf_key_words words = {
         .command_path =

@@ -238,8 +238,8 @@ enum hf_err nested_check(const struct lockrun_options *options, const char *key,
 {
     bool is_enough = outer->kind == HF_HOLD || options->mode == HF_SHARED;
     /* Two shared locks may always nest. Normally the inner request is simply
-     * granted. It is blocked only if an exclusive request is queued, and
-     * whether the command runs must not depend on who else happens to wait. */
+     * granted. If a queued exclusive request blocks it, we join the outer hold
+     * instead. So the command runs no matter who else is waiting. */
     bool both_share = outer->kind == HF_SHARE && options->mode == HF_SHARED;
 
     if (!is_inside_job(outer))

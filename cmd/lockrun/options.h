@@ -78,8 +78,8 @@ extern const struct hf_tool lockrun_tool;
  */
 enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
                          struct hf_opts *opts, struct hf_error *error);
-/* Takes the settings that the command line has not given from the configuration
- * file. `options` then points into `config`. */
+/* Uses the configuration file to fill in the settings that the command line has
+ * not given. `options` then points into `config`. */
 void options_add_defaults(struct lockrun_options *options,
                           const struct hf_config *config);
 

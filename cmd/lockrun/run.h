@@ -60,8 +60,8 @@ struct run {
     struct job job;
     struct output output;
     struct hf_time asked_at; /* when the key was requested */
-    /* The time already spent waiting in requests for the key that had to be
-     * repeated because the class had changed. */
+    /* If the class changes, the request for the key must be repeated. This is
+     * the time for which the earlier requests have waited. */
     int64_t spent_wait_ms;
     /* Why the run was refused or failed; "" if the exit status is all that we
      * know. */
@@ -108,8 +108,8 @@ _Noreturn void run_command(struct hf_sys *sys,
                            const struct lockrun_options *options,
                            unsigned int closed);
 
-/* Returns the address or path of the open store, or NULL unless --store or
- * HOLDFAST_STORE named the store. */
+/* If --store or HOLDFAST_STORE named the store, returns the address or path of
+ * the open store. Otherwise returns NULL. */
 const char *run_named_store(const struct run *run);
 
 /* Opens a session on the open store, and frees any earlier session. Returns 0,
@@ -133,8 +133,8 @@ enum hf_session_event run_next_session_event(struct run *run);
 void run_wait(struct run *run, struct hf_time at, int events_fd);
 /*
  * Waits until the session is over. Call this after hf_session_release or
- * hf_session_abandon. A signal that arrives in the meantime is kept in
- * run->late_signal.
+ * hf_session_abandon. If signals ask lockrun to end in the meantime, the first
+ * of them is kept in run->late_signal.
  */
 void run_wait_for_session_end(struct run *run);
 /*

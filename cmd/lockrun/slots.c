@@ -270,8 +270,8 @@ static bool must_queue(struct run *run)
 
 /*
  * With --one-per-host, returns the record of a slot that this host holds, or
- * NULL. If there is no such record with a valid lease, returns one whose lease
- * appears to have expired, because its holder may still renew the lease.
+ * NULL. A record with a valid lease is preferred. A record whose lease appears
+ * to have expired counts too, because its holder may still renew the lease.
  */
 static const struct hf_hold_info *
 find_slot_of_this_host(const struct slots *slots, const struct hf_request *list)

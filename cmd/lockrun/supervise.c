@@ -290,8 +290,8 @@ static void handle_session_event(struct run *run, enum hf_session_event event)
         hooks_doubt(run, why);
         break;
     case HF_SESSION_RENEWED:
-        /* The renewal came too late if the guardian is already ending the job,
-         * so do not report it. */
+        /* If the guardian is already ending the job, the renewal came too late.
+         * Do not report the renewal then. */
         if (guardian_has_intervened(&run->job.guardian) ||
             run->job.guardian.was_late)
             break;

@@ -150,9 +150,9 @@ bool hf_class_has_quota(const struct hf_class *class);
 bool hf_names_match(const char *list, const char *names);
 
 /*
- * Return whether two holders at once would do damage (`correctness`) and yet
- * the guarded resource does not refuse outdated tokens (`fenced`). Such a class
- * needs a waiver, and `lockctl report risk` lists it.
+ * Return whether two holders at once would do damage (`correctness` is true)
+ * and yet the guarded resource accepts outdated tokens (`fenced` is false).
+ * Such a class needs a waiver, and `lockctl report risk` lists it.
  */
 static inline bool hf_class_is_risk(const struct hf_class *class)
 {

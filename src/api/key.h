@@ -37,9 +37,9 @@ enum hf_err hf_key_complete(const char *text, char key[HF_KEY_SIZE],
                             struct hf_error *error);
 
 /*
- * Return whether the key begins with these whole segments. The prefix "a/b"
- * covers a/b and a/b/c, but not a/bc. "a/b/" covers a/b/c, but not a/b. ""
- * covers all keys.
+ * Return whether the key begins with `prefix`, comparing whole segments. The
+ * prefix "a/b" covers a/b and a/b/c, but not a/bc. "a/b/" covers a/b/c, but not
+ * a/b. "" covers all keys.
  */
 bool hf_key_is_below(const char *key, const char *prefix);
 

@@ -14,8 +14,9 @@
 size_t hf_info_bytes(const struct hf_hold_info *info);
 
 /*
- * Make the page end at `cursor` at the latest, because records after it may not
- * have been read. hf_page_cut then drops those records.
+ * Make the page end no later than `cursor`. Call this if some records after the
+ * cursor may not have been read. hf_page_cut then drops all records after the
+ * cursor.
  */
 void hf_page_end_at(struct hf_records *page, const char *cursor);
 

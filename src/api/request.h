@@ -82,10 +82,10 @@ struct hf_request_row {
         HF_RULES_NO_CLASS,
         HF_RULES_CLASS,   /* The request only reads, and names a class. */
         HF_RULES_SESSION, /* Check who may use the class, and the TTL. */
-        /* Check all rules of the class and the key. The state of the store is
-         * left to the operation: ACQUIRE, which may wait, checks the seal, the
-         * shard map, freezes and quotas as it goes, and EXPECT checks only the
-         * seal. */
+        /* Check all rules of the class and the key. The operation itself checks
+         * the state of the store. ACQUIRE may wait, so it checks as it goes
+         * whether the store is sealed, and whether the shard map, freezes and
+         * quotas allow it. EXPECT checks only whether the store is sealed. */
         HF_RULES_LOCK,
         /* Check all rules of the class and the key. Also check, once before the
          * request starts, that the store is not sealed, and that the shard map,
@@ -153,9 +153,10 @@ struct hf_session_ref {
     hf_lease_id lease;
     uint64_t revision;
     /* The outcome of a write in this session was once unknown, so that write
-     * may still be on its way to the store. The write may be conditional on the
-     * absence of the session record. So the record must not be deleted together
-     * with the last hold: that would allow the delayed write to commit. */
+     * may still be on its way to the store. The delayed write may have the
+     * condition that the session record does not exist. Deleting the record
+     * would then allow that write to commit, so the record must be kept when
+     * the last hold is deleted. */
     bool was_unsure;
 };
 
@@ -165,8 +166,8 @@ struct hf_session_ref {
  */
 struct hf_min_hold {
     int64_t ms; /* the duration; 0 if there is no minimum hold */
-    /* A keyed hash of the owner's identity and owner id; 0 if nobody owns
-     * it. */
+    /* A keyed hash of the owner's identity and owner id; 0 if the minimum hold
+     * has no owner. */
     uint64_t owner;
     /* The minimum hold is a duplicate window: it blocks only other owners, so
      * that they do not repeat the job. */
@@ -398,15 +399,16 @@ enum hf_event_kind {
     HF_EVENT_KEPT,        /* A minimum hold has begun. */
     HF_EVENT_FREED,       /* A minimum hold has expired, or was ended early. */
     /* The remaining kinds are actions of operators (core/action.h). The event's
-     * key is a prefix, and its `force` says who acted and why. */
+     * `force` says who acted and why. For FROZEN and THAWED, the event's key is
+     * a prefix. */
     HF_EVENT_FROZEN,
     HF_EVENT_THAWED,
     /* The policy was changed, or a host was enrolled or revoked. The event has
      * no key. */
     HF_EVENT_POLICY,
-    /* The last two kinds are changes that can stop a job from being reported as
-     * overdue although the job has not run. Their key is that of the job.
-     * FORGOTTEN means that the job was retired. */
+    /* The last two kinds have the key of a job. Either change can keep a job
+     * that has not run from being reported as overdue. FORGOTTEN means that the
+     * job was retired. */
     HF_EVENT_FORGOTTEN,
     /* The interval in which the job must succeed was changed, or a client
      * reported a success that no recorded run confirms. */
@@ -657,8 +659,9 @@ struct hf_watch_in {
      * of operators, and a separate RELEASED event with the result of a holder
      * that hands its key over. */
     bool not_started;
-    /* The watch of the arbiter's own trail, which is exempt from the limit on
-     * decoding time. Not on the wire. */
+    /* This watch feeds the arbiter's own audit trail. Other watches take turns
+     * to decode changes, but this watch never waits for a turn. Not on the
+     * wire. */
     bool is_for_trail;
 };
 struct hf_watch_out {
@@ -701,9 +704,9 @@ struct hf_trail_cursor {
 };
 
 /*
- * The input of TRAIL, whose `key` is a prefix; see docs/internals/trail.md.
- * If the request's `whole` is set, only that key matches, with its slots and
- * its "line-HASH" keys (hf_key_matches).
+ * The input of TRAIL, whose `key` is a prefix; see docs/internals/trail.md. If
+ * the request's `whole` is set, `key` is one whole key. Only that key and the
+ * keys derived from it, such as its slots, then match (hf_key_matches).
  */
 struct hf_trail_in {
     /* Where the previous page ended. For the first page, `after` and

@@ -230,7 +230,8 @@ void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms)
         if (row->earliest_ms)
             row->earliest_ms = MAX(hf_sum_ns(row->earliest_ms, -error_ms), 1);
     } else if (is_change_of_store(row)) {
-        /* Equal times must stay equal: they say that no time was recorded. */
+        /* If time_ms equals seen_ms, keep them equal, because that means that
+         * the time of the change is unknown. */
         if (row->time_ms == row->seen_ms)
             row->time_ms = latest_ms;
         row->seen_ms = latest_ms;

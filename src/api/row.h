@@ -60,8 +60,10 @@ struct hf_audit_row {
      * seen_ms. */
     int64_t time_ms;
     int64_t seen_ms;
-    /* If time_ms is not known or not confirmed (hf_audit_row_is_unconfirmed):
-     * the earliest time at which the change can have happened. Otherwise 0. */
+    /* The earliest time at which the change can have happened, or 0. It is used
+     * if time_ms is not reliable (hf_audit_row_is_late,
+     * hf_audit_row_is_unconfirmed). For a gap or a jump of the clock, it is the
+     * start of the affected period. */
     int64_t earliest_ms;
     /* For "clock": how far the clock was set ahead; negative if it was set
      * back. */

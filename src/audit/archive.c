@@ -12,8 +12,8 @@
 #include "blob/blob.h"
 
 /*
- * An append fails with UNAVAILABLE once it has found this many times that
- * another writer has taken the next segment number.
+ * A collision means that another writer has taken the next segment number.
+ * After this many collisions, an append fails with UNAVAILABLE.
  */
 enum { COLLISIONS_MAX = 100 };
 

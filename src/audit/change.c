@@ -62,8 +62,8 @@ static enum hf_err classify(struct hf_audit_change *change,
                                 "\"%s\" needs a key and a token",
                                 change->change);
         /*
-         * Check the key only of changes that affect holds. Others, such as a
-         * freeze, may have a prefix in its place.
+         * Check the key only if the change has an effect. Other changes, such
+         * as a freeze, may have a prefix instead of a key.
          */
         return change->key[0] && change->effect
                    ? hf_key_check(change->key, error)

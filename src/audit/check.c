@@ -29,9 +29,9 @@ struct key {
     /*
      * `bars_exclusive` is the token of the latest grant of any mode, and
      * `bars_shared` that of the latest exclusive grant. An exclusive hold with
-     * a token below `bars_exclusive`, or a shared hold with a token below
-     * `bars_shared`, must have ended before that grant. If its end comes later,
-     * two conflicting holds have overlapped.
+     * a token below `bars_exclusive` must already have ended. So must a shared
+     * hold with a token below `bars_shared`. If such a hold ends only now, two
+     * conflicting holds have overlapped.
      */
     uint64_t bars_exclusive;
     uint64_t bars_shared;
@@ -92,7 +92,7 @@ static struct key *key_of(struct hf_audit_check *check, const char *name)
         free(key);
         return NULL;
     }
-    *node = key; /* changes nothing, but shows analyzers the owner */
+    *node = key; /* no effect; keeps analyzers from reporting a leak */
     check->keys++;
     return key;
 }
@@ -136,7 +136,7 @@ static enum hf_err add_share(struct key *key, const struct hold *hold)
         free(share);
         return HF_ERR_NOMEM;
     }
-    *node = share; /* changes nothing, but shows analyzers the owner */
+    *node = share; /* no effect; keeps analyzers from reporting a leak */
     return HF_ERR_OK;
 }
 

@@ -211,9 +211,9 @@ static bool has_keys(const struct hf_covered_store *store)
 }
 
 /*
- * Do the limits of this store's coverage matter? They do not if the store has
- * no rows about the requested keys while another store does, because then the
- * keys belong to that other store.
+ * Return whether the limits of this store's coverage matter. If only other
+ * stores have rows about the queried keys, the keys belong to those stores, and
+ * the result is false.
  */
 static bool is_relevant(const struct hf_coverage *coverage,
                         const struct hf_covered_store *store)
@@ -226,11 +226,12 @@ static bool is_relevant(const struct hf_coverage *coverage,
 }
 
 /*
- * Find when the queried keys were held in other stores, before and after their
- * time in `store`. In the result, `first_ms` is the time of the keys' last row
- * in a store whose holds all ended before `store` began, or 0. `last_ms` is the
- * time of the keys' first row in a store whose holds all come after those of
- * `store`, or INT64_MAX.
+ * Find when the queried keys were held in earlier and in later stores. A store
+ * is earlier if all its rows about holds precede the first row of `store`. A
+ * store is later if all its rows about holds follow those of `store`. The
+ * result's `first_ms` is the time of the last such row in an earlier store, or
+ * 0. Its `last_ms` is the time of the first such row in a later store, or
+ * INT64_MAX.
  */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)

@@ -26,10 +26,10 @@ struct hf_coverage {
 };
 
 /*
- * Add the next change or event, in the order of its store. Two kinds of rows
- * are accepted besides those of a trail. "held" says that a hold exists now.
- * "present" says that the rows of this store reach to the present, and that
- * every current hold has had a "held" row.
+ * Add the next row. The rows of each store must be added in order. Two kinds of
+ * rows are accepted besides those of a trail. "held" says that a hold exists
+ * now. "present" says that the rows of this store reach to the present, and
+ * that a "held" row has been added for every current hold.
  *
  * Returns the time up to which the store was covered before this row, or 0.
  */
@@ -61,9 +61,10 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);
 /*
- * Find the gap in which the change at this position was lost, and set *gap to
- * its times. For a change before the first row of its store, `first_ms` is 0.
- * Returns false if the position lies after all gaps.
+ * Set *gap to the times of the first gap after this position in the same store.
+ * If the change at this position was lost, it was lost in that gap. If the
+ * position precedes the store's first row, *gap runs from 0 to the time of that
+ * row. Returns false if no gap follows the position.
  */
 bool hf_coverage_gap_of(const struct hf_coverage *coverage,
                         const struct hf_audit_position *at,

@@ -122,8 +122,9 @@ static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
 
 /*
  * Record that we have all changes up to the revision that we last read from the
- * store. Any further change happened after that read, which bounds its time
- * more reliably than the times in earlier records do.
+ * store. Any further change happened after that read. The time of the read is
+ * thus a lower bound for the next change, and is more reliable than the times
+ * in earlier records.
  */
 static void note_caught_up(struct hf_follow *follow)
 {
@@ -192,7 +193,8 @@ static void correct_time(struct hf_follow *follow,
     /* The bound is useless if our clock was set back during a reboot. */
     if (!bound_ms || bound_ms > row->seen_ms)
         bound_ms = HF_AUDIT_UNBOUNDED_MS;
-    /* In an arbiter's own database, all records have the times of our clock. */
+    /* Without etcd, the store is this arbiter's own database. The times in all
+     * records then come from our clock, and need no confirmation. */
     if (!follow->is_on_etcd || row->seen_ms - bound_ms <= HF_AUDIT_CONFIRM_MS) {
         if (bound_ms != HF_AUDIT_UNBOUNDED_MS)
             cursor->earliest_ms = MAX(cursor->earliest_ms, bound_ms);
@@ -277,10 +279,10 @@ static void add_epoch(struct hf_follow *follow,
 
 /*
  * Choose the epoch for a trail whose first change is an operator's action,
- * which records no epoch. If the trail starts at revision 0, use the epoch with
- * which a new store begins (or the current epoch, if that is lower), so that
- * all arbiters agree however late they read the change. Otherwise use the
- * store's current epoch.
+ * which records no epoch. If the trail starts after revision 0, use the store's
+ * current epoch. If the trail starts at revision 0, use the lower of the
+ * current epoch and the first epoch of a new store. That choice does not depend
+ * on when the change is read, so all arbiters agree on it.
  */
 static uint32_t first_epoch(const struct hf_follow *follow,
                             const struct hf_epoch_info *store)
@@ -303,8 +305,9 @@ static int64_t complete_since_ms(const struct hf_follow *follow,
 
     if (cursor->last.epoch)
         return hf_audit_row_latest_ms(row);
-    /* A new trail that cannot read the store's first changes has no bound for
-     * the time of the oldest change that is left. */
+    /* If a new trail cannot read the store's first changes, the arbiter cannot
+     * confirm the time of the oldest remaining change. So use the time at which
+     * it read that change. */
     if (follow->is_live && cursor->after)
         return row->seen_ms;
     return row->time_ms;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Copies the changes of one store into a sink: an arbiter uses this to write
- * its audit trail, and `lockaudit tail` uses it to copy from the embedded
- * store. docs/internals/audit-tail.md explains why each change arrives exactly
- * once.
+ * Copies the changes of one store into a sink, which stores the rows of an
+ * audit trail (sink.h). An arbiter uses this to write its audit trail, and
+ * `lockaudit tail` uses it to copy from the embedded store.
+ * docs/internals/audit-tail.md explains why each change arrives exactly once.
  */
 #ifndef HF_AUDIT_FOLLOW_H
 #define HF_AUDIT_FOLLOW_H
@@ -11,8 +11,8 @@
 #include "audit/sink.h"
 
 /*
- * How far the copying has come. If it is all zero, the position is read from
- * the sink.
+ * How far the copying has come. If the cursor is all zero, the position is read
+ * from the sink.
  */
 struct hf_follow_cursor {
     struct hf_audit_position last; /* the position of the last row */
@@ -73,8 +73,9 @@ struct hf_follow {
     /* The sink has all changes up to this state of the store. */
     struct hf_follow_store_state whole;
     struct hf_follow_store_state latest; /* the state that was read last */
-    /* When the store was last found sealed or unused, or 0, and its epoch at
-     * that time. Every higher epoch has begun later. */
+    /* `sealed_ms` is when the store was last found sealed or unused, or 0.
+     * `sealed_epoch` is the store's epoch at that time, so every higher epoch
+     * began after `sealed_ms`. */
     int64_t sealed_ms;
     uint32_t sealed_epoch;
     struct hf_follow_cursor cursor;
@@ -86,10 +87,10 @@ struct hf_follow {
 };
 
 /*
- * Copy one batch of changes to the sink. Blocks. Sets *is_done if the sink has
- * caught up with the state of the store at the start of the batch; `whole` is
- * then updated. Otherwise call again at once. Errors: those of the store and of
- * the sink. The function may be called again after an error.
+ * Copy one batch of changes to the sink. Blocks. If the sink then has all
+ * changes that the store had at the start of the batch, sets *is_done and
+ * updates `whole`. If *is_done is false, call again at once. Errors: those of
+ * the store and of the sink. The function may be called again after an error.
  */
 enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                            struct hf_error *error);

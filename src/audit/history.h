@@ -14,7 +14,8 @@
  * All calls block. The errors are UNAVAILABLE, NOSPACE, DENIED, DAMAGED, USAGE
  * and NOMEM, and `error` must not be NULL. After an error the history can only
  * be closed. DAMAGED means that the structure of the file is corrupt. A single
- * corrupt row is no error; its time is reported as not known.
+ * corrupt row is not an error: it is reported as a gap, or as a hold by an
+ * unknown holder.
  */
 #ifndef HF_AUDIT_HISTORY_H
 #define HF_AUDIT_HISTORY_H
@@ -28,9 +29,10 @@ enum hf_history_kind {
     /* An arbiter's own file (its trail), which follows one store at a time. */
     HF_HISTORY_TRAIL,
     /*
-     * An SQLite sink of lockaudit. Each commit is synced to disk. The sink may
-     * be given the changes of several stores, and also changes that are older
-     * than the newest change that it already has.
+     * An SQLite sink (audit/sink.h), into which lockaudit copies changes. Each
+     * commit is synced to disk. The sink may be given the changes of several
+     * stores, and also changes that are older than the newest change that it
+     * already has.
      */
     HF_HISTORY_COPY,
     /*
@@ -67,8 +69,8 @@ enum hf_err hf_history_append(struct hf_history *history,
                               struct hf_error *error);
 /*
  * Copy a run from another history into a temporary history. If the temporary
- * history already has a run with the same key, token and grant id, the run is
- * replaced.
+ * history already has a run with the same key, token and grant id, `run`
+ * replaces it.
  */
 enum hf_err hf_history_copy_run(struct hf_history *history,
                                 const struct hf_run *run,

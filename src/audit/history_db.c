@@ -466,11 +466,11 @@ enum hf_err hf_sink_sqlite_open(const struct hf_sink_options *options,
 /* ---- opening and closing ------------------------------------------------- */
 
 /*
- * Create the file if necessary, and check that it can be read. SQLite would not
- * say why it cannot open a file. It would also make a new file readable for
- * everybody, although the file has keys that not everybody may see. This uses
- * mknod(2) instead of open(2), because closing a descriptor would drop the
- * POSIX locks that another thread holds on the file.
+ * Create the file if necessary, and check that it can be read. This is not left
+ * to SQLite, which does not say why it cannot open a file. SQLite would also
+ * make a new file readable for everybody, although some users may not see all
+ * keys in the file. This uses mknod(2) instead of open(2), because closing a
+ * descriptor would drop the POSIX locks that another thread holds on the file.
  */
 static enum hf_err prepare_file(const struct hf_history *history,
                                 bool read_only, struct hf_error *error)

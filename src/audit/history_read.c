@@ -486,9 +486,10 @@ static void record_gap(struct hf_trail_out *out, uint32_t epoch,
 }
 
 /*
- * Add the runs that `select`, a LAST_RUNS query, returns. That query orders by
- * position and not by time, so steps of the clock do not matter. A corrupt run
- * might have been a failure, so it is also reported as a gap.
+ * Add the runs that `select` returns. The query must have the columns of
+ * LAST_RUNS. It orders by position and not by time, so steps of the clock do
+ * not matter. A corrupt run might have been a failure, so it is also reported
+ * as a gap.
  */
 static void add_last_runs(struct page *page, sqlite3_stmt *select)
 {
@@ -509,9 +510,12 @@ static void add_last_runs(struct page *page, sqlite3_stmt *select)
     "BY by_order WHERE key = ? AND " where " ORDER BY ended_epoch DESC, "      \
     "ended_revision DESC, ended_index DESC LIMIT ?"
 
-/* Count the runs of a job. Only the few runs that match IS_UNUSUAL (failed,
- * gave up, and so on) are counted by state. The number of other runs comes from
- * the total in an index, without reading their rows. */
+/*
+ * Count the runs of a job. Only the few runs that match IS_UNUSUAL (failed,
+ * gave up, and so on) are counted by state. The number of other runs is the
+ * total minus those few. The total is counted in an index, so the rows of the
+ * other runs are not read.
+ */
 static void count_runs(struct page *page, struct hf_job_sum *job)
 {
     sqlite3_stmt *unusual = hf_history_query(
@@ -613,10 +617,12 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
 }
 
 #define FACTS "FROM events INDEXED BY facts WHERE " IS_ABOUT_TRAIL
-/* Selects the events that are gaps. A "watching" event marks where the
- * recording of a store begins, and normally ends a gap. At revision 0 the store
- * is new and nothing was missed, unless the store replaces an earlier one; in
- * that case the event has `earliest_ms`. */
+/*
+ * Selects the events that are gaps. A "watching" event marks where the
+ * recording of a store begins, so the time before that event is normally a gap.
+ * The exception is a "watching" event at revision 0 without `earliest_ms`: the
+ * store is then new and replaces no earlier store, so nothing was missed.
+ */
 #define IS_GAP                                                                 \
     "(change = 'missed' OR change = 'watching' AND (at_revision OR "           \
     "earliest_ms))"

@@ -30,8 +30,8 @@ enum { AGED_ROWS_MAX = 20000 };
 
 /*
  * Extend the position and times of `gap` to cover the rows that `oldest`
- * returns, up to the first row that ended at or after `before_ms`. Returns
- * false if no row was covered.
+ * returns. Stop before the first row that ended at or after `before_ms`.
+ * Returns false if no row was covered.
  */
 static bool extend_gap(struct hf_history *history, sqlite3_stmt *oldest,
                        int64_t before_ms, struct hf_audit_row *gap)
@@ -81,7 +81,7 @@ static bool trim_start(struct hf_history *history, int64_t count,
 
     resume_gap(history, HF_HISTORY_START_ID, &start);
     /*
-     * Do not trim only because the event at revision 0 is old. That event says
+     * Ignore events at revision 0 when looking for old rows. Such an event says
      * that the trail reaches back to the creation of its store. This stays true
      * until some other row is deleted, so the event is deleted only together
      * with another row.

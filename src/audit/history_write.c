@@ -209,10 +209,10 @@ static bool end_all_conflicting_holds(struct hf_history *history,
 }
 
 /*
- * Add a run for an unknown holder that has handed the key over in this change.
- * A holder that got the key during a gap, and hands it over without recording
- * an outcome, leaves no change of its own. Without this run the key would seem
- * to have been free.
+ * Add a run for an unknown holder that has handed the key over in this change,
+ * unless a known hold of the key ended in the same revision. If a holder got
+ * the key during a gap and records no outcome, no change mentions that holder.
+ * Without the added run, the key would seem to have been free.
  */
 static void add_anonymous_holder(struct hf_history *history,
                                  const struct hf_audit_row *row, int64_t at_ms)
@@ -293,8 +293,9 @@ static void set_reported_end(struct hf_run *run, const char *cause,
                                                 : hf_audit_row_reached_ms(row);
 
     /*
-     * If we never saw the grant, a restore may have brought back the record of
-     * a hold that had ended long ago. So do not claim that it lasted until now.
+     * If the hold is "outdated" and we never saw its grant, do not claim that
+     * it lasted until now. The hold may have ended long ago, because a restore
+     * can bring back old records.
      */
     if (is_change(row, "outdated") && row->token &&
         !run->steps[HF_RUN_GRANTED].epoch)
@@ -379,10 +380,12 @@ static void confirm_hold(struct hf_history *history,
 
 /* ---- events -------------------------------------------------------------- */
 
-/* End all open runs of the store at a gap or a new epoch. A later change may
- * still show that a run went on, and then corrects its end. An arbiter's trail
- * follows only one store, so there the open runs of earlier stores are ended
- * too. */
+/*
+ * End all open runs of the store at a gap or a new epoch. A later change may
+ * still show that a run went on, and then corrects its end. If the history is
+ * an arbiter's trail, end the open runs of earlier stores too, because a trail
+ * follows only one store at a time.
+ */
 static void interrupt_runs(struct hf_history *history,
                            const struct hf_audit_row *row)
 {

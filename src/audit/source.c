@@ -429,9 +429,9 @@ static bool request_current_revision(const struct hf_source *source,
 }
 
 /*
- * Read the trails of the arbiter's other clusters, in which the keys may have
- * been at the time. With a window, the gaps of each trail arrive as rows. For
- * summaries of jobs, the gaps are added to `missing_ms` here.
+ * Read the trails of the arbiter's other clusters, because the keys may have
+ * moved from one of them. With a window, the gaps of each trail arrive as rows.
+ * For summaries of jobs, the gaps are added to `missing_ms` here.
  */
 static enum hf_err read_other_trails(struct reading *reading,
                                      struct hf_transport *transport,
@@ -657,10 +657,13 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
 
 /* ---- combining the sources ----------------------------------------------- */
 
-/* Emit a row for a hold that the store lists at present. Normally this is a
- * "held" row, which reveals a hold that is older than all changes that we have.
- * If the holder has died or its lease has expired, it is a "dead" row; the
- * embedded store keeps such a record until somebody else wants the key. */
+/*
+ * Emit a "held" row for a hold that the store lists at present. Without that
+ * row we would miss a hold that is older than all changes that we have. If the
+ * holder has died or its lease has expired, emit a "dead" row instead. The
+ * embedded store keeps the record of such a hold until somebody else wants the
+ * key.
+ */
 static enum hf_err emit_current_hold(struct reading *reading,
                                      const struct hf_hold_info *info,
                                      struct hf_error *error)
@@ -673,11 +676,13 @@ static enum hf_err emit_current_hold(struct reading *reading,
     if (!info->token)
         return HF_ERR_OK;
     snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
-    /* A token above `gap_token` was granted after the trail's last gap, so the
-     * trail knows when this hold began. Either it has sent us that run, or the
-     * hold began after the window. In both cases, replace the start time in the
-     * record with the present time, because the record's time may be from
-     * another arbiter's wrong clock. */
+    /*
+     * If the token is above `gap_token`, the hold was granted after the trail's
+     * last gap. Then either the trail has already sent us the hold's start, or
+     * the hold began after the window. So the start time in the store's record
+     * is not needed. Replace it with the present time, because it may come from
+     * another arbiter's wrong clock.
+     */
     if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
         info->token > reading->source->gap_token)
         row.who.since_wall_ms = row.time_ms;

@@ -95,8 +95,9 @@ struct hf_source {
 
 /*
  * Read all matching rows, and pass them to `take` or `spans`. Blocks. Errors:
- * those of `take` or the spans, of the sink, and of the trail. An error of the
- * store is returned only if neither the sink nor a trail can answer without it.
+ * those of `take` or the spans, of the sink, and of the trail. If the store
+ * cannot be reached, that error is returned only if neither the sink nor a
+ * trail can answer without the store.
  */
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 

@@ -146,8 +146,9 @@ static void add_wait_span(struct hf_spans *spans,
 }
 
 /*
- * A run without a recorded end certainly lasted only until the last row of its
- * store. If its key was later seen in another store, it had ended by then.
+ * Set the bounds for the end of a run that has no recorded end. The run
+ * certainly lasted until the last row of its store. If its key later appeared
+ * in another store, the run had ended by then.
  */
 static void bound_open_run(const struct hf_spans *spans,
                            const struct hf_run *run, struct hf_audit_span *span)
@@ -172,8 +173,11 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
 {
     struct hf_audit_position granted_at = hf_run_position(run, HF_RUN_GRANTED);
 
-    /* The history has seen the grant. But if the rows of that time have been
-     * trimmed, a later step of the clock may have been trimmed with them. */
+    /*
+     * If the history has seen the grant, the start is in doubt only if the rows
+     * of that time have been trimmed. The row for a later step of the clock may
+     * have been trimmed with them.
+     */
     if (granted_at.epoch)
         return hf_coverage_gap_of(&spans->coverage, &granted_at, gap) &&
                gap->first_ms == 0;
@@ -188,7 +192,10 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
            hf_coverage_gap_of(&spans->coverage, &granted_at, gap);
 }
 
-/* Set the time by which a hold had certainly begun. */
+/*
+ * Set the time by which a hold had certainly begun. If the recorded start is in
+ * doubt, also move that start into the gap in which the grant lies.
+ */
 static void bound_start(const struct hf_spans *spans, const struct hf_run *run,
                         struct hf_audit_span *span)
 {

@@ -40,7 +40,7 @@ enum hf_who_answer hf_who_decide(const struct hf_source *source)
     bool has_jumped = false;
 
     /*
-     * The gaps are sorted first, so a jump of the clock is seen before any
+     * Gaps come first in the list, so a jump of the clock is seen before any
      * hold. After a jump, past times are unreliable, and only a hold that
      * exists right now is certain.
      */

@@ -12,8 +12,8 @@
 enum hf_who_answer { HF_WHO_HELD, HF_WHO_FREE, HF_WHO_UNKNOWN };
 
 /*
- * Decide for the window of a source that hf_source_read has read into its
- * spans, with `needs_certainty` set.
+ * Decide whether the key was held during the source's window. First call
+ * hf_source_read, with `spans` and `needs_certainty` set.
  */
 enum hf_who_answer hf_who_decide(const struct hf_source *source);
 /* May this span have ended before the time in question, or begun after it? */

@@ -28,8 +28,8 @@ struct hf_duration_text {
 
 /*
  * Print a duration exactly, with the largest units that fit, in the syntax of
- * hf_duration_parse: "1h30m", "1.5s", "500ms", "0s", "forever". Negative
- * durations begin with '-'.
+ * hf_duration_parse: "1h30m", "1.5s", "500ms", "0s". HF_SPAN_FOREVER is printed
+ * as "forever". Negative durations begin with '-'.
  */
 struct hf_duration_text hf_duration_print(struct hf_span span);
 

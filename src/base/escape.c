@@ -29,8 +29,11 @@ static struct shown show_next(const char *text, size_t size)
         return shown;
     }
     if (shown.read == 0) {
-        /* An invalid byte is shown as \x80 to \xff. That is unambiguous,
-         * because valid characters above 0x7f are escaped with \u. */
+        /*
+         * An invalid byte is shown as \x80 to \xff. That is unambiguous,
+         * because a valid character above 0x7f is shown as itself or with \u,
+         * never with \x.
+         */
         code = (uint8_t)text[0];
         shown.read = 1;
     } else if (code >= 0x80) {

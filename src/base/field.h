@@ -124,8 +124,8 @@ enum { HF_FIELD_BYTES_MAX = 1 << 20, HF_FIELD_DEPTH_MAX = 4 };
  * or missing members, wrong types, numbers out of range, text that does not fit
  * or has a NUL, anything after the object, more than HF_FIELD_BYTES_MAX bytes,
  * or nesting deeper than HF_FIELD_DEPTH_MAX. Unknown members are an error on
- * purpose: each record has a version, which its reader checks. It returns NOMEM
- * if memory runs out.
+ * purpose: each record has a version, which its reader checks. The decoder
+ * returns NOMEM if memory runs out.
  *
  * This function is in a file of its own (field_decode.c), so that programs
  * which only write do not link the parser.

@@ -42,7 +42,8 @@ struct hf_retry_plan {
     struct hf_span timeout;
     /*
      * For this long after the first failure, keep beginning new rounds. A round
-     * is one attempt at each address. With 0, each address is tried once.
+     * is one attempt at each address. If this and `wait` are both 0, no new
+     * round begins once all attempts have failed.
      */
     struct hf_span retry_for;
     /* Begin another attempt after this long without an answer, or later if the

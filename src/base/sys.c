@@ -26,7 +26,7 @@
 
 #define NS_PER_S INT64_C(1000000000)
 
-/* How often to yield the processor before waiting for a lock. */
+/* How many times to yield the processor before waiting for a lock. */
 enum { LOCK_YIELDS = 8 };
 
 /* Read a small file of /proc as text. Returns 0 or -errno. */

@@ -108,8 +108,8 @@ void hf_sys_count_suspension(struct hf_sys *sys);
 /*
  * Like poll(2) for at most 7 descriptors, but wait until `steady` reaches `at`,
  * which may be HF_TIME_NEVER. If `steady` keeps running while the machine is
- * suspended, that time counts towards the wait too, which it would not for the
- * timeout of poll. A signal ends the wait, with all `revents` 0.
+ * suspended, the suspended time counts towards the wait. (The timeout of poll
+ * would leave that time out.) A signal ends the wait, with all `revents` 0.
  */
 void hf_sys_poll(struct hf_sys *sys, struct pollfd *fds, size_t count,
                  struct hf_time at);

@@ -28,8 +28,8 @@ struct hf_timer {
 enum { HF_TIMERS_FEW = 8 };
 
 /*
- * A set of timers; initialize it with zeros. `turns` counts how often a timer
- * has been set.
+ * A set of timers; initialize it with zeros. `turns` increases by one whenever
+ * any of the timers is set.
  */
 struct hf_timers {
     /* The allocated heap, or NULL while `few` is large enough. */

@@ -12,9 +12,9 @@
 
 /*
  * Read the character at the start of `text`, which has `size` bytes (at least
- * 1). Returns its length in bytes, 1 to 4, and stores it in *code. Returns 0 if
- * these bytes are not valid UTF-8 (overlong forms, surrogates, above U+10FFFF,
- * incomplete).
+ * 1). Returns its length in bytes, 1 to 4, and stores its code point in *code.
+ * Returns 0 if these bytes are not valid UTF-8 (overlong forms, surrogates,
+ * above U+10FFFF, incomplete).
  */
 size_t hf_utf8_read(const char *text, size_t size, uint32_t *code);
 

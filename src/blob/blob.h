@@ -5,8 +5,8 @@
  * been written. File names may contain slashes.
  *
  * All calls block. Errors: UNAVAILABLE, DENIED, NOSPACE, NOMEM, and from S3
- * also USAGE, CONFIG and REJECTED. The messages do not name the file; the
- * caller adds its name.
+ * also USAGE, CONFIG, REJECTED and UNFENCED. The messages need not name the
+ * file; the caller adds its name.
  */
 #ifndef HF_BLOB_BLOB_H
 #define HF_BLOB_BLOB_H

@@ -52,9 +52,10 @@ enum hf_err hf_s3_bytes_open(struct hf_sys *sys, const char *path,
 
 /*
  * Append `text`, which must be unique to this put, as a stamp, and update the
- * hash. A line of text is preceded by a newline if the data does not end with
- * one. Errors: USAGE (the data is not in the gzip or zstd format that the stamp
- * needs, or the stamp or the stamped data is too long), UNAVAILABLE, NOMEM.
+ * hash. For HF_S3_STAMP_LINE, a newline is added first if the data does not end
+ * with a newline. Errors: USAGE (the data is not in the gzip or zstd format
+ * that the stamp needs, or the stamp or the stamped data is too long),
+ * UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                               enum hf_s3_stamp stamp, const char *prefix,

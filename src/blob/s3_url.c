@@ -68,8 +68,9 @@ static bool is_host(const char *text, size_t size)
 }
 
 /*
- * Remove ":80" or ":443" from the host. libcurl omits the default port from the
- * Host header, and we must sign that header as it is sent.
+ * Remove the default port from the host: ":80" for http, ":443" for https.
+ * libcurl omits the default port from the Host header, and we must sign that
+ * header as it is sent.
  */
 static void drop_default_port(struct endpoint *endpoint)
 {
@@ -116,9 +117,10 @@ static enum hf_err parse_endpoint(const char *text, struct endpoint *endpoint,
 }
 
 /*
- * By default, use virtual-host style for AWS, unless dots in the bucket name
- * would not match the wildcard certificate. Use path style for other stores,
- * because it does not need a DNS name for each bucket.
+ * By default, use virtual-host style for AWS, unless the bucket name contains a
+ * dot. With a dot, the host name would not match the wildcard certificate. Use
+ * path style for other stores, because that style does not need a DNS name for
+ * each bucket.
  */
 static bool is_virtual(const struct hf_s3_config *config, const char *bucket)
 {

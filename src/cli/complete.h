@@ -18,9 +18,10 @@ struct hf_completion {
     bool with_help;
     struct hf_buf list; /* the candidates, as whole words, one per line */
     /*
-     * The further candidates that the caller must look up: keys, classes or
-     * files that start with `rest`. The caller puts the first `before` bytes of
-     * `text`, such as "--key=", in front of each.
+     * The kind of candidates that the caller must look up itself: keys,
+     * classes, files or programs. These candidates must start with `rest`. The
+     * caller puts the first `before` bytes of `text`, such as "--key=", in
+     * front of each.
      */
     enum hf_opt_offer due;
     const char *rest;

@@ -48,8 +48,9 @@ static void put_words(struct hf_buf *out, size_t column, const char *text)
     }
 }
 
-/* Appends a paragraph that is indented to `column`. The paragraph begins on the
- * current line if at least two spaces fit before it. */
+/* Appends a paragraph that is indented to `column`. If the text on the current
+ * line leaves fewer than two spaces before `column`, the paragraph begins on a
+ * new line. */
 static void put_wrapped(struct hf_buf *out, size_t column, const char *text)
 {
     if (column_of(out) > 0 && column_of(out) + 2 > column)

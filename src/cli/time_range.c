@@ -20,8 +20,8 @@ struct written {
     /* The unit of the last digit of the time of day, or 0 if only a day was
      * written. */
     int64_t unit_ms;
-    /* A time without a day means its next occurrence, not its most recent
-     * one. */
+    /* If this is set, a time without a day means its next occurrence, not its
+     * most recent one. */
     bool is_next;
     bool has_offset;
     int offset_s;

@@ -177,8 +177,8 @@ static enum hf_err explain_unreadable_credentials(const char *file,
             "give it to the group " HF_CREDENTIALS_GROUP " with mode 640, and "
             "to run usermod -aG " HF_CREDENTIALS_GROUP " USER",
             file);
-    /* The last entry of `names` is then the name of the file's group, or its
-     * number if it has no name. */
+    /* Look up the file's group. The last entry of `names` is the group's name,
+     * or its number if the group has no name. */
     names = hf_names_of(geteuid(), &about.st_gid, 1);
     (void)hf_error_set(error, HF_ERR_CONFIG,
                        "you may not read %s, which lets this host take locks: "
@@ -219,9 +219,9 @@ enum hf_err hf_config_read_credentials(const char *path,
     return err;
 }
 
-/* Decide whether a missing configuration file is an error. It is if there are
- * signs that a file was intended, because without the file, jobs would take
- * local locks that other hosts do not see. */
+/* Decide whether a missing configuration file is an error. We report an error
+ * if there are signs that the user meant to have a file. Without the file, jobs
+ * would take local locks that other hosts do not see. */
 static enum hf_err check_missing(struct hf_sys *sys, const char *path,
                                  struct hf_error *error)
 {

@@ -2,15 +2,16 @@
 /* The arithmetic of a lease's deadline; see deadline.h. */
 #include "client/deadline.h"
 
-/* The deadline is earlier than the TTL by 1/RATE_SHARE of the TTL, to allow for
+/* The deadline comes TTL/RATE_SHARE before the TTL runs out, to allow for
  * clocks that run at different rates. 1/128 covers an error of 7,812 ppm, and
  * even a bad quartz crystal is off by only a few hundred ppm. */
 #define RATE_SHARE 128
 /* A lease is renewed this many times per TTL, so there is time to retry a
  * renewal that fails. */
 #define RENEWALS 3
-/* After a failed renewal, this many retries fit into the usual interval between
- * two renewals. */
+/* The delay before a failed renewal is retried is the usual interval between
+ * renewals divided by RETRIES, but at least retry_least and at most
+ * retry_most. */
 #define RETRIES 4
 
 static const struct hf_span retry_least = {INT64_C(20000000)};

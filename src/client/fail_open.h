@@ -29,8 +29,8 @@ enum hf_failure hf_failure_of(enum hf_err code);
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder);
 /* After the session has failed, must the host delete its cached rules of the
- * class (see client/remote_rules.h)? Without them, no job of the class starts
- * without a lock. */
+ * class (see client/remote_rules.h)? Once those rules are deleted, every job of
+ * the class needs a lock to start. */
 bool hf_fail_open_is_withdrawn(const struct hf_session *session);
 /* May the running job of a class with `quorum_loss: open` continue past the
  * deadline of its lease? */

@@ -165,7 +165,8 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
     if (call->status || !is_refusal(cause))
         *cause = call->error;
     /* Our login token is signed with a new key, which the arbiter is still
-     * fetching. Keep retrying until it has had time for that. */
+     * fetching. Keep retrying until the arbiter has had time to fetch the
+     * key. */
     if (call->request->as_person && call->status == 503 &&
         outcome == NOT_DONE && call->error.code == HF_ERR_SUSPENDED) {
         failover->retry.plan.retry_for = NEW_KEY_LIMIT;

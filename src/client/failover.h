@@ -12,8 +12,8 @@
 
 #include "client/http.h"
 
-/* How long to wait for an answer, unless a lease sets the limit. It allows 10 s
- * for a TLS handshake and 10 s for the answer. */
+/* How long to wait for an answer, unless a lease sets the limit. This allows
+ * 10 s for a TLS handshake and 10 s for the answer, with 5 s to spare. */
 #define HF_FAILOVER_TIMEOUT hf_span_ms(25000)
 /* If a read-only request has no answer after this time, it is also sent to the
  * next address (a hedged request). */

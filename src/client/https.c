@@ -635,5 +635,5 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
 
 void hf_https_prepare(void)
 {
-    /* This program links libcurl, so it does not need to replace itself. */
+    /* Nothing to do: this program already links libcurl (see https.h). */
 }

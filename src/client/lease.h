@@ -58,9 +58,9 @@ bool hf_lease_overdue(struct hf_lease *lease);
 void hf_lease_sent(struct hf_lease *lease);
 /* Report that the renewal was cancelled. It becomes due again. */
 void hf_lease_cancelled(struct hf_lease *lease);
-/* Report that the renewal sent at `sent_at` has succeeded. Returns true if the
- * job may continue and the lease had been in doubt or past the time for
- * SIGTERM. */
+/* Report that the renewal sent at `sent_at` has succeeded. If the verdict is no
+ * longer RUN, returns false. Otherwise returns whether the lease was in doubt
+ * or SIGTERM was already due. */
 bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
                       struct hf_span ttl, struct hf_time now);
 /* Report that the renewal has failed, and schedule a retry. Returns true if the

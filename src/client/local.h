@@ -38,7 +38,8 @@ enum hf_local_lease {
     HF_LOCAL_UNKNOWN
 };
 /* Find out from the state file whether the lease has ended. Returns
- * HF_LOCAL_UNKNOWN if the file cannot be read. */
+ * HF_LOCAL_UNKNOWN if the file cannot be read, or if it was deleted without
+ * being marked as ended. */
 enum hf_local_lease hf_local_lease_state(struct hf_sys *sys, int state_fd);
 /* Record the phase of the job, like hf_session_job, on behalf of the session's
  * owner. The owner must not call hf_session_job at the same time. The recorded

@@ -53,9 +53,9 @@ struct remote {
     /* The TTL to send with an ACQUIRE, for the session that the arbiter opens
      * when it handles that request. */
     int64_t ttl_ms;
-    /* The id of the last session that the arbiter has closed on its own,
-     * because we released the session's last hold. That session needs no
-     * SESSION_CLOSE. */
+    /* When we release the last hold of a session, the arbiter closes that
+     * session too, so no SESSION_CLOSE is needed. This is the id of the most
+     * recent such session. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request_queue answered;
 };
@@ -332,8 +332,9 @@ static void cancel_acquire(struct remote *remote, struct flight *flight)
 }
 
 /*
- * An ACQUIRE has been answered, but other attempts of it may still arrive at an
- * arbiter. Send a WITHDRAW, so that such a late copy cannot take the key again.
+ * Call this when an ACQUIRE has finished. If an arbiter has answered it and
+ * other attempts may still take effect, send a WITHDRAW, so that such a late
+ * copy cannot take the key.
  */
 static void withdraw_late_copies(struct remote *remote, struct flight *flight)
 {

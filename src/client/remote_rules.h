@@ -2,9 +2,10 @@
 /*
  * A local cache of the rules of "open" classes, those with `quorum_loss: open`.
  * lockrun needs it to know that a job may run without a lock when no arbiter
- * answers. This module also logs the jobs that ran without a lock. Only open
- * classes are cached, so a missing or damaged file can only prevent a job from
- * running. `store_name` is always the name of the transport.
+ * answers. This module also logs the jobs that ran without a lock. If the cache
+ * file of a class is missing or damaged, the class counts as not open, so its
+ * jobs do not run without a lock. In all functions, `store_name` is the name of
+ * the transport.
  *
  * Each user has a separate folder: HOLDFAST_RULES if that is set, or else
  * /var/lib/holdfast-rules for root and /var/tmp/holdfast-rules-UID for other

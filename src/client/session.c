@@ -140,9 +140,10 @@ static void cancel_request(struct hf_session *session,
     session->transport->ops->cancel(session->transport, request, now, wall);
 }
 
-/* Fill `to` from the random bytes in the session's options. Each time a session
- * is opened in the lock service, the next 24 of those bytes are used, wrapping
- * around at the end. */
+/* Fill `to` from the random bytes in the session's options. The bytes are used
+ * in groups of 24, wrapping around at the end, and each opening of a session in
+ * the lock service advances to the next group. `from` is an offset into the
+ * current group. */
 static void pick_random(const struct hf_session *session, size_t from,
                         uint8_t *to, size_t size)
 {
@@ -204,9 +205,10 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
     if (session->state != VERIFYING)
         session->renew.in.renew.block_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
-    /* If renewals are repeatedly too slow to start the job, try another
-     * arbiter, which may be faster. A single slow answer is not enough to give
-     * up a connection. */
+    /* While VERIFYING, the job cannot start until a renewal is answered
+     * quickly. If several renewals have been slow, try another arbiter, which
+     * may be faster. A single slow answer is not enough to give up a
+     * connection. */
     session->renew.in.renew.tries_next =
         session->state == VERIFYING && session->lease.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)

@@ -89,8 +89,8 @@ static struct conn *conn_new(struct socket_client *client)
     conn->next = client->conns;
     client->conns = conn;
     conn->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    /* Connecting to a Unix socket never blocks: it succeeds at once, or fails
-     * with EAGAIN if the backlog is full. */
+    /* A non-blocking connect to a Unix socket succeeds or fails at once. If the
+     * backlog is full, it fails with EAGAIN. */
     if (conn->fd >= 0 &&
         connect(conn->fd, (const struct sockaddr *)&client->address,
                 sizeof(client->address)) == 0 &&

@@ -23,9 +23,9 @@ enum hf_acquire_state {
      * epoch to be read, or for a timer. */
     HF_ACQUIRE_START,
     /* Read the key's records before trying to put the hold. This is done if a
-     * quota or freeze applies. On etcd a failed try costs a commit, so there
-     * the read is also done without a quota or freeze, unless this is the first
-     * try and the store's cache shows the key as free. */
+     * quota or freeze applies. On etcd a failed try costs a commit. So on etcd
+     * the read is skipped only if no quota or freeze applies, this is the first
+     * try, and the store's cache shows the key as free. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */

@@ -38,9 +38,9 @@ struct hf_core_options {
      * it and treats its outcome as unknown. */
     struct hf_span answer_limit;
     /* The time limit for the store requests of a renewal. If answer_limit is
-     * longer, answer_limit applies instead. A long limit does no harm there:
-     * the renewing client has its own deadline, and asks another arbiter
-     * meanwhile. */
+     * longer, answer_limit applies instead. A long limit does no harm for a
+     * renewal, because the client has its own deadline, and asks another
+     * arbiter meanwhile. */
     struct hf_span renew_limit;
     /* The maximum number of requests that may be in progress or waiting at one
      * time. Further requests are refused. */
@@ -114,7 +114,8 @@ struct hf_core *hf_core_new(const struct hf_core_options *options,
 
 /*
  * Free the core, which may be NULL, and drop its operations without answering
- * them. Close the store first, because it may still point into them.
+ * them. Close the store first, because the store may still have pointers into
+ * those operations.
  */
 void hf_core_free(struct hf_core *core);
 

@@ -19,8 +19,8 @@ static uint64_t hash_owner(const struct hf_op *op,
                            const uint8_t owner_id[HF_OWNER_ID_SIZE])
 {
     const char *identity = op->request->caller.identity;
-    /* The first letter separates this use of the secret from the hashes for
-     * session ids and grant ids. */
+    /* The hashes for session ids and grant ids use the same secret. The prefix
+     * "O" keeps this hash distinct from those. */
     char text[1 + HF_OWNER_ID_SIZE + HF_IDENTITY_SIZE] = "O";
     size_t size;
 
@@ -35,9 +35,10 @@ static uint64_t hash_owner(const struct hf_op *op,
 
 /*
  * Return whether this request can get a duplicate window. Duplicates come from
- * other hosts, so a window exists only with an arbiter. A slot key (api/key.h)
- * gets no window. A job that is refused one slot tries the next, so a window
- * would stop no duplicate, and would only block a free slot.
+ * other hosts, so a window exists only with an arbiter. A request that may wait
+ * gets no window, and neither does a slot key (api/key.h). A job that is
+ * refused one slot tries the next, so a window on a slot would stop no
+ * duplicate, and would only block a free slot.
  */
 static bool gets_window(const struct hf_op *op)
 {

@@ -42,9 +42,9 @@ bool hf_min_hold_is_duplicate(const struct hf_op *op,
                               const struct hf_record *record);
 
 /*
- * Return whether `session` may end the minimum hold `who` because its job has
- * not started. The session may do so if the minimum hold came with its own
- * grant and has not replaced the duplicate window of an earlier run.
+ * Return whether `session`, whose job has not started, may end the minimum hold
+ * `who`. That is allowed if the minimum hold came with this session's grant and
+ * has not replaced the duplicate window of an earlier run.
  */
 bool hf_min_hold_is_unused(const struct hf_holder *who, const char *session);
 

@@ -69,9 +69,9 @@ struct hf_op_kind {
 extern const struct hf_op_kind hf_op_seal;
 
 /*
- * Both constants are for op_enrollment.c. The first is the size of a path. The
- * second is how many other records each write examines, in order to delete
- * those that expired long ago.
+ * Both constants are for op_enrollment.c. The first is the size of a path. Each
+ * write of an enrollment record also examines up to HF_ENROLLMENT_SWEPT
+ * enrollment records, and deletes those that expired long ago.
  */
 enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 
@@ -115,9 +115,9 @@ struct hf_acquire {
     /* The store's revision at our last read. A watch starts there. */
     uint64_t read_revision;
     /* The revision of a duplicate window (core/min_hold.h) that does not block
-     * us. The first member is the revision that the last read found, and the
-     * second is the one that the last try was conditional on. Each is 0 if
-     * there was no such window. */
+     * us. The last read found `window_revision`, and the last try was
+     * conditional on `tried_window_revision`. Each is 0 if there was no such
+     * window. */
     uint64_t window_revision;
     uint64_t tried_window_revision;
     /* The lease for our minimum hold is in one of these three members,
@@ -161,8 +161,8 @@ struct hf_release {
     struct hf_hold_ref hold;
     struct hf_session_ref session;
     bool last;
-    /* The hold is known from the cache. It was not read, and the delete is sent
-     * without the reads that would say why it failed. */
+    /* The hold was found in the cache of grants (core/memo.h). It was not read,
+     * and the delete is sent without the reads that would say why it failed. */
     bool skips_reads;
     /* A read has shown that the hold belongs to the client. */
     bool is_verified;
@@ -435,9 +435,9 @@ struct hf_store_request *hf_op_lease_request(struct hf_op *op,
 
 /*
  * Get a fixed-term lease, which is never renewed and outlives its client, in
- * two steps. The first grants the lease. The second marks it as started;
- * without that, the SQLite store would end the lease as soon as this process
- * exits. Each answer goes to kind->answer.
+ * two steps. The first function grants the lease. The second marks the lease as
+ * started, because otherwise the SQLite store would end the lease as soon as
+ * this process exits. Each answer goes to kind->answer.
  */
 void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms);
 void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);

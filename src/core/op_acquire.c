@@ -100,8 +100,8 @@ void hf_acquire_add_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(txn, side, op->paths.min_hold);
     if (op->core->options.traits.cheap_conflict)
         hf_txn_list(txn, side, op->paths.shares, 1);
-    /* Any one share will do, and a range read saves etcd from sorting them
-     * all. */
+    /* We need only one share, no matter which. With a range read, etcd need not
+     * sort all shares by age. */
     else
         hf_txn_range(txn, side, op->paths.shares, "", 1);
     hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
@@ -251,9 +251,9 @@ static void read_first(struct hf_op *op)
 }
 
 /*
- * Return whether this is our first try and the store's cache shows the key as
- * free. On etcd a failed try costs a commit, so there we skip the preceding
- * read only if this is true.
+ * Return whether we have not yet tried to put our hold, and the store's cache
+ * shows the key as free. On etcd a failed try costs a commit. So on etcd we try
+ * without reading first only if this function returns true.
  */
 static bool looks_free(const struct hf_op *op)
 {
@@ -574,9 +574,9 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
 }
 
 /*
- * For a time after a loss of data (its grace period) the store takes no new
- * records, so we cannot even join the queue. The period may end early, so ask
- * again about once a second.
+ * After a loss of data, the store takes no new records during a grace period,
+ * so we cannot even join the queue. That period may end early. So as long as
+ * the client is willing to wait, ask again about once a second.
  */
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
 {
@@ -901,10 +901,10 @@ static void handle_settlement(struct hf_op *op)
         return;
     }
     if (!is_same_epoch_as_sent(op, &seen)) {
-        /* The epoch has changed meanwhile. Do not try again in this session:
-         * the first try may have been committed, and our grant id could then
-         * appear in two epochs. Answer LOST instead. Any hold that we may have
-         * got ends with the session. */
+        /* The epoch record or the store's identity has changed meanwhile. Do
+         * not try again in this session: the first try may have been committed,
+         * and our grant id could then appear in two epochs. Answer LOST
+         * instead. Any hold that we may have got ends with the session. */
         hf_seal_forget(op->core);
         hf_acquire_lost(op);
         return;

@@ -102,8 +102,8 @@ static bool describe_epoch(struct hf_op *op)
 /*
  * Return the epoch that an advance would choose: above the current epoch and
  * the operator's `above`, and at least the store's epoch_min. epoch_min is the
- * lowest epoch that is safe to use: the store keeps it above every epoch that
- * its arbiters remember.
+ * lowest epoch that is safe to use. The store raises epoch_min whenever its
+ * revisions might repeat, as after a restore.
  */
 static uint32_t next_epoch(const struct hf_op *op)
 {
@@ -329,10 +329,10 @@ static void advance(struct hf_op *op)
 }
 
 /*
- * Advance if all leases have ended, and otherwise check again within a second.
- * The end is computed anew each time, because an arbiter that becomes reachable
- * again may report the leases that it remembers, which can make the wait longer
- * or shorter.
+ * Advance if all leases have ended, or if the operator has asked not to wait.
+ * Otherwise check again within a second. The end of the wait is computed anew
+ * each time, because an arbiter that becomes reachable again may report the
+ * leases that it remembers. That report can lengthen or shorten the wait.
  */
 static void wait_or_advance(struct hf_op *op)
 {

@@ -7,9 +7,9 @@
  *   expector/BY/KEY  empty; counts the jobs that one identity has added
  *   forgot/N         a retired job; N is one of 256 hash values of the key
  *
- * Some requests can stop a job from being reported as overdue although it has
- * not run. Such a request also writes an action record (core/action.h), so that
- * the history says who sent it.
+ * Some requests can keep a job that has not run from being reported as overdue.
+ * Such a request also writes an action record (core/action.h), so that the
+ * history says who sent it.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,9 +56,9 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    /* The alias is a hash of the record's path, keyed with the same secret as
-     * the hashes in session ids and grant ids. The input of the hashes in those
-     * ids never looks like a path, so an alias cannot reveal such a hash. */
+    /* The alias is a keyed hash of the record's path. The hashes in session ids
+     * and grant ids use the same secret. But their input is never a path, so an
+     * alias cannot reveal one of those hashes. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =

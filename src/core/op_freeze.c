@@ -256,9 +256,9 @@ static void was_read(struct hf_op *op)
 }
 
 /*
- * Update the cached freezes at once. The store may become unavailable before
- * the core has read the record again, and it is during such an outage that
- * hf_freeze_stay_closed relies on the cached freezes.
+ * Update the cached freezes at once, because the store may become unavailable
+ * before the core has read them again. During an outage, hf_freeze_stay_closed
+ * uses the cached freezes to keep frozen jobs from starting without a lock.
  */
 static void was_written(struct hf_op *op)
 {

@@ -111,8 +111,8 @@ static void encode_reported_result(struct hf_op *op)
 
 /*
  * Add the put of the last-run record, and sometimes a read of old records for
- * sweep(). These must be the last actions of the THEN side, where sweep()
- * expects that read.
+ * sweep(). The caller must add no further action to the THEN side, because
+ * sweep() expects that read to be the last.
  */
 static void put_result(struct hf_op *op)
 {
@@ -389,9 +389,9 @@ static void not_held(struct hf_op *op)
 }
 
 /*
- * The plain delete has failed its conditions, or somebody waits. Decide from
- * the reads whether the hold is gone, is handed off, or is deleted despite the
- * waiters.
+ * A delete or a hand-off has failed its conditions, or the read of the hold has
+ * shown that somebody waits. Decide from the reads whether the hold is gone, is
+ * handed off, or is deleted despite the waiters.
  */
 static void handle_conflict(struct hf_op *op)
 {
@@ -462,10 +462,10 @@ static void handle_read(struct hf_op *op)
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
-        /* Tell the caller which lease the hold was on, by setting
-         * session.lease. The exception is a request that names a session which
-         * the caller may close next: closing needs session.lease to remain that
-         * session's own lease. */
+        /* Set session.lease, to tell the caller which lease the hold was on.
+         * But if the request names a session and the caller may close that
+         * session next, leave session.lease alone. The caller needs the
+         * session's own lease to close the session. */
         if (op->request && (!release->session.id[0] ||
                             (op->core->options.in_arbiter && !release->last)))
             op->request->session.lease = hold->lease;

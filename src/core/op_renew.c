@@ -6,9 +6,10 @@
  * read of the epoch record, the session record and the holds. The client counts
  * its deadline from before the keepalive was sent.
  *
- * The read is skipped if the lease has the same version as at an earlier
- * renewal of the same holds. The store then guarantees that the read would give
- * the same result.
+ * The store answers a keepalive with a version number (lease_version in
+ * store/store.h). The read is skipped if that number is not 0 and is the same
+ * as at an earlier renewal of the same holds. The store then guarantees that
+ * the read would give the same result.
  *
  * If the read shows that operators have revoked the session, the renewal is
  * refused. The core remembers the lease of such a session. At the next renewal
@@ -112,8 +113,8 @@ static bool lists_no_holds(const struct hf_op *op)
     return op->core->options.in_arbiter && !op->request->in.renew.hold_count;
 }
 
-/* Add the holds from number `first` to the end of the current read as extra
- * reads. Returns false if there is no memory. */
+/* Add an extra read (core/txn.h) for each hold from index `first` up to, but
+ * not including, page_end(). Returns false if there is no memory. */
 static bool add_extra_reads(struct hf_op *op, size_t first)
 {
     for (size_t i = first; i < page_end(op); i++) {
@@ -251,10 +252,10 @@ static void handle_read(struct hf_op *op)
         return;
     }
     hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
-    /* The epoch record was rewritten with the same epoch. Drop the cached
-     * revision, against which each keepalive checks the epoch record. With the
-     * old revision that check would keep failing, and each renewal would need a
-     * read. */
+    /* If the epoch record was rewritten with the same epoch, drop its cached
+     * revision. Each keepalive compares the record with that revision. With the
+     * old revision the comparison would keep failing, and each renewal would
+     * need a read. */
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     renewed(op);

@@ -163,8 +163,9 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
 /*
  * Return whether to keep trying to abandon the session during an outage. A
  * grant that is still on its way to the store may commit when the store is
- * back. This arbiter has not told the client of the session, so the key might
- * otherwise stay taken until the lease expires.
+ * back. This arbiter has not told the client about the session, so the client
+ * cannot close it. If we gave up, the key might stay taken until the lease
+ * expires.
  */
 static bool must_try_again(const struct hf_op *op,
                            const struct hf_store_request *store)
@@ -190,8 +191,9 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
                       send->store.outcome == HF_OUTCOME_COMMITTED;
 
     /* Report the session as taken over by another arbiter, unless our record
-     * abandoned/SESSION was certainly written. If the lease is gone, another
-     * arbiter may have adopted it, and the job may have run. */
+     * abandoned/SESSION was certainly written. Even if the lease is gone now,
+     * another arbiter may have adopted the session earlier, and the job may
+     * have run. */
     if (op->request && op->state == CLOSE_ABANDON)
         op->request->out.close.was_adopted =
             !is_decided || !op->txn.branch.held;

@@ -384,8 +384,8 @@ void hf_wait_over(struct hf_op *op)
     if (!next || !next->asleep)
         return;
     if (acquire->has_key && acquire->mode == HF_EXCLUSIVE) {
-        /* The waiter that leaves now holds the key exclusively, so the next
-         * waiter need not poll yet. It only starts to watch. */
+        /* The departing waiter has got the key exclusively, so the next waiter
+         * need not poll yet. The next waiter only starts to watch. */
         hf_timers_set(
             timers_of(core), &next->timer,
             hf_time_min(next->until, hf_time_add(core->now, hf_span_ms(1000))));
@@ -505,9 +505,9 @@ static void continue_after_poll(struct hf_op *op,
     acquire->wait_revision = seen->wait->changed;
     acquire->wait_created = seen->wait->created;
     /* `moved` means that all rows that we knew to be ahead of ours are gone. If
-     * their owners were killed, many more may be dead, so poll again
-     * immediately. This loop ends, because no row is ever added ahead of
-     * ours. */
+     * the owners of those rows were killed, the owners of the next rows may be
+     * dead too, so poll again immediately. This loop ends, because no row is
+     * ever added ahead of ours. */
     moved =
         !acquire->only_reads && op->txn.branch.held && acquire->ahead_count > 0;
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen->waits);
@@ -533,8 +533,9 @@ void hf_wait_polled(struct hf_op *op)
 
     if (store->outcome == HF_OUTCOME_FAILED ||
         (store->outcome == HF_OUTCOME_UNKNOWN && op->u.acquire.only_reads)) {
-        /* The store is unavailable: keep waiting until the limit, but without a
-         * watch, which might wake us again and again for nothing. */
+        /* The store is unavailable: keep waiting until the request's wait is
+         * over. Set no watch, because a watch might wake us again and again for
+         * nothing. */
         op->u.acquire.skips_watch = true;
         hf_wait_sleep(op);
         return;

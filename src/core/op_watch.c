@@ -60,10 +60,10 @@ enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 struct step {
     const struct seen *seen;
     size_t count;
-    /* The step contains a result, an abandonment or a force-release. If it
-     * contains none, we skip the search for these records that each event would
-     * otherwise need. That saves much time for an advance of the epoch, which
-     * has none of them but very many changes. */
+    /* The step contains a result, an abandonment or a force-release. Only in
+     * that case is the step searched for these records, once for each event.
+     * This saves much time for an advance of the epoch, which has very many
+     * changes but no such records. */
     bool has_details;
     bool advances_epoch;
 };
@@ -338,9 +338,9 @@ static void fill_event(const struct hf_request *request,
                                                 is_taken_back(step, seen)};
     if (seen->is_last_run)
         event->info.who.epoch = hf_token_epoch(seen->info.token);
-    /* If the client has set `not_started`, a hand-off gets no result: the
-     * previous holder's result has already been reported in a RELEASED event of
-     * its own. */
+    /* The option `not_started` also makes a hand-off report the previous
+     * holder's result in a separate RELEASED event. So with that option, the
+     * HANDED_OVER event gets no result. */
     if (kind != HF_EVENT_HANDED_OVER || !request->in.watch.not_started)
         add_result(step, event);
 }

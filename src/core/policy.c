@@ -137,8 +137,9 @@ void hf_policy_make_grant_id(const struct hf_op *op,
     for (int half = 0; half < 2; half++) {
         uint64_t made;
 
-        /* The first letter gives each half its own hash, and separates both
-         * from the hashes for session ids. */
+        /* The first byte of the input gives each half of the grant id its own
+         * hash. That byte also makes the input differ from the input for any
+         * session id. */
         text[0] = half ? 'H' : 'G';
         made = hf_siphash(op->core->options.session_key_at, text,
                           1 + HF_GRANT_ID_SIZE + size);

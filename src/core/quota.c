@@ -248,9 +248,9 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     memcpy(quota->space->counted, used, sizeof(used));
     memcpy(quota->space->in_count, quota->answered, sizeof(used));
     quota->space->counted_at = op->core->now;
-    /* If the namespace is over its quota of holds, refuse new waiters too. A
-     * waiter later becomes a holder without another check, so the queue would
-     * be a way around the quota. */
+    /* If the holds and shares alone exceed the quota of holds, refuse new
+     * waiters too. A waiter later becomes a holder without another check, so
+     * the queue would be a way around the quota. */
     if (holds &&
         used[HF_QUOTA_HOLDS] - kept_keys(&op->txn, quota->counts_at) > holds)
         return refuse(op, HF_QUOTA_HOLDS);

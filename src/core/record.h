@@ -2,8 +2,8 @@
 /*
  * The records in the store: their keys, which are called "paths" here to tell
  * them from the keys of locks, and their JSON. Private to the core. Every path
- * starts with HF_PATH_ROOT. A KEY has no empty segment, so only paths that
- * belong to KEY start with "KEY//".
+ * starts with HF_PATH_ROOT. A KEY has no empty segment, so a prefix such as
+ * "wait/KEY//" matches no path of another key.
  *
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several

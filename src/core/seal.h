@@ -44,7 +44,7 @@ bool hf_seal_require_open(struct hf_op *op);
 
 /*
  * Like hf_seal_require_open, but a sealed store is no error. This is for
- * operations that only read.
+ * operations that also work on a sealed store, such as reads.
  */
 bool hf_seal_require_known(struct hf_op *op);
 

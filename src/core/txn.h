@@ -26,8 +26,8 @@ struct hf_send {
 
 struct hf_txn_extra;
 
-/* A transaction with one branch, and possibly extra reads. Initialize it with
- * zeros. */
+/* A transaction with one branch (a set of conditions with its two lists of
+ * actions), and possibly extra reads. Initialize it with zeros. */
 struct hf_txn {
     struct hf_send send;
     struct hf_branch branch;

@@ -14,7 +14,10 @@
 
 struct hf_acquire;
 
-/* A waiter remembers at most this many of the rows ahead of its own. */
+/*
+ * Each waiter has a row in the key's queue in the store. A waiter remembers at
+ * most this many of the rows that are ahead of its own row.
+ */
 enum { HF_AHEAD_MAX = 6 };
 
 /* The waiters of one key. */
@@ -35,8 +38,9 @@ struct hf_wait_queue {
 };
 
 /*
- * One waiting client. While the waiter sleeps, the members that have the same
- * names as in struct hf_acquire keep the state of its ended operation.
+ * One waiting client. When the waiter goes to sleep, its operation (struct
+ * hf_acquire) ends. The state of that operation is then kept here, in members
+ * of the same names.
  */
 struct hf_waiter {
     /* The first member, so that a timer that is due can be cast to its

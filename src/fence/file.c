@@ -97,10 +97,10 @@ struct writing {
 };
 
 /*
- * Lock the mark and check the token. The result stays valid until end_writing
- * unlocks the mark, unlike that of an earlier check without the lock. Then
- * check the file again, because it may have changed since it was opened. Call
- * end_writing in any case.
+ * Lock the mark and check the token. Any earlier check was made without the
+ * lock, so only this check is decisive: no other writer can raise the mark
+ * until end_writing unlocks it. Then check the file again, because the file may
+ * have changed since it was opened. Call end_writing in any case.
  */
 static enum hf_err begin_writing(struct writing *writing,
                                  struct hf_fence_file *file,

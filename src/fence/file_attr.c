@@ -68,8 +68,9 @@ static bool is_content_hash(const char *name)
 }
 
 /*
- * Is this a security label, such as that of SELinux? Every file has such
- * labels, so they are overwritten but never removed.
+ * Is this a security label, such as that of SELinux? A security module that
+ * uses labels gives one to every file. So we overwrite labels, but never remove
+ * them.
  */
 static bool is_label(const char *name)
 {
@@ -149,8 +150,9 @@ static enum hf_err copy_xattrs(const struct hf_fence_path *location,
 }
 
 /*
- * Open the file to read its attributes. fgetxattr(2) does not work on O_PATH
- * descriptors; if the file is not readable, open it for writing.
+ * Open the file to read its attributes. If the file is not readable, open it
+ * for writing instead. O_PATH would need neither permission, but fgetxattr(2)
+ * does not work on such a descriptor.
  */
 static int open_for_attributes(const struct hf_fence_path *location,
                                struct hf_sys *sys)

@@ -152,8 +152,8 @@ static long ms_since(const struct timespec *start)
 
 /*
  * Return where the SQLSTATE starts in a verbose server message, as in "FATAL:
- * 28P01: text", or NULL. A SQLSTATE must contain a digit, because the word
- * "FATAL" has five characters too.
+ * 28P01: text", or NULL. We look for five characters of which at least one is a
+ * digit. Without the digit, the word "FATAL" would match too.
  */
 static const char *find_sqlstate(const char *text)
 {

@@ -49,8 +49,8 @@ bool hf_pg_lost_options(const struct hf_pg *pg);
 bool hf_pg_is_broken(const struct hf_pg *pg);
 
 /*
- * Run statements and ignore their results. This function and those below return
- * these errors:
+ * Run statements and ignore their results. This function, hf_pg_query and
+ * hf_pg_copy return these errors:
  * - STALE, OTHER_SESSION, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED, DENIED: as
  *   reported by the guard (pg_guard.sql). UNFENCED also means that the guard is
  *   not installed, and DENIED that a permission is missing.

@@ -29,9 +29,9 @@ enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_holder *holder,
         return HF_ERR_OK;
     /*
      * Send all statements in one message, so that the server commits without
-     * waiting for this process, which might be suspended while it holds locks.
-     * Keys and session ids need no escaping: they contain no quote or
-     * backslash.
+     * waiting for this process. Otherwise this process could be suspended while
+     * its transaction holds locks. Keys and session ids need no escaping: they
+     * contain no quote or backslash.
      */
     snprintf(sql, sizeof(sql),
              "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "

@@ -356,8 +356,10 @@ static enum hf_err overtake(struct checker *checker, const char *slow,
     slow_status = child > 0 ? hf_wait_child(child) : CHILD_FAILED;
     if (err)
         return err;
-    /* The store may also block the second writer until the first one is done.
-     * Exactly one of them must win. */
+    /*
+     * Exactly one of the two writes must succeed. That may be the slow write,
+     * because a store may block the second writer until the slow write is done.
+     */
     err =
         has_text(checker, &checker->object,
                  slow_status == CHILD_DONE ? slow : attempt.text, &has, error);

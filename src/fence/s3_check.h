@@ -26,8 +26,9 @@ enum hf_s3_check_result {
 struct hf_s3_check {
     enum hf_s3_check_result results[HF_S3_CHECK_COUNT];
     /*
-     * Writing the same data with other metadata gives the same ETag, as in most
-     * stores. Then the fence needs --stamp to be fully safe.
+     * True if writing the same data with other metadata gives the same ETag, as
+     * it does in most stores. The fence is then fully safe only with
+     * lockfence's option --stamp.
      */
     bool etag_is_of_bytes_alone;
 };

@@ -176,8 +176,9 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
             return give_up(&attempt, outcome, error);
         err = check_token(&attempt, result, error);
         /*
-         * If the ETag is unchanged (a newer holder has only claimed the
-         * object), our earlier PUT can still succeed. So report an unknown
+         * The check may fail while an earlier PUT of ours is still in doubt. If
+         * the ETag is unchanged, as when a newer holder has only claimed the
+         * object, that PUT can still succeed. In that case, report an unknown
          * outcome instead of the refusal.
          */
         if (err && attempt.may_have_written &&

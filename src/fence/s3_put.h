@@ -3,9 +3,9 @@
  * Writes an S3 object unless the writer's fencing token is stale. It reads the
  * mark of the object (see rule.h), checks the token, and writes on the
  * condition that the ETag has not changed since. The store checks that
- * condition, so a writer that was suspended after it read the mark is refused
- * too. Used by lockfence-helper. docs/internals/s3-fence.md explains why this
- * is safe.
+ * condition. So if a newer holder changes the ETag after this writer has read
+ * the mark, the store refuses the write. Used by lockfence-helper.
+ * docs/internals/s3-fence.md explains why this is safe.
  */
 #ifndef HF_FENCE_S3_PUT_H
 #define HF_FENCE_S3_PUT_H

@@ -73,9 +73,11 @@ static char *percent_decode(char *to, const char *from, const char *end,
     return to;
 }
 
-/* Does the path contain an empty segment, "." or ".."? We refuse such paths
- * because a proxy normalizes them before it applies its access rules, and so
- * would see a different path than we do. */
+/*
+ * Does the path contain "//", or a segment that is "." or ".."? We refuse such
+ * paths because a proxy normalizes them before it applies its access rules, and
+ * so would see a different path than we do.
+ */
 static bool has_unnormalized_segment(const char *path)
 {
     while (*path) {
@@ -89,7 +91,10 @@ static bool has_unnormalized_segment(const char *path)
     return false;
 }
 
-/* Does a pair between `first` and `name` have the same name as `name`? */
+/*
+ * Does an earlier pair have the same name? `first` is the start of the list of
+ * pairs, and `name` points to a name in that list.
+ */
 static bool is_repeated(const char *first, const char *name)
 {
     while (first < name) {

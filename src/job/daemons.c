@@ -117,8 +117,8 @@ bool daemons_only(struct daemons *daemons, struct tree *tree)
 {
     /*
      * A search misses a process whose parent exits at that very moment. So we
-     * search twice: the second search finds the process among our adopted
-     * orphans.
+     * search twice: by the second search, the guardian or lockrun has adopted
+     * the orphan.
      */
     enum { SEARCHES = 2 };
     bool is_match = daemons_marker_is_closed(daemons);

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Distinguishes daemons that a job has started, such as gpg-agent or the
+/*
+ * Distinguishes daemons that a job has started, such as gpg-agent or the
  * control master of ssh, from processes that still do the job's work. A daemon
- * has left the job's session, and has closed the descriptors that it inherited:
- * the job's standard output and standard error, and the *marker*.
+ * has left the job's session (see setsid(2)), and has closed the descriptors
+ * that it inherited: the job's standard output and standard error, and the
+ * *marker*.
  *
  * The marker is the write end of a pipe. The command inherits the marker just
  * as it would inherit the lock file from flock(1), and the read end reports
  * when the last copy is closed. lockrun keeps waiting while any process has the
  * marker open, just as flock's lock would stay held while any process has the
- * lock file open. */
+ * lock file open.
+ */
 #ifndef HF_JOB_DAEMONS_H
 #define HF_JOB_DAEMONS_H
 

@@ -23,8 +23,9 @@
 #define RESUME_AFTER hf_span_ms(1000)
 
 /*
- * If lockrun wakes up more than LATE after the deadline, it was stalled, and
- * the guardian may have been stalled too. The guardian then gets EXTRA_TIME to
+ * The command must have started by the deadline, `kill_at`. If lockrun is
+ * waiting for the start and wakes up more than LATE after the deadline, lockrun
+ * was stalled. The guardian may have been stalled too, so it gets EXTRA_TIME to
  * report that the command has started.
  */
 #define LATE hf_span_ms(20)

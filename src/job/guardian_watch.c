@@ -4,8 +4,10 @@
  * changes to lockrun, and ends the job if lockrun dies or fails to extend the
  * deadline. See guardian.h and docs/internals/process-tree.md.
  *
- * A *stall* is a period in which a process should have run but did not, because
- * it was stopped or the machine was suspended or overloaded.
+ * The *deadline* is the time at which the job is due for SIGKILL (`kill_at` in
+ * the shared page). A *stall* is a period in which a process should have run
+ * but did not, because it was stopped or the machine was suspended or
+ * overloaded.
  */
 #include "job/guardian_watch.h"
 
@@ -40,10 +42,11 @@
 /*
  * If the deadline passed while the guardian was stalled, the guardian delays
  * SIGKILL by one of these times, so that lockrun can try to renew the lease
- * first. While the session file says that nobody has taken the lease, the delay
- * is KILL_DELAY_STOPPED if lockrun is stopped, and KILL_DELAY_RUNNING
- * otherwise. KILL_DELAY applies if the file gives no answer. The file is read
- * every LEASE_CHECK_INTERVAL.
+ * first. The delay depends on the session file, which is read every
+ * LEASE_CHECK_INTERVAL. If the file says that nobody has taken the lease, the
+ * delay is KILL_DELAY_STOPPED for a stopped lockrun and KILL_DELAY_RUNNING for
+ * a running one. If the file gives no answer, the delay is KILL_DELAY.
+ * may_delay_kill has the cases in which there is no delay.
  */
 #define KILL_DELAY hf_span_ms(25)
 #define KILL_DELAY_STOPPED hf_span_ms(250)

@@ -44,9 +44,10 @@ void signals_begin(struct signals *signals);
  * replaces itself with a command. */
 void signals_restore(const struct signals *signals);
 /*
- * Blocks all signals and opens the signalfd. From now on no signal interrupts
- * or ends lockrun, except those that report a fault in lockrun itself. Returns
- * false and sets errno if the descriptor cannot be opened.
+ * Blocks all signals that can be blocked, except those that report a fault in
+ * lockrun itself, such as SIGSEGV. Then opens the signalfd that receives the
+ * blocked signals. Returns false and sets errno if the descriptor cannot be
+ * opened.
  */
 bool signals_capture(struct signals *signals);
 /*

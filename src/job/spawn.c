@@ -262,7 +262,10 @@ int spawn_command(const struct spawn *spawn, const struct spawn_watch *watch,
     size_t count = 0;
     int errnum;
 
-    /* The child may share our memory, so it must not allocate any. */
+    /*
+     * Build the arguments for /bin/sh in the parent. The child must not
+     * allocate memory, because it may share our heap.
+     */
     while (spawn->argv[count])
         count++;
     child.shell_argv = calloc(count + 3, sizeof(*child.shell_argv));

@@ -104,7 +104,10 @@ bool tree_can_walk(struct tree *tree);
 /* Adds all processes of the job to `to`, in no particular order. This includes
  * zombies, and processes whose details /proc hides from us. */
 void tree_collect(struct tree *tree, struct pids *to);
-/* Like tree_collect, but adds only the processes that are still running. */
+/*
+ * Like tree_collect, but adds only the processes that /proc shows as still
+ * running. If tree_can_walk is false, no process is left out.
+ */
 void tree_list(struct tree *tree, struct pids *to);
 
 /* Selects the processes of the job that get a signal. */

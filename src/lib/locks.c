@@ -481,9 +481,10 @@ static void opening_answered(struct hf_locks *locks, struct session *session)
 }
 
 /*
- * Act on what a successful renewal says about this lock. A held lock that is
- * gone is lost (rule S8). A VERIFYING lock becomes HELD if the answer came
- * before the next renewal is due (rule S5).
+ * Act on what a successful renewal says about this lock. If the hold no longer
+ * exists, a HELD lock is lost (rule S8), and a VERIFYING lock restarts its
+ * acquisition. If the hold exists, a VERIFYING lock becomes HELD, unless the
+ * answer came so late that the next renewal is already due (rule S5).
  */
 static void check_hold(struct hf_lock *lock)
 {
@@ -735,8 +736,8 @@ static void run_lock(struct hf_lock *lock)
     else if (lock->stage == HELD)
         copy_lease(lock);
     /*
-     * Only a renewal that lists a VERIFYING lock can verify it, so do not wait
-     * for the session's next regular renewal.
+     * A VERIFYING lock cannot be used until a renewal has confirmed its grant.
+     * So renew now, rather than wait for the next regular renewal.
      */
     else if (lock->stage == VERIFYING && !lock->session->call.is_in_flight &&
              !lock->session->lease.in_doubt)

@@ -523,9 +523,11 @@ enum hf_err hf_class_parse(const char *name, const char *file,
 
     if (err)
         return err;
-    /* Start from the defaults of a built-in class, but with this class's own
-     * name and key template, so that two classes do not share keys by
-     * accident. */
+    /*
+     * Start from the built-in class of the same name, or from the default class
+     * if there is none. The default key template contains the name of the
+     * class, so that two classes do not share keys by accident.
+     */
     reader.class = built_in ? *built_in : hf_class_default;
     memcpy(reader.class.name, name, strlen(name) + 1);
     snprintf(reader.class.key, sizeof(reader.class.key),

@@ -200,7 +200,8 @@ static enum hf_err check_folder(const char *folder, struct hf_error *error)
 
 /*
  * Before a built-in class is used, check that the user did not mean to override
- * it: there must be no NAME.yml, and the directory must exist.
+ * it. There must be no file NAME.yml. The directory must exist, unless it is
+ * HF_CLASSES_FOLDER.
  */
 static enum hf_err check_no_file(struct hf_sys *sys, const char *folder,
                                  const char *name, struct hf_error *error)

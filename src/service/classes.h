@@ -32,10 +32,11 @@
 enum { HF_CLASSES_MAX = 256 };
 
 /*
- * Read the class `name` from `folder`. A file whose owner or permissions are
- * not trusted is read only if `even_so` is set. Errors: USAGE (bad name),
- * CONFIG (the file is missing, unreadable or not trusted, or has a mistake,
- * reported as "FILE:LINE:COLUMN: ..."), NOMEM.
+ * Read the class `name` from `folder`. If the class has no file, the built-in
+ * class of that name is used, if there is one. A file whose owner or
+ * permissions are not trusted is read only if `even_so` is set. Errors: USAGE
+ * (bad name), CONFIG (the file is missing, unreadable or not trusted, or has a
+ * mistake, reported as "FILE:LINE:COLUMN: ..."), NOMEM.
  */
 enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
                           const char *name, bool even_so,

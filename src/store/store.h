@@ -25,9 +25,9 @@
  * the job of a lapsed lease is being killed.
  *
  * Order. Outstanding requests of one handle may be executed and answered in any
- * order. A request that is submitted after `next` returned another one sees
- * everything that the other one did. Every change is visible to all handles as
- * soon as it is committed.
+ * order. If request B is submitted after `next` has returned request A, then B
+ * sees all effects of A. Every change is visible to all handles as soon as it
+ * is committed.
  *
  * Memory. The caller owns the request and everything that its input points to,
  * and must not touch them while the request is outstanding. What the answer
@@ -48,9 +48,9 @@
 /*
  * Limits. Every store answers FAILED to a request that exceeds them
  * (hf_store_request_check in store/check.h does this check). The etcd store
- * also fails a transaction of more than 1.5 MB. A key has 1 to KEY_BYTES_MAX
- * bytes of any value; keys are ordered as unsigned bytes. A prefix may be
- * empty: it then matches every key.
+ * also fails a transaction of more than 1.5 MB. A key consists of 1 to
+ * KEY_BYTES_MAX arbitrary bytes; keys are ordered as unsigned bytes. A prefix
+ * may be empty: it then matches every key.
  */
 enum {
     HF_STORE_KEY_BYTES_MAX = 1024,
@@ -146,9 +146,10 @@ enum hf_refusal {
  * executed, otherwise its `otherwise` actions. Conditions and reads see the
  * state before the transaction.
  *
- * A transaction counts as a writing one if any side of any branch has a put or
- * a delete, whether that side is executed or not. A transaction without
- * branches changes nothing: it asks for the revision and the identity.
+ * `then` and `otherwise` are the two sides of a branch. A transaction counts as
+ * writing if any side has a put or a delete, whether that side is executed or
+ * not. A transaction without branches changes nothing: it asks for the revision
+ * and the identity.
  */
 enum hf_condition_kind {
     HF_IF_ABSENT,       /* `key` does not exist */
@@ -286,20 +287,21 @@ struct hf_change {
  * a transaction that triggers it writes at a later one, and the removal may
  * stay even if that transaction is REFUSED.
  *
- * When. Not before the TTL has passed since the store received the last
- * renewal; or immediately, if the kernel proves that every process of the lease
- * is dead (see hf_lease_phase). If the lease's job may still be running on this
- * kernel, the store may wait about two seconds for the job to be killed before
- * it removes the lease.
+ * Unless a lease is revoked, the store keeps it for at least the TTL after
+ * receiving its last renewal. But if the kernel proves that every process of
+ * the lease is dead, the store may remove the lease immediately (see
+ * hf_lease_phase). If the lease's job may still be running on this kernel, the
+ * store may wait about two seconds for the job to be killed before it removes
+ * the lease.
  *
  * Who removes a lapsed lease depends on the store:
  *   - Without a server process, the next client that wants the keys does.
- *     Before a writing transaction evaluates its conditions, it removes the
- *     lapsed leases of other handles that have a key which a condition names,
- *     or which begins with the prefix that a condition names. So a lapsed lease
- *     of another handle never makes an ABSENT condition fail. Until it is
- *     removed a lapsed lease can be renewed, and its own handle can put keys on
- *     it.
+ *     Before a writing transaction evaluates its conditions, it looks at the
+ *     keys that the conditions name, directly or by prefix. If such a key is on
+ *     a lapsed lease of another handle, the transaction removes that lease. So
+ *     a lapsed lease of another handle never makes an ABSENT condition fail.
+ *     Until it is removed a lapsed lease can be renewed, and its own handle can
+ *     put keys on it.
  *   - A server removes it by itself, some time after the TTL. Until then the
  *     keys of the lapsed lease still make ABSENT conditions fail.
  * In both cases the keys exist until the removal. Reading removes nothing, and
@@ -358,9 +360,9 @@ enum { HF_FIRST_EPOCH_SQLITE = 100, HF_FIRST_EPOCH_ETCD = 1000 };
  * known not to repeat: within one `id` and `epoch_min`, a revision names one
  * change and no other. It begins with the store's first epoch. A store that may
  * have forgotten revisions which it issued (for example because an older copy
- * of it was restored) must raise it, durably, before it sends the next answer.
- * Restoring a copy from before such a raise requires another raise. A
- * transaction can raise it as well, by setting `epoch` in its request.
+ * of it was restored) must raise `epoch_min`, durably, before it sends the next
+ * answer. Restoring a copy from before such a raise requires another raise. A
+ * transaction can raise `epoch_min` as well, by setting `epoch` in its request.
  */
 struct hf_store_identity {
     uint8_t id[16];
@@ -548,8 +550,8 @@ struct hf_store_checks {
     /* The last epoch that this handle saw while the store was not sealed, or
      * 0. */
     uint32_t last_seen_here;
-    /* The last epoch that the handle which sealed the store saw without a
-     * seal. */
+    /* The same as `last_seen_here`, but as seen by the handle that sealed the
+     * store. */
     uint32_t last_seen_sealer;
     /* This handle can write its state file, so `last_seen_here` survives a
      * restart. */

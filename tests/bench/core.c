@@ -76,8 +76,8 @@ static void acquire_key(struct load *load, struct load_client *client,
 
 /*
  * Measure one scene, print its row, and return the core's memory in bytes.
- * `empty` is the memory of an idle core. The first scene measures that memory,
- * and is itself called with `empty` set to 0.
+ * `empty` is the memory of an idle core. The first scene has no clients and
+ * measures that memory, so `empty` is 0 for the first scene.
  */
 static size_t play(const struct scene *scene, size_t empty)
 {

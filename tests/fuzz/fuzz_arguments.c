@@ -65,7 +65,9 @@ static const void *member_of(const union filled *filled,
 }
 
 /*
- * Return whether this option, or another that sets the same member, was given.
+ * Return whether the member that this option sets has a value. Another option
+ * may have set the same member. For a choice, return whether the member has
+ * this row's value, even if that value is the default.
  */
 static bool is_given(const union filled *filled, const struct hf_opt *row)
 {

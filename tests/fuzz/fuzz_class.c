@@ -30,8 +30,9 @@ static void is_sound(const struct hf_class *class)
 }
 
 /*
- * Write all fields in the format of a class file, in which the fields of one
- * group must be adjacent.
+ * Write the class in the format of a class file. A field with the path
+ * GROUP.NAME is written below the heading GROUP, so the fields of one group
+ * must be adjacent in hf_class_fields.
  */
 static void write_file(const struct hf_class *class, struct hf_buf *to)
 {

@@ -3,7 +3,8 @@
  * Fuzzes keys and key templates. The input is used as a key, as a template, and
  * as a value in a template. A key must be accepted if and only if an
  * independent implementation of the grammar accepts it, and must never be
- * altered. Expanding a template must always give a valid key.
+ * altered. Expanding a template must either give a valid key or fail with a
+ * usage error.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,8 +93,9 @@ static bool decode(const char *from, size_t size, char *to)
 }
 
 /*
- * Check that a value which fits into a segment can be decoded from the key
- * again. This implies that two different values never give the same key.
+ * If a value is short enough to fit into a segment after percent-encoding,
+ * check that the value can be decoded from the key again. This implies that two
+ * such values never give the same key.
  */
 static void fill(const char *word)
 {

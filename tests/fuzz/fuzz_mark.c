@@ -3,9 +3,8 @@
  * Fuzzes the mark of a fenced file, which records the highest token in two
  * copies with checksums. If the input contains a mark, then a new mark must be
  * readable after it is written, and the old mark must still be found if that
- * write is interrupted at any byte. The token that is read must never be lower
- * than that of an intact copy. Each input is used unchanged, and again with
- * corrected checksums.
+ * write is interrupted at any byte. Each input is used unchanged, and again
+ * with corrected checksums.
  */
 #include <stdio.h>
 #include <stdlib.h>

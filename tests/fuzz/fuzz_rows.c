@@ -241,7 +241,8 @@ static void watch(struct bed *bed)
 }
 
 /*
- * Advance the epoch, which must repair the epoch record whatever it contains.
+ * Request an epoch advance. The request must be answered whatever the epoch
+ * record contains, but the answer may be an error.
  */
 static void advance(struct bed *bed)
 {

@@ -3,8 +3,8 @@
  * Fuzzes the wire format between clients and arbiters. The input is read as a
  * request ("METHOD TARGET", newline, body), and as an answer to every kind of
  * request ("STATUS", newline, body). An accepted request must survive being
- * written and read again. An answer must never be taken for a grant or a
- * renewal if it lacks a field that those require.
+ * written and read again. An answer that lacks a required field must never be
+ * accepted as a grant or as a renewal.
  */
 #include <stdlib.h>
 #include <string.h>

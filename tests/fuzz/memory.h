@@ -21,7 +21,8 @@ struct fuzz_memory {
 };
 
 /*
- * Initialize the file with these bytes. If `bytes` is NULL, it does not exist.
+ * Initialize the file with these bytes. If `bytes` is NULL, the file does not
+ * exist.
  */
 void fuzz_memory_init(struct fuzz_memory *memory, const void *bytes,
                       size_t size);

@@ -8,8 +8,9 @@
  * signals. The exit status is that of COMMAND, or 6 after SIGTERM.
  *
  * With VFORK=blocked the parent blocks all signals meanwhile, as dash and
- * posix_spawn(3) do. With VFORK=thread it does so in a second thread. With
- * VFORK=sibling it ignores SIGTSTP, and has another child that is stopped.
+ * posix_spawn(3) do. VFORK=thread is like VFORK=blocked, but a second thread
+ * blocks the signals and calls vfork. VFORK=sibling is also like VFORK=blocked,
+ * but the parent ignores SIGTSTP and has a second child, which is stopped.
  */
 #include <fcntl.h>
 #include <pthread.h>

@@ -37,8 +37,8 @@ struct load {
 void load_open(struct load *load);
 void load_close(struct load *load);
 /*
- * Close the store and free the core. Returns the number of bytes that were
- * freed.
+ * Close the store and free the core. Returns the number of bytes that the core
+ * had allocated.
  */
 size_t load_weigh(struct load *load);
 /*

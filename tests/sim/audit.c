@@ -106,9 +106,9 @@ struct hf_time sim_audit_wake_at(const struct sim_run *run)
 }
 
 /*
- * Must WATCH report every event? It need not if the store drops changes from
- * its own watches. The service then misses some changes, and cannot determine
- * the causes of the changes that it does see.
+ * Must WATCH report every event? The answer is no if the plan makes the store
+ * drop changes from its own watches. The service then misses some changes, and
+ * cannot determine the causes of the remaining changes.
  */
 static bool must_be_whole(const struct sim_run *run)
 {

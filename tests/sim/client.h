@@ -90,7 +90,10 @@ struct sim_client {
     int rounds_left;
     struct hf_time paused_until; /* 0 while the client is not paused. */
     bool job_paused;             /* The pause stops the job too. */
-    /* `spins` counts the turns at this time, to detect an endless loop. */
+    /*
+     * `spins` counts the turns that the client has taken at the world time
+     * `spun_at`. Too many turns at one time indicate an endless loop.
+     */
     struct hf_time spun_at;
     int spins;
 };

@@ -490,8 +490,9 @@ static void note_sessions(struct sim_oracle *oracle)
 }
 
 /*
- * Check that each hold is attached to the lease of its session, and that an
- * advance of the epoch could find that lease.
+ * Check that each hold is attached to the lease of its session. An advance of
+ * the epoch must be able to find that lease, so the session must also have a
+ * record, unless the store can show all its leases.
  */
 static void check_attachment(struct sim_run *run)
 {

@@ -101,8 +101,11 @@ struct sim_run {
     struct sim_counts counts;
 };
 
-/* Run the plan. Returns true if no invariant was violated. The caller sets
- * `history` and `verbose` in `run`; this function fills in the rest. */
+/*
+ * Generate a plan from `choices`, and run it. Returns true if no invariant was
+ * violated. The caller sets `history` and `verbose` in `run`; this function
+ * fills in the rest.
+ */
 bool sim_run_plan(const struct sim_choices *choices, struct sim_run *run);
 
 /* Print a line to run->history, preceded by the current time. */

@@ -67,8 +67,9 @@ void kit_submit(struct kit *kit, struct hf_store *store,
 }
 
 /*
- * Wait until the store may have an answer: poll its descriptor briefly, and
- * otherwise advance the simulated clock to its wake_at.
+ * Wait until the store may have an answer. First poll the store's descriptor
+ * briefly. If no descriptor is readable, advance the simulated clock to the
+ * store's wake_at.
  */
 static void wait_for_store(const struct adapter *adapter, struct bench *bench,
                            struct hf_store *store)

@@ -187,8 +187,8 @@ static void a_version_does_not_outlast_a_disturbance_or_its_guard(void **state)
 
     put(kit, kit->a, "k", "v", lease);
     /*
-     * Try each handle as the one that disturbs the lease (see `disturbs` in
-     * store.h), with each handle as the one that renews it.
+     * Either handle can disturb the lease (see `disturbs` in store.h), and
+     * either handle can renew it. Try all four combinations.
      */
     for (int i = 0; i < 4; i++) {
         struct hf_store *renewer = i / 2 ? kit->b : kit->a;

@@ -319,8 +319,8 @@ static void each_of_many_watches_is_answered(void **state)
 enum { HISTORY_MAX = 200000 };
 
 /*
- * How many changes a test makes. A store that never compacts needs fewer, since
- * the test then has no limit of the store's history to exceed.
+ * The number of changes that a test makes to force a compaction. For a store
+ * that never compacts, a smaller number is enough.
  */
 static size_t history_max(const struct kit *kit)
 {
@@ -330,8 +330,8 @@ static size_t history_max(const struct kit *kit)
 /*
  * Commit the largest possible transaction, and add the number of its changes to
  * *changes. The store validates a transaction by comparing all pairs of its
- * keys. For this test that takes minutes under sanitizers, so those builds use
- * a smaller transaction.
+ * keys. Under sanitizers, those comparisons would make the test take minutes,
+ * so such builds use a smaller transaction.
  */
 static uint64_t change_many(struct kit *kit, size_t *changes)
 {

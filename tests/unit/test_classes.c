@@ -273,8 +273,8 @@ static void every_failed_system_call_is_reported(void **state)
         if (!sys_fake_end(&bed->fake))
             break;
         /*
-         * The call may succeed although a close has failed, because the file
-         * had already been read completely.
+         * If only a close has failed, hf_classes_need may still succeed,
+         * because it has already read the whole file.
          */
         if (err) {
             assert_int_equal(err, HF_ERR_CONFIG);

@@ -113,8 +113,9 @@ static void a_grace_leaves_room_for_a_renewal_and_two_retries(void **state)
 {
     /*
      * With a TTL of 128 s the renewal is due at 42.67 s, two retries take 1 s
-     * each, and the deadline is at 127 s. The time that remains is the longest
-     * possible grace period between SIGTERM and SIGKILL.
+     * each, and the deadline is at 127 s. The time from the second retry to the
+     * deadline is the longest possible grace period between SIGTERM and
+     * SIGKILL.
      */
     int64_t room = 127 * S - 128 * S / 3 - 2 * S;
 

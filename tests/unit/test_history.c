@@ -233,8 +233,8 @@ static void trim(void)
 
 /*
  * Simulate disk damage with an UPDATE of one row in the table `runs`. Only
- * columns without an index are changed, because real damage would not update
- * the indexes.
+ * columns without an index are changed. An UPDATE of an indexed column would
+ * also update the index, which real damage does not do.
  */
 static void damage(void)
 {

@@ -181,10 +181,7 @@ static void a_process_with_a_reused_pid_gets_no_signal(void **state_)
     tree_clear(&tree);
 }
 
-/*
- * Children that lockrun already had when it started are not part of the job
- * either.
- */
+/* Children that lockrun already had when it started are not part of the job. */
 static void inherited_children_get_no_signal(void **state_)
 {
     struct pids refused = {.list = NULL};

@@ -53,9 +53,9 @@ static void each_key_has_one_cluster_and_its_prefixes_lead_there(void **state)
 }
 
 /*
- * hf_map_gains must be exact. After a wrong "no", a key that has moved to the
- * cluster could get a lower token than before. A wrong "yes" would drain the
- * cluster needlessly.
+ * hf_map_gains must be exact. If it overlooked that a cluster gains a key, that
+ * key could get a lower token than before. If it reported a gain where there is
+ * none, the cluster would be drained needlessly.
  */
 static void a_cluster_gains_exactly_if_a_key_moves_to_it(void **state)
 {

@@ -240,8 +240,8 @@ static void a_client_that_leaves_is_reported_once(void **state)
 }
 
 /*
- * The client shuts down its sending side right after the request, as in: printf
- * 'GET ...' | nc -N -U SOCKET
+ * The client shuts down its sending side right after the request, as in:
+ *   printf 'GET ...' | nc -N -U SOCKET
  */
 static void a_request_counts_although_its_client_has_left(void **state)
 {

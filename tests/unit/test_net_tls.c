@@ -519,8 +519,8 @@ static void each_allocation_may_fail(void **state)
     if (getenv("HF_SANITIZED"))
         return;
     /*
-     * There are thousands of allocations, so of the later ones the test makes
-     * only a sample fail.
+     * There are thousands of allocations, too many to fail each in turn. So the
+     * step grows with `n`, and only a sample of the later allocations fails.
      */
     for (unsigned int n = 1; has_failed; n += 1 + n / 10) {
         struct hf_tls *one = NULL;
@@ -584,9 +584,9 @@ static void idle_connections_cost_little(void **state)
     each = (mallinfo2().uordblks - before) / (size_t)count;
     print_message("%d idle TLS connections, %zu bytes each\n", count, each);
     /*
-     * A connection takes 39 KiB with OpenSSL 3.5, which has a larger state and
-     * keeps ML-KEM keys. Each limit is tight enough to detect a record buffer
-     * (16 KiB) that is not released.
+     * OpenSSL 3.5 has a larger state and keeps ML-KEM keys, so a connection
+     * takes 39 KiB there and gets a higher limit. Both limits are tight enough
+     * to detect a record buffer (16 KiB) that is not released.
      */
     assert_true(each < (OPENSSL_VERSION_PREREQ(3, 5) ? 44 : 30) * 1024);
     for (int i = 0; i < count; i++)

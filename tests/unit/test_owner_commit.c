@@ -376,7 +376,7 @@ static void on_a_full_disk_locks_can_be_released(void **state)
 
 /*
  * Open the store, put one key under a new lease, and close the store. Returns
- * the outcome of the put, or FAILED if it was not reached.
+ * the outcome of the put, or FAILED if an earlier step has failed.
  */
 static enum hf_outcome live(struct owner_lab *lab)
 {

@@ -443,8 +443,8 @@ static void put_in_log(struct owner_lab *lab, const char *key)
 
 /*
  * An older database is restored next to the write-ahead log of a killed
- * arbiter. SQLite accepts the pair, but a change is missing that was made after
- * the database was copied and before the log began.
+ * arbiter. SQLite accepts the pair. But one change was made after the database
+ * was copied and before the log began, so that change is in neither file.
  */
 static void a_database_with_a_strange_log_is_noticed(void **state)
 {
@@ -559,8 +559,8 @@ static void a_restart_does_not_end_the_pause(void **state)
 }
 
 /*
- * The pause covers the longest lease in the restored copy, even if the classes
- * no longer allow such a TTL.
+ * A lease in the restored copy was granted when the classes allowed a longer
+ * TTL than they do now. The pause must cover that longer TTL.
  */
 static void the_pause_covers_the_longest_lease(void **state)
 {
@@ -611,9 +611,9 @@ static void chown_chmod_and_backups_cause_no_pause(void **state)
 
 /*
  * The operator ends the pause by creating the file arbiter.db.resume. The test
- * also shows that a lease of one day does not lengthen the pause. A minimum
- * hold, which keeps a key locked after its job has ended, can have such a long
- * lease.
+ * also shows that a lease does not lengthen the pause if the classes never
+ * allowed its TTL, here one day. A minimum hold, which keeps a key locked after
+ * its job has ended, can have such a long lease.
  */
 static void an_operator_sees_the_pause_and_can_end_it(void **state)
 {

@@ -141,8 +141,8 @@ static void the_environment_goes_before_the_files(void **state)
     finds(&home, NULL, &config);
     assert_string_equal(config.access_key, "env");
     /*
-     * The file's session token is not used, because the keys come from
-     * elsewhere.
+     * The keys come from the environment, so no session token is taken from a
+     * file.
      */
     assert_null(config.session_token);
     assert_string_equal(config.region, "eu-north-1");

@@ -382,8 +382,8 @@ the_deadline_counts_from_the_sending_not_from_the_answer(void **state)
     script.silent = false;
     assert_int_equal(at(&script, session, 3500), HF_SESSION_NO_EVENT);
     /*
-     * The renewal was sent at 2 s and answered at 3.5 s. The TTL counts from 2
-     * s.
+     * The TTL counts from 2 s, when the renewal was sent, not from its answer
+     * at 3.5 s.
      */
     assert_true(hf_session_deadline(session)->sent_at.ns ==
                 INT64_C(2000000000));

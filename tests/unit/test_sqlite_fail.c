@@ -327,8 +327,8 @@ static bool cut_repair(struct lab *lab, unsigned int n)
 }
 
 /*
- * The session file proves that its holder is dead, so a repair must delete the
- * holder's keys before it deletes that file.
+ * A dead holder's session file is the proof of its death. So a repair must
+ * delete the holder's keys first, and the session file only afterwards.
  */
 static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
 {
@@ -484,8 +484,9 @@ static void a_put_that_cannot_be_undone_leaves_no_key_in_the_cache(void **state)
 }
 
 /*
- * Another handle that has seen the key absent may have taken a lock that
- * conflicts with the key. So a later repair must not bring the key back.
+ * A put is attempted during an outage. If another handle then finds the key
+ * absent, that handle may take a conflicting lock. So a later repair must not
+ * make the key appear.
  */
 static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
                                 hf_lease_id lease, unsigned int n)
@@ -558,9 +559,10 @@ static void a_copy_does_not_bring_back_a_revoked_key(void **state)
 }
 
 /*
- * A new client that arrives during a repair. open_for_repair acts as if the
- * repair deleted this client's session file, which is still empty, and then
- * lets the repairing process die.
+ * The state of the hook open_for_repair. When a repair first lists the session
+ * files, the hook lets a new client open the store and get a lease. The hook
+ * deletes that client's session file, which is still empty, as if the repair
+ * had done so. At the next listing, the repairing process dies.
  */
 static struct {
     struct lab *lab;

@@ -193,8 +193,9 @@ static void a_commit_record_held_too_long_is_named_itself(void **state)
 }
 
 /*
- * The next two functions report every file as being on another device. This
- * simulates files on different file systems that have the same inode number.
+ * The next two functions report every file as being on another device. The
+ * store then sees a lock on a file that has the inode number of its database,
+ * but seems to be on a different file system.
  */
 static struct sys_fake elsewhere;
 

@@ -75,8 +75,8 @@ static void add_row(struct maker *maker)
         db->meta.watchers++;
     }
     /*
-     * The write may have failed on reading an invalid row that was added
-     * earlier.
+     * Ignore errors: the write above may have read an invalid row that an
+     * earlier call added.
      */
     hf_db_clear_error(db);
 }

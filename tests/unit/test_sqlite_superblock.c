@@ -237,8 +237,9 @@ static void many_reboots_do_not_use_revisions_up(void **state)
         last = job_alone(lab);
     }
     /*
-     * Revisions follow the clock, at 2^14 revisions a second. Measured in that
-     * time, they may advance by one hour in all, plus 70 s per reboot.
+     * Revisions follow the clock, at 2^14 revisions a second. The revisions
+     * that the test has used up must be worth less than one hour plus 70 s for
+     * each reboot.
      */
     assert_true(last - first < (UINT64_C(3600) + 200 * 70) << 14);
 }

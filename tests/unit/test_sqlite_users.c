@@ -272,10 +272,10 @@ static void wait_as_first(struct lab *lab, void *argument)
 }
 
 /*
- * The second user hands a key over to the first user, and so writes to the
- * first user's session file. The first user has not seen the new key yet. So
- * after the database is lost, the repair must restore the first user's key
- * "waits".
+ * The first user holds the key "waits". The second user hands the key "held"
+ * over to the first user, and so writes to the first user's session file. The
+ * database is lost before the first user has seen the new key. The repair must
+ * still restore "waits".
  */
 static void a_waiter_survives_a_loss_after_another_users_hand_over(void **state)
 {

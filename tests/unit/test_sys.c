@@ -145,7 +145,9 @@ static void reads_the_kernels_clock_behind(struct place *place,
 static void a_time_namespace_reads_the_same_steady_clock(void **state)
 {
     reads_the_kernels_clock_behind(*state, "monotonic 1000000 5\n");
-    /* The kernel represents a negative offset as -6 s plus 999,999,995 ns. */
+    /*
+     * This offset is negative. The kernel takes it as -6 s plus 999,999,995 ns.
+     */
     reads_the_kernels_clock_behind(*state, "monotonic -6 999999995\n");
 }
 
@@ -161,8 +163,8 @@ static void the_wall_clock_is_the_systems(void **state)
     clock_gettime(CLOCK_REALTIME, &after);
     assert_true(before.tv_sec <= seconds && seconds <= after.tv_sec);
     /*
-     * Either result is possible, depending on the machine, so only make the
-     * call.
+     * Whether the clock is trusted depends on the machine, so the result is not
+     * checked.
      */
     place->sys.wall_is_trusted(&place->sys);
 }
@@ -522,10 +524,10 @@ static bool waits_for_lock(pid_t pid)
 }
 
 /*
- * Start a child that holds the lock until the parent waits for it. Unless
- * `signal` is 0, the child then sends that signal, and waits for the parent's
- * handler to write to *answer. The child releases the lock once the parent is
- * waiting for the lock.
+ * Start a child that takes the lock, and releases it once the parent is blocked
+ * on the lock. If `signal` is not 0, the child first sends that signal to the
+ * blocked parent. The child then keeps the lock until the parent's handler has
+ * written to the descriptor *answer and the parent is blocked again.
  */
 static pid_t start_holder(struct place *place, int signal, int *answer)
 {

@@ -121,8 +121,8 @@ static void fill(struct hf_request *request, enum hf_request_kind kind,
 }
 
 /*
- * Each request is encoded, decoded and encoded again, and both encodings must
- * be equal. So the arbiter reads exactly what the client has meant.
+ * Each request is encoded, decoded and encoded again. Both encodings must be
+ * equal, which shows that the arbiter reads exactly what the client sent.
  */
 static void each_request_arrives_as_it_was_sent(void **state)
 {

@@ -68,9 +68,9 @@ static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
 }
 
 /*
- * Warns about changes that give the jobs of an existing class different keys. A
- * new job would then not be kept out by a job that still runs under the old
- * key.
+ * Warns if the new policy changes which keys the jobs of an existing class
+ * lock. A new job would then not be kept out by a job that still runs under the
+ * old key.
  */
 static void warn_of_new_keys(const struct hf_policy_out *out)
 {

@@ -172,9 +172,11 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     hf_json_end_line(&json);
 }
 
-/* Unless --yes is given, shows the plan on standard error, and has the user
- * confirm it by typing the number of the current epoch, or the cluster's name
- * for `cluster init`. */
+/*
+ * Unless --yes is given, shows the plan on standard error and asks for
+ * confirmation. For `cluster init`, the user must type the cluster's name. For
+ * `epoch advance`, the user must type the number of the current epoch.
+ */
 static enum hf_err confirm(const struct advancing *advancing,
                            struct hf_error *error)
 {
@@ -311,8 +313,11 @@ static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
     hf_call_begin(sys, ctl->transport, request);
     while (!hf_call_wait(sys, ctl->transport, request,
                          hf_time_add(sys->steady(sys), PROGRESS_EVERY))) {
-        /* The new epoch could be our own, whose answer is still on its way. So
-         * give up only after waiting for that answer once more. */
+        /*
+         * If is_overtaken sees a new epoch, our own advance may have started
+         * that epoch, and the answer may still be on its way. So wait for the
+         * answer once more before giving up.
+         */
         if (was_overtaken) {
             hf_call_cancel(sys, ctl->transport, request);
             return fail_overtaken(now.epoch, error);
@@ -406,8 +411,11 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     if (info->next <= witnesses->highest)
         info->next = witnesses->highest + 1;
     witnesses->must_remember = checks->failed[0] != '\0';
-    /* After a loss of data, always wait for the longest TTL. Even an arbiter
-     * that knows the last epoch may have missed its last leases. */
+    /*
+     * After a loss of data, wait for the longest TTL unless --now was given.
+     * Even an arbiter that knows the last epoch may have missed its last
+     * leases.
+     */
     if (checks->failed[0] || (advancing->name && witnesses->highest))
         advancing->own_wait_ms =
             cluster_config_lease_wait_ms(advancing->config);
@@ -554,10 +562,10 @@ static int run(struct lockctl *ctl, const char *name)
 /*
  * Somebody else has started the epoch `other`. Checks that this epoch is high
  * enough for our restore to succeed. It must be above `lost_epoch`, and at
- * least as high as every epoch that the witnesses know now. Equality is allowed
- * there, because the other advance has reserved its epoch at the witnesses. If
- * `other` is too low, we fail rather than advance again, because new jobs may
- * be running.
+ * least as high as every epoch that the witnesses know now. The witnesses may
+ * know `other` itself, because the other advance has reserved its epoch with
+ * them. If `other` is too low, we fail rather than advance again, because new
+ * jobs may be running.
  */
 static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,

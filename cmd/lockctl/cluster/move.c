@@ -9,8 +9,8 @@
  * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
  * records the new map, and so refuses new requests for the keys that move away.
  * *Drain* waits until those keys are free. *Finish* makes the new map the
- * current one. A cluster that gains keys blocks and drains all of its keys,
- * because it must advance its epoch.
+ * current one. If a cluster gains keys, it must advance its epoch, which ends
+ * all holds. So in such a cluster, Begin and Drain apply to all keys.
  */
 #include "cmd/lockctl/cluster/move.h"
 
@@ -225,8 +225,8 @@ static bool gains_keys(const struct move *move, const struct cluster *cluster)
 {
     /*
      * If the cluster has recorded no map, we cannot know which keys the other
-     * clusters have served. So assume that it gains keys, if it is one of
-     * several and the new map uses it.
+     * clusters have served. So if there are several clusters and the new map
+     * uses this cluster, assume that this cluster gains keys.
      */
     if (hf_map_is_empty(&cluster->record.map))
         return move->count > 1 && hf_map_uses(&move->config.map, cluster->name);

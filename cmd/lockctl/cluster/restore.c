@@ -21,10 +21,10 @@
 
 /*
  * The starting revision of the restored cluster is 60,000 times the number of
- * seconds since the start of 2026. A cluster can use at most half that many
- * revisions per second, so the starting revision is above every revision that
- * the lost cluster reached. A token consists of the epoch and a revision, so
- * tokens keep rising even if an epoch is used twice.
+ * seconds since the start of 2026. A cluster can use at most 30,000 revisions
+ * per second, so the starting revision is above every revision that the lost
+ * cluster reached. A token consists of the epoch and a revision, so tokens keep
+ * rising even if an epoch is used twice.
  */
 #define START_OF_2026_MS INT64_C(1767225600000)
 enum { REVISIONS_PER_MS = 60 };
@@ -310,11 +310,11 @@ static enum hf_err inspect_members(struct command *command,
         if (command->is_running[i])
             running = config->members[i].name;
         /*
-         * All members must have the same mark file, which names the restore
-         * that produced their data. The last step of a restore renames these
-         * files member by member, and may have been interrupted. So members at
-         * the start of the list may lack the file, provided that they are
-         * running.
+         * A mark file names the restore that produced a member's data. We can
+         * resume a restore only if all members have the same mark file. The
+         * last step of a restore renames these files member by member, and may
+         * have been interrupted. So members at the start of the list may lack
+         * the file, provided that they are running.
          */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])
@@ -485,7 +485,7 @@ static enum hf_err start_cluster(struct command *command,
 /*
  * Checks that the data is still that of our snapshot. During our wait for the
  * leases, an operator may have stopped etcd and restored another snapshot.
- * Errors: BUSY if so; those of a script.
+ * Errors: BUSY if the data is that of another snapshot; those of a script.
  */
 static enum hf_err check_origin(const struct restore *restore,
                                 struct hf_error *error)

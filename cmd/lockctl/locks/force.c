@@ -179,8 +179,9 @@ static enum hf_err complete_key(struct lockctl *ctl, const char *given,
 /*
  * Looks for the force-release whose id is the operand, among the force-releases
  * of keys that start with `prefix`. Copies its key and id into the APPROVE
- * `request`. If the id is not found and the arbiter has truncated the list,
- * searches again with the key of --key as the prefix.
+ * `request`. The arbiter may truncate the list. If the id is missing from a
+ * truncated list and --key was given, searches once more with that key as the
+ * prefix.
  */
 static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
                                 struct hf_request *request,

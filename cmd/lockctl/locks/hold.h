@@ -77,12 +77,17 @@ void hold_event_json(struct hf_json *json, const struct hf_event *event);
 /* Adds only the members that are stored in the record itself: mode, token,
  * holder and ids. */
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
-/* Adds the members that say who forced the release of a hold, and why. Adds
- * nothing if nobody did. */
+/*
+ * Adds the members that describe a force-release: its id, who asked for it, who
+ * approved it, and why. Adds nothing if nobody has asked for one.
+ */
 void hold_force_json(struct hf_json *json,
                      const struct hf_force_summary *force);
-/* Returns who forced the release and why, in the form "alice and bob: REASON".
- * The text is not escaped, and is "" if nobody forced the release. */
+/*
+ * Describes a force-release as "alice and bob: REASON", or as "alice: REASON"
+ * if nobody has approved it. The text is not escaped, and is "" if nobody has
+ * asked for a force-release.
+ */
 struct phrase hold_force_text(const struct hf_force_summary *force);
 /* Returns the readable name of a kind of event, such as "released" or "ended:
  * expired or died". */

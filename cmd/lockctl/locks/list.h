@@ -40,24 +40,27 @@ extern const char *const list_order_names[];
 
 /*
  * Reads the keys that start with `prefix` from the open store, sorted by key.
- * Except for `lockctl ls` without --live, only the first page is read. After a
- * success, call list_clear. Errors: NOMEM, and those of lockctl_call.
+ * For `lockctl ls` without --live, all pages are read. Otherwise only the first
+ * page is read. After a success, call list_clear. Errors: NOMEM, and those of
+ * lockctl_call.
  */
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,
                       struct list *list, struct hf_error *error);
 /*
- * Reads all keys that start with `prefix`, however many there are. For root
- * this includes the stores of all other users (other_users.h). The callback
- * `take` gets the list in parts of a few thousand lines, and returns false to
- * stop. The lines of one key are never split between two parts. Errors: as for
- * list_read.
+ * Reads all keys that start with `prefix`, however many there are. If root uses
+ * its default store, the default stores of all other users are read too
+ * (other_users.h). The callback `take` gets the list in parts of a few thousand
+ * lines, and returns false to stop. The lines of one key are never split
+ * between two parts. Errors: as for list_read.
  */
 enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
                             bool (*take)(void *context,
                                          const struct list *part),
                             void *context, struct hf_error *error);
-/* Like list_read, but for root the list also includes the stores of all other
- * users. */
+/*
+ * Like list_read, but also reads the stores of other users, on the same
+ * condition as list_read_parts.
+ */
 enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
                           struct list *list, struct hf_error *error);
 /* Frees the list. */

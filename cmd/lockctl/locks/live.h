@@ -11,8 +11,8 @@
 
 /*
  * Shows the keys that start with `prefix` in the open store, until the user
- * quits or --count lists have been printed. Prints any error, and returns the
- * exit status.
+ * quits or the list has been printed as many times as --count says. Prints any
+ * error, and returns the exit status.
  */
 int live_show(struct lockctl *ctl, const char *prefix);
 

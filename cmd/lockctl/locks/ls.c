@@ -45,9 +45,9 @@ struct listing {
 };
 
 /*
- * Prints one part of the list, as a table of its own. A part is written to
- * standard output only when the next part arrives, so a short list is printed
- * either completely or not at all.
+ * Formats one part of the list, as JSON items or as a table of its own. The
+ * part stays in ctl->out until the next part arrives or the command ends. So a
+ * short list is printed either completely or not at all.
  */
 static bool print_part(void *context, const struct list *part)
 {

@@ -26,7 +26,10 @@ enum {
     NO_GROUP = 65534
 };
 
-/* The header that the child sends first. `count` runs follow it. */
+/*
+ * The header that the child sends first. It is followed by `count` runs, which
+ * are records of type struct history_run.
+ */
 struct head {
     uint32_t count;
     uint32_t more;

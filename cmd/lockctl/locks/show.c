@@ -32,8 +32,10 @@ struct shown {
     struct lockctl *ctl;
     struct hf_request show;
     struct hf_request epoch;
-    /* The next three members are read only if the key has no records. `list`
-     * has all keys, in order to suggest similar ones. */
+    /*
+     * `list`, `below` and `history` are read only if the key has no records.
+     * `list` has all keys, so that we can suggest similar keys.
+     */
     struct list list;
     struct list below;      /* the keys below this one, among them its slots */
     struct history history; /* the past holds of this key */
@@ -205,9 +207,10 @@ static bool runs_program(const struct hf_hold_info *info, const char *path)
             (program[size] && strcmp(program + size + 1, path) == 0));
 }
 
-/* Whether `key` ends with the same path segment as `asked`. If `key` ends with
- * the hash of a command's arguments, the segment before that hash is
- * compared. */
+/*
+ * Whether `key` ends with the same path segment as `asked`. If the last segment
+ * of `key` is the hash of a command's arguments, that segment is ignored.
+ */
 static bool has_name(const char *key, const char *asked)
 {
     const char *name = strrchr(asked, '/');
@@ -219,10 +222,11 @@ static bool has_name(const char *key, const char *asked)
 }
 
 /*
- * Whether the user may have meant the key of line `i` of the list of all keys.
- * That is so if the key ends with the same name, if it lies below the requested
- * key, or if its holder runs the requested path. The key of a command with
- * arguments, for example, lies below the key of the bare command.
+ * Whether line `i` of shown->list has a key that the user may have meant. Such
+ * a key ends with the same name as the requested key, or lies below the
+ * requested key, or is held by the program whose path the user gave. For
+ * example, the key of a command with arguments lies below the key of the bare
+ * command.
  */
 static bool is_alike(const struct shown *shown, size_t i)
 {

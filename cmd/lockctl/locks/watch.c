@@ -47,9 +47,9 @@ static struct hf_utc_text time_text(const struct watching *watching,
 /* ---- as text ------------------------------------------------------------- */
 
 /*
- * Appends `name` and `text` to the line, unless `text` is empty or the line
- * would exceed `width` (0 means no limit). The caller adds the most important
- * pieces first.
+ * Appends `name` and `text` to the line. Does nothing if `text` is empty, or if
+ * the line would become wider than `width`. A `width` of 0 means no limit. The
+ * caller adds the most important pieces first.
  */
 static void add_piece(struct hf_buf *line, size_t width, const char *name,
                       const char *text)

@@ -16,8 +16,10 @@ struct sum {
     const struct hf_hold_info *min_hold;
     size_t shared;
     size_t shared_live;
-    /* The longest remaining lease among the shared holds in the state
-     * HOLD_LEASE. */
+    /*
+     * The longest remaining lease among the shared holders of which we know
+     * only that their lease is valid (HOLD_LEASE).
+     */
     int64_t longest_ms;
 };
 

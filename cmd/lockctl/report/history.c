@@ -68,8 +68,10 @@ static void print_text(struct lockctl *ctl, const struct history *history)
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-/* Prints the number of refused runs for each key. They are only counted and
- * have no rows in the table, because a refusal changes nothing in the store. */
+/*
+ * Prints the number of refused runs for each key. A refusal changes nothing in
+ * the store, so refused runs are only counted and have no rows in the table.
+ */
 static void print_refused(struct lockctl *ctl, const struct history *refused)
 {
     for (size_t i = 0; i < refused->runs.count; i++) {
@@ -107,8 +109,11 @@ static void print_json(struct lockctl *ctl, const struct history *history,
     hf_json_end_line(&json);
 }
 
-/* Reads the counts of refused runs. The store matches by prefix, so for a whole
- * key we drop the other keys that merely begin with it. */
+/*
+ * Reads the counts of refused runs. The store treats refused->key as a prefix.
+ * So if the user asked for one key (`is_whole`), we drop the unrelated keys
+ * that merely begin with the same text.
+ */
 static void read_refused(struct lockctl *ctl, bool is_whole,
                          struct history *refused)
 {

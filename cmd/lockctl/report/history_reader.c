@@ -156,9 +156,9 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
 }
 
 /*
- * Reads the runs from the store's changes or the arbiter's trail. `away` is
- * the error with which the store failed to list its holds, or NULL if it
- * answered.
+ * Reads the past runs from a local store's list of changes, or from the
+ * arbiter's trail. If the earlier request for the current holds failed, `away`
+ * is its error; otherwise `away` is NULL.
  */
 static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                              const struct hf_error *away,

@@ -14,9 +14,11 @@
 #include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* A special value of `queued_ms`. It means that the history no longer has this
- * run, which is known only because the store keeps a record of each key's last
- * run. */
+/*
+ * `queued_ms` has this value if the run is missing from the store's list of
+ * changes or the trail. Such a run is known only from the record that the store
+ * keeps of each key's last run.
+ */
 enum { HISTORY_FORGOTTEN = -1 };
 
 struct history_run {
@@ -34,8 +36,11 @@ struct history_run {
     /* A time by which the run had certainly ended, or 0 if none is known. It is
      * later than `ended_ms` if the arbiter could not confirm `ended_ms`. */
     int64_t latest_ms;
-    /* For sorting: the run's start, or a later time if a run of the same key
-     * with a lower token seems to have started later. */
+    /*
+     * The time by which runs are sorted. Normally this is the run's start. If a
+     * run of the same key has a lower token but a later start, that later time
+     * is used, so that the runs stay in the order of their tokens.
+     */
     int64_t order_ms;
     /* The epoch and revision at which the run ended, encoded like a token; or
      * 0. */
@@ -44,9 +49,9 @@ struct history_run {
      * have waited. */
     int64_t queued_ms;
     /*
-     * This is not a run, but the record that says how often a job should
-     * succeed (lockrun --expect-every). Only the key, `owner` and `due` are
-     * set.
+     * If set, this entry is not a run. It is the record that says how often a
+     * job should succeed (lockrun --expect-every), and only the key, `owner`
+     * and `due` are meaningful.
      */
     bool is_expectation;
     struct hf_due due;
@@ -85,8 +90,10 @@ struct history {
     int64_t first_ms; /* when the history begins, or 0 if it is empty */
     /* Runs before this time may be missing because of a gap. */
     int64_t gap_ms;
-    /* The same boundary as an epoch and revision, encoded like a token, which
-     * does not depend on any clock. */
+    /*
+     * The position that corresponds to `gap_ms`: an epoch and revision, encoded
+     * like a token. Unlike `gap_ms`, it does not depend on any clock.
+     */
     uint64_t gap_token;
     int64_t asked_ms; /* when the reading began, by our own clock */
     bool lacks_store; /* The store of another user could not be read. */

@@ -46,9 +46,11 @@ struct job {
     const struct history_run *running;
     struct hf_due due;       /* all zero without --expect-every */
     struct hf_due forgotten; /* all zero unless `lockctl forget` was used */
-    /* The last known run succeeded, but a later run may be missing because the
-     * arbiter's history (its trail) has a gap. Also set if the job may be
-     * overdue, but the clocks disagree about that. */
+    /*
+     * Set if the last known run succeeded, but a later run may be missing
+     * because the arbiter's trail (its file of past runs) has a gap. Also set
+     * if the clocks disagree about whether the job is overdue.
+     */
     bool is_unknown;
     /* Why the job is overdue or fails --check, or "". The text is not
      * escaped. */
@@ -96,10 +98,12 @@ static bool precedes_failure(const struct history_run *run,
            (!holder->has_ended || holder->ended_at > history_token(run));
 }
 
-/* Makes `run` the job's last run. A run without a recorded outcome must not
- * hide a failure of the run before it. So that failed run is saved in
- * `earlier_failure`, unless it ended before `from_ms` or `lockctl forget` has
- * dismissed it. */
+/*
+ * Makes `run` the job's last run. If `run` has no recorded outcome and the
+ * previous run failed, the previous run is saved in `earlier_failure`, so that
+ * its failure is not hidden. The failure is not saved if it ended before
+ * `from_ms`, or if `lockctl forget` has dismissed it.
+ */
 static void set_last(struct job *job, const struct history_run *run,
                      int64_t from_ms)
 {
@@ -255,11 +259,13 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 
 /*
  * Returns the time since the job's last success, measured with our own clock.
- * The result is used to check the age that the arbiter reports. That age
- * depends on the clocks of two arbiters, the one that answers and the one that
- * recorded the success, and either clock may be wrong. If the trail (the
- * arbiter's file of past runs) shows that the last run ended before the
- * recorded time of the success, we count from the end of that run.
+ * If the job has never succeeded, we count from when it was first expected. If
+ * the trail (the arbiter's file of past runs) shows that the last run ended
+ * before the recorded time of the success, we count from the end of that run.
+ *
+ * The caller uses the result to check the arbiter's claim that the job is not
+ * overdue. That claim depends on the clock of the arbiter that recorded the
+ * success and on the clock of the arbiter that answers. Either may be wrong.
  */
 static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 {

@@ -12,9 +12,10 @@
 #include "cmd/lockctl/main.h"
 
 /*
- * Adds one arbiter's count for a key. If `to` already has an entry for that key
- * at index `first` or later, the entry came from another arbiter, and the new
- * count is added to it.
+ * Adds the count that one store or arbiter has for a key. The entries of `to`
+ * from index `first` on came from other arbiters. If one of those entries has
+ * the same key, the count is added to that entry. Otherwise a new entry is
+ * appended.
  */
 static void add_count(struct history *to, size_t first,
                       const struct hf_hold_info *info)

@@ -20,7 +20,9 @@ struct report_sum {
     int64_t holds;
     int64_t held_ms;
     int64_t commits;
-    /* All waits, including those that the next three members count. */
+    /*
+     * All waits, including those counted in `gave_up`, `waiting` and `untimed`.
+     */
     int64_t waits;
     int64_t gave_up;
     int64_t waiting; /* waits that are still going on */

@@ -20,10 +20,10 @@ static bool is_ours(const struct stat *about)
 }
 
 /*
- * Replaces the open directory *at with its subdirectory `name`, which is
- * created if necessary. Returns 0 or an errno. We create nothing in another
- * user's directory: under sudo, HOME may still be that of the calling user, who
- * would then find files owned by root there.
+ * Replaces the open directory *at with its subdirectory `name`. Returns 0 or an
+ * errno. A missing subdirectory is created only if *at belongs to us and nobody
+ * else can write to *at. Under sudo, HOME may still be the calling user's home,
+ * and we must not leave files owned by root there.
  */
 static int enter_folder(int *at, const char *name, bool is_last)
 {
@@ -47,9 +47,9 @@ static int enter_folder(int *at, const char *name, bool is_last)
 }
 
 /*
- * Opens the directory of the history file. Returns -1 on failure, with the
- * errno in *errnum. *errnum is 0 if the failure is that the environment names
- * no home directory.
+ * Opens the directory of the history file. On failure, returns -1 and puts the
+ * errno in *errnum. If neither XDG_STATE_HOME nor HOME is an absolute path,
+ * returns -1 and sets *errnum to 0.
  */
 static int open_folder(struct shell_history *history, int *errnum)
 {

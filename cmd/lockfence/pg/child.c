@@ -46,10 +46,10 @@ static void fill_watched(sigset_t *watched)
 }
 
 /*
- * Has the command received this signal directly, so that we need not forward
- * it? It has if the kernel generated the signal, as for ^C at a terminal.
- * It also has if the signal was sent to the process group or to all processes
- * of the job, as lockrun and systemd do.
+ * Whether the command has received this signal directly, so that we need not
+ * forward it. We assume so in two cases. In the first, the kernel generated the
+ * signal, as for ^C at a terminal. In the second, a process signalled our
+ * process group or all processes of the job, as lockrun and systemd do.
  *
  * In the second case, a command that has left our process group may have missed
  * the signal. So we forward the signal to such a command, at the risk of a

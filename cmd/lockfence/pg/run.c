@@ -72,15 +72,16 @@ static const char *given_name(const struct lockfence_run *run)
 }
 
 /*
- * Show key and token in the application_name of the command's sessions, so that
- * a newer holder's claim can find and terminate them. The name that the
- * sessions would otherwise have is appended, and truncated if it does not fit.
+ * Put the key and the token into the application_name of the command's database
+ * sessions, so that a newer holder's claim can find and terminate those
+ * sessions. The result of given_name is appended, and truncated if it does not
+ * fit.
  *
- * PgBouncer must not recognize this name, or it would leave the name in the
- * pooled connection for the next client. So the name is sent in PGOPTIONS, and
- * spelled "application-name": the server reads the hyphen as an underscore, and
- * PgBouncer does not. An empty PGAPPNAME keeps libpq from sending another name,
- * which would take precedence.
+ * PgBouncer must not notice that we set application_name, or it would leave our
+ * value in the pooled connection for the next client. So we send the setting in
+ * PGOPTIONS, and spell it "application-name". The server reads the hyphen as an
+ * underscore, but PgBouncer does not. An empty PGAPPNAME keeps libpq from
+ * sending another name, which would take precedence.
  */
 static enum hf_err set_session_name(const struct lockfence_run *run,
                                     struct hf_pg *pg,
@@ -285,13 +286,14 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
 /* ---- after the command -------------------------------------------------- */
 
 /*
- * Find out whether the guard has refused one of the command's transactions, and
- * return STALE if so. A newer holder alone does not mean failure, because the
- * command may have committed all of its work before that holder's claim.
+ * Return STALE if the guard has refused one of the command's transactions. A
+ * newer holder alone does not mean failure, because the command may have
+ * committed all of its work before that holder's claim.
  *
  * The guard remembers only the last eight tokens that it has refused. If it has
- * refused more since the command started, our token may have dropped out of
- * that list. Then, if there is a newer holder, this function returns UNSETTLED.
+ * refused more than eight since the command started, our token may have dropped
+ * out of that list. So in that case, we return UNSETTLED if our token is not in
+ * the list and there is a newer holder.
  */
 static enum hf_err check_refusals(const struct lockfence_run *run,
                                   struct hf_pg *pg,

@@ -95,9 +95,9 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
 /*
  * Check the token of a reader, and claim the object, so that older holders can
  * no longer overwrite it. Nothing is checked or claimed if the reader has no
- * token, or a token of another key. The claim is also left out for a shared
- * holder, and for an existing object without a mark (a recorded token) unless
- * --adopt is given.
+ * token, or a token of another key. A shared holder is checked, but does not
+ * claim. An existing object without a mark (a recorded token) is claimed only
+ * if --adopt is given.
  */
 static enum hf_err admit_reader(const struct lockfence_run *run,
                                 struct s3_session *session,

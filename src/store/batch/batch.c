@@ -217,7 +217,9 @@ static bool has_at_least(const struct members *queue, size_t count)
 
 /*
  * Move requests from the queue into the group, as far as they fit and do not
- * conflict with each other. A dry run takes only one request.
+ * conflict with each other. If at least 1.5 * HALF but fewer than 3 * HALF
+ * writes are queued, a group of writes takes at most HALF of them. A dry run
+ * takes only one request.
  */
 static void fill_group(struct group *group, struct members *queue)
 {
@@ -263,8 +265,9 @@ static void group_end(struct batch *batch, struct group *group)
 }
 
 /*
- * Send the first request of the queue in a group with all others that fit. If
- * there is no memory for a group, send that request alone.
+ * Send the first request of the queue in a group with the others that
+ * fill_group selects. If there is no memory for a group, send the first request
+ * alone.
  */
 static void send_group(struct batch *batch, struct members *queue,
                        enum purpose purpose, struct hf_time now)
@@ -290,9 +293,10 @@ static void send_group(struct batch *batch, struct members *queue,
 
 /*
  * Returns whether the members of the group must be sent again one by one. That
- * is so if nothing was executed and a single member may be the cause. For
- * example, that member's lease may be gone, the store may have no space for its
- * write, or the member may have made the transaction too large.
+ * is so if the store has rejected the whole group, and a single member may have
+ * caused the rejection. For example, that member's lease may be gone, the store
+ * may have no space for its write, or the member may have made the transaction
+ * too large.
  */
 static bool must_split(const struct group *group)
 {

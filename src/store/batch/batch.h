@@ -14,8 +14,9 @@
 /*
  * Wrap `inner` in a store that commits in groups. The new store owns `inner`
  * and closes it when it is closed itself. `inner` must not use UINT32_MAX as
- * the `tag` of a request. `submit` only collects transactions, and `next` sends
- * them. If memory runs out, this function closes `inner` and returns NULL.
+ * the `tag` of a request. If a request can be grouped, `submit` only queues it,
+ * and `next` sends it. Other requests are passed to `inner` at once. If memory
+ * runs out, this function closes `inner` and returns NULL.
  */
 struct hf_store *hf_batch_wrap(struct hf_store *inner);
 

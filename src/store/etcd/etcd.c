@@ -97,9 +97,11 @@ static void fail_waiting(struct hf_etcd *etcd, struct hf_task *task)
     const char *failed = etcd->last_seen.memory.failed;
     struct hf_error *error = &task->request->error;
 
-    /* This handle remembers that the store was sealed, but other arbiters may
-     * have seen the seal lifted since. So the error is SUSPENDED rather than
-     * SEALED. */
+    /*
+     * If `failed` is set, this handle remembers that it has sealed the store.
+     * The error is then SUSPENDED rather than SEALED, because the seal may have
+     * been lifted since, without this handle having seen that.
+     */
     if (failed[0])
         (void)hf_error_set(error, HF_ERR_SUSPENDED,
                            "sealed: failed check %s; repair etcd first",

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Keeps etcd from filling up; see space.h. A session moves to another arbiter
- * by a put of its lease record, and a full etcd accepts no put. To keep room
- * for such puts, once 80 % of the quota is used, only operators can put keys.
+ * by a put of its lease record, and a full etcd accepts no put. So once 80 % of
+ * the quota is used, only the transactions of operators may put keys. That
+ * leaves room for the puts of lease records.
  */
 #include "store/etcd/space.h"
 

@@ -37,8 +37,8 @@ enum {
      * 128 operations in a transaction. */
     HF_ETCD_PAGE_OPS_MAX = 100,
     HF_ETCD_MEMBERS_MAX = 16,
-    /* While more background revocations than this are in flight, no further
-     * leases are expired. */
+    /* While more than this many revocations are in flight outside
+     * `revoke_queues`, no further leases are expired or adopted. */
     HF_ETCD_REVOKES_MAX = 32,
     /* How many backing leases are granted in advance at first. */
     HF_ETCD_BACKINGS_FIRST = 8

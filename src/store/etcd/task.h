@@ -73,10 +73,9 @@ struct hf_task {
     bool is_split;
     /* The branches are nested one level deeper, inside a common transaction. */
     bool is_wrapped;
-    /* In an earlier try, a condition of the outermost transaction failed. txn.c
-     * moves a condition there if several branches share it, and that shared
-     * condition may be the one that failed. So the next try leaves the shared
-     * condition in the branches. */
+    /* In an earlier try, a condition of the outermost transaction failed. The
+     * cause may be a shared condition that txn.c had moved out of the branches.
+     * So the next try leaves that condition in the branches. */
     bool has_outer_failed;
     /* The renewal, or at least one renewal in this page, is confirmed by a
      * compare rather than by a read. */
@@ -150,16 +149,22 @@ bool hf_task_is_expected(const struct hf_etcd *etcd,
 bool hf_task_send_message(struct hf_etcd *etcd, struct hf_task *task,
                           const ProtobufCMessage *message);
 /*
- * Finish the request with `outcome`, and queue the task so that `next` returns
- * the request. If the task has no request, it is freed. The caller must not use
- * the task afterwards. The next three functions also queue or free the task in
- * this way.
+ * Finish the request with `outcome`, and queue the task so that the store's
+ * function `next` returns the request. If the task has no request, it is freed.
+ * The caller must not use the task afterwards. The next three functions also
+ * queue or free the task in this way.
  */
 void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
                     enum hf_outcome outcome);
-/* Finish the request as COMMITTED, with the current revision and identity. */
+/*
+ * Finish the request as COMMITTED, with the store's identity. The revision is
+ * task->revision or, if that is 0, the newest known revision.
+ */
 void hf_task_complete(struct hf_etcd *etcd, struct hf_task *task);
-/* Finish the request as REFUSED, with the current revision and identity. */
+/*
+ * Finish the request as REFUSED. The identity and the revision are set as in
+ * hf_task_complete.
+ */
 void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
                     enum hf_refusal refusal);
 /*

@@ -30,7 +30,7 @@ bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
  *
  * The cgroup is killed only if it is the one that `job` identifies, has a name
  * of the form that lockrun uses, and belongs to the owner of the session file.
- * In addition, no other user may be able to write that file.
+ * It is never killed if another user can write that file.
  *
  * Returns false if processes are known to be still running in the job's cgroup.
  */

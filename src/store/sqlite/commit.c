@@ -100,9 +100,9 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
     }
     /* If the commit record cannot be written, the next process can still see
      * that the commit is complete. But a copy of the database from before the
-     * commit would then pass that process's checks too. That copy still has the
-     * leases that have just ended, so their session files are kept as proof of
-     * their end. */
+     * commit would then pass that process's checks too. Such a copy still has
+     * the leases that have just ended. So if the write fails, keep their
+     * session files as proof that they have ended. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

@@ -22,8 +22,9 @@ enum {
 #define NS_PER_S INT64_C(1000000000)
 
 /*
- * The table `history` begins with the same columns as `record`, so that one
- * function can parse the rows of both.
+ * The table `history` begins with the same columns as `record`, except that
+ * `wall_ms` replaces `ttl_ms` and there is no `queue`. So one function can
+ * parse the rows of both.
  */
 static const char schema[] =
     "CREATE TABLE record(key BLOB PRIMARY KEY, value, created, changed,"

@@ -37,7 +37,10 @@ enum { HF_DB_TTL_MAX_MS = 86400000, HF_DB_EPOCH_MAX = 32767 };
  */
 enum { HF_DB_APPLICATION_AT = 68 };
 
-/* The only row of the table `store`, with one member for each column. */
+/*
+ * The only row of the table `store`, with one member for each column except
+ * `format` and `checksum`.
+ */
 struct hf_db_meta {
     uint8_t id[16];
     /* In embedded mode, the id of the boot in which the database was last

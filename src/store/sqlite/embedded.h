@@ -16,7 +16,7 @@
  * - liveness lock: a kernel lock by which a running holder shows which revision
  *   it relies on (liveness_lock.h).
  * - to reclaim: to write the keys of a lease back to the database after a loss
- * of data.
+ *   of data.
  *
  * Errors are sticky, as db.h describes. Unless a comment says otherwise, a
  * result of false means an error, and the caller must hold the store lock.
@@ -125,8 +125,8 @@ struct hf_sqlite {
     /* The time limit of the current request (see store.h), or 0 if it has
      * none. */
     struct hf_time block_until;
-    /* If the job of an expired lease has not been killed yet, the current
-     * request may still wait for that and try again. */
+    /* The current request has tries left, so it may wait for the job of an
+     * expired lease to be killed. */
     bool waits_for_jobs;
     hf_lease_id late_job; /* the lease of that job, or 0 */
     struct hf_sqlite_paths paths;
@@ -191,8 +191,8 @@ struct hf_sqlite {
     bool liveness_is_old;
     /* The last request was a renewal that did not take the store lock. */
     bool has_renewed;
-    /* Of the keys without a lease (such as the epoch), a copy of the one that a
-     * GET has read most recently. It has the format of a key cache. */
+    /* A copy of the last key without a lease (such as the epoch) that a GET has
+     * read. The buffer has the format of a key cache. */
     struct hf_buf unleased;
     uint64_t unleased_at; /* commit.unleased at the time of that GET */
     /* A database was quarantined since the last recovery. */

@@ -141,12 +141,12 @@ static bool is_default_store(struct hf_sqlite *sq)
 }
 
 /*
- * Choose the session directory, RUN. For a user's default store it is on a file
- * system in memory, for speed. For any other store it is next to the database,
- * so that RUN is accessible to everybody who can use the store: the members of
- * the store's group, and containers that share the volume. /dev/shm is used
- * because it exists for every user and usually survives a logout, unlike
- * /run/user.
+ * Choose the session directory, RUN. For a user's default store that is not
+ * shared with a group, RUN is on a file system in memory, for speed. For any
+ * other store it is next to the database, so that RUN is accessible to
+ * everybody who can use the store: the members of the store's group, and
+ * containers that share the volume. Users other than root get /dev/shm, because
+ * it exists for every user and usually survives a logout, unlike /run/user.
  */
 static void find_run(struct hf_sqlite *sq)
 {

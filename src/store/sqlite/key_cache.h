@@ -55,9 +55,9 @@ bool hf_sqlite_cache_is_valid(struct hf_sqlite *sq,
                               const struct hf_sqlite_lease *own);
 
 /*
- * Answer a TXN request from the caches, without the store lock. Returns false,
- * which is not an error, unless the request consists only of GETs of cached
- * keys.
+ * Answer a TXN request from the caches, without the store lock. This works only
+ * if the request consists of GETs of cached keys, and the caches are current.
+ * Otherwise the result is false, which is not an error.
  */
 bool hf_sqlite_cache_answers(struct hf_sqlite *sq,
                              struct hf_store_request *request);

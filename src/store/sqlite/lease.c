@@ -391,9 +391,10 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
 
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
-        /* Write our keys back if the database lacks them. During a grace period
-         * write them in any case, because the keys in the database may come
-         * from an outdated session file. */
+        /* If the database has no keys of this lease, write ours back, provided
+         * that they were certainly committed. If the database has keys of this
+         * lease, write ours only during a grace period, when the stored keys
+         * may come from an outdated session file. */
         if (hf_db_stored_ttl_ms(db, own->id))
             reclaims = db->meta.grace_until > db->now.ns;
         if (reclaims)

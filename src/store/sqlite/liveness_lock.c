@@ -267,9 +267,9 @@ static void search_process(struct search *search, long pid)
 /*
  * Like highest_locked, but ignore locks that are known to belong to other
  * users. Anybody who can read a directory can lock it, and a lock does not show
- * its owner. But a private store has only one user. So if we can see all
- * processes of that user and none of them holds a given lock, that lock belongs
- * to another user.
+ * its owner. But a store that is not shared with a group has only one user. So
+ * if we can see all processes of that user and none of them holds a given lock,
+ * that lock belongs to another user.
  */
 static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
                                 uint64_t at, uint64_t end)

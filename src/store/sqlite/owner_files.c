@@ -5,11 +5,11 @@
  *
  * The commit record is an empty file named .NAME.commit-REVISION-EPOCH, which
  * is renamed after each commit. The database stores a hash of that file's inode
- * number and birth time. chown, chmod and backups change none of this. Two
- * signs reveal that the database may lack commits. First, in a copy of the
- * directory, the commit record has another inode number or birth time. Second,
- * if an older copy is written over the files, the commit record with the newer
- * name remains.
+ * number and birth time. Neither changes with chown or chmod, or when a backup
+ * is made. Two signs reveal that the database may lack commits. First, in a
+ * copy of the directory, the commit record has another inode number or birth
+ * time. Second, if an older copy is written over the files, the commit record
+ * with the newer name remains.
  */
 #include "store/sqlite/owner_files.h"
 
@@ -337,8 +337,8 @@ static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
     if (is_new) {
         meta->epoch_min = MAX(meta->epoch_min, last->epoch) +
                           (knows_epoch ? 1 : EPOCH_MARGIN);
-        /* Delete any old PATH.resume, because the operator did not create it
-         * for this loss. */
+        /* An operator ends a grace period by creating PATH.resume. Delete any
+         * such file now, because it was not meant for this grace period. */
         (void)hf_owner_is_resumed(owner);
     }
     meta->grace_until = 0; /* the old value may be from another boot */

@@ -4,8 +4,8 @@
  * the lengths of queues and the history up to date. A queue consists of the
  * keys that are equal up to their first "//". All functions work in the open
  * transaction. A row that is returned points into SQLite's memory, and is valid
- * until the same query runs again. Only for src/store/sqlite. Errors are
- * sticky, as db.h describes.
+ * until the same query reads its next row or runs again. Only for
+ * src/store/sqlite. Errors are sticky, as db.h describes.
  */
 #ifndef HF_STORE_SQLITE_RECORD_H
 #define HF_STORE_SQLITE_RECORD_H

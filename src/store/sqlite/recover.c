@@ -173,9 +173,10 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 }
 
 /*
- * Find the highest revision that a running holder relies on. A changed inode
- * number reliably shows that the directory was replaced: a liveness lock keeps
- * the old directory open, so no new directory can get its number.
+ * Find the highest revision that a running holder relies on. If the store's
+ * directory was replaced while a holder is running, the new directory always
+ * has another inode number, because the holder's liveness lock keeps the old
+ * directory open.
  */
 static void find_live(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -264,8 +265,9 @@ static void find_floor(struct hf_sqlite *sq, struct plan *plan)
                     hf_sqlite_is_same(sq->super.boot, sq->boot));
     if (plan->jumps || !plan->is_current)
         plan->floor = MAX(plan->floor, clock);
-    /* Continue above every revision that was ever returned, so that all watches
-     * end. */
+    /* If commits were lost, continue above every revision that was ever
+     * returned. The history up to the new revision counts as compacted, so all
+     * watches end. */
     if (!plan->is_current && !plan->is_first)
         plan->floor = MAX(plan->floor, plan->known + 1);
     if (plan->jumps && plan->super_ok &&
@@ -339,7 +341,8 @@ static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
  * Delete a session file that is from another boot. If the commit record was
  * lost, also delete a placeholder, the stand-in that a process creates for
  * another holder's missing session file. That holder may have renewed in
- * another session directory, so the placeholder's expiry may be too early.
+ * another session directory, so the placeholder's expiry may be too early. A
+ * locked file is never deleted here.
  */
 static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
                          void *argument)

@@ -75,8 +75,8 @@ static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
     if (got != -ETIMEDOUT)
         return !got || fail_locks(sq, path, -got);
     /* Name the process that holds the lock only if the request had no time
-     * limit of its own. Finding that process slows down all processes, which
-     * would happen too often with short waits. */
+     * limit of its own. The search for that process slows down all processes,
+     * and requests with short limits would cause it too often. */
     return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
                       "%s could not be locked within %s: %s holds the lock; if "
                       "it is stopped, resume or kill it",
@@ -225,8 +225,9 @@ static bool read_records(struct hf_sqlite *sq)
  * Protect unrelated files in case --store names the wrong path. If the file
  * does not begin like our database, and neither a superblock nor a session
  * directory exists for it, the file is refused rather than moved aside as a
- * damaged database. An unrelated PATH.mark is refused as well, so that no
- * superblock is written over it.
+ * damaged database. If the file is empty and has no session directory, an
+ * unrelated PATH.mark is refused, so that no superblock is written over
+ * PATH.mark.
  */
 static bool check_header(struct hf_sqlite *sq)
 {
@@ -302,8 +303,9 @@ static bool open_and_lock(struct hf_sqlite *sq)
 
 /*
  * Take the store lock with the files that are already open. The SQLite
- * connection is opened first. Opening it does not read the database, so it can
- * be done before we hold the lock and make others wait.
+ * connection is opened before the lock is taken, so that other processes wait
+ * less. That is safe, because opening the connection does not read the
+ * database.
  */
 static bool lock_again(struct hf_sqlite *sq)
 {

@@ -57,8 +57,9 @@ static bool condition_holds(struct hf_db *db,
  * Returns whether a grace period forbids this put. After a loss of data, a
  * holder that the store no longer knows of may still be running. So a put that
  * creates a key, or moves a key to another lease, is forbidden unless
- * mode->admits allows it. A transaction that starts an epoch is always allowed:
- * it grants nothing, and no lease can be renewed without the epoch's record.
+ * mode->admits allows it. A transaction that starts an epoch is always allowed,
+ * because it grants no lock. It writes the record of the epoch, without which
+ * no lease can be renewed.
  */
 static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)
 {

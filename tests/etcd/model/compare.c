@@ -211,8 +211,8 @@ static void expect_equal(const struct comparison *run, struct hf_buf *real,
 
 /*
  * Round a lease's remaining time down to whole hours. The model's clock does
- * not advance here, so the seconds cannot agree. The hours still show that both
- * sides round down.
+ * not advance here, so the seconds cannot agree. The hours still show whether
+ * both sides report less than the full TTL, which is a whole number of hours.
  */
 static void drop_seconds(Hf__LeaseTimeToLiveResponse *answer)
 {
@@ -401,8 +401,8 @@ static void compare_watch(struct comparison *run,
     if (answers == 1 && request->create->start_revision <= run->member.revision)
         (void)cancel_watch(run, request->create->watch_id);
     /*
-     * The generator cancels only the two newest watches, so cancel the third
-     * newest here.
+     * The generator cancels only the two newest watches. Cancel the third
+     * newest here, so that old watches do not accumulate.
      */
     if (request->create->watch_id > 2)
         (void)cancel_watch(run, request->create->watch_id - 2);

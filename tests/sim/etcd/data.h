@@ -86,10 +86,10 @@ void etcd_data_set_alarm(struct etcd_data *data, bool is_raised);
 bool etcd_data_has_alarm(const struct etcd_data *data);
 
 /*
- * Execute a request of the methods from ETCD_RANGE to ETCD_LEASE_TIME_TO_LIVE,
- * and append the framed answer unless it fails. `member` gives the ids and the
- * term for the answer's header. A request with ETCD_LOCAL sees the data as it
- * was at member->revision.
+ * Execute a request with a method from ETCD_RANGE to ETCD_LEASE_TIME_TO_LIVE.
+ * If the request succeeds, append the framed answer. `member` gives the ids and
+ * the term for the answer's header. A request whose access is ETCD_LOCAL sees
+ * the data as it was at member->revision.
  */
 struct etcd_status etcd_data_execute(struct etcd_data *data,
                                      const Hf__Header *member,

@@ -108,9 +108,9 @@ static bool names(const struct hf_spans *spans, uint64_t token)
 }
 
 /*
- * Could the holder of `token` have held `key` at the time `at`? A token without
- * a record of an exclusive job is accepted: a grant whose job never started is
- * not recorded, and shared holders may have the same token.
+ * Could the holder of `token` have held `key` at the time `at`? If no exclusive
+ * job with this key and token is recorded, return true. The token may then
+ * belong to a job that never started, or to several shared holders.
  */
 static bool may_have_held(const char *key, uint64_t token, int64_t at)
 {
@@ -149,7 +149,7 @@ static void check_holders(const char *key, int64_t at,
     }
 }
 
-/* Return the time on the auditor's wall clock at which the run began. */
+/* Return the time on the auditor's wall clock at which the simulation began. */
 static int64_t wall_at_start(void)
 {
     return machine_wall(auditor.host.machine).ns - world.now;
@@ -306,10 +306,10 @@ static const json_t *job_in(const struct jobs_result *result)
 }
 
 /*
- * Check the answers of `lockctl jobs` and of `jobs --check`. An exit status of
- * 0 from --check is wrong only if the last run was a finished, failed run
- * during the whole execution of --check. To establish that, the jobs are listed
- * both before and after --check.
+ * Check the answers of `lockctl jobs` and of `jobs --check`. A new run may
+ * start while --check executes, and hide the failure of the last run. So the
+ * jobs are listed both before and after --check. An exit status of 0 from
+ * --check counts as wrong only if must_raise_alarm is true for both listings.
  */
 static void ask_jobs(struct tool_place place, struct job_record about)
 {

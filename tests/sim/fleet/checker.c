@@ -244,7 +244,9 @@ static void check_line(struct line *line)
         if (run->stage != RUN_ASKING)
             line->held_at = world.now;
         /*
-         * The key may have been granted without the answer reaching the client.
+         * If a request is still unanswered after a second and its host has no
+         * guarantee of service, the key may have been granted without the
+         * answer reaching the client.
          */
         if (paths_promised_since(run->host, MAY_REFUSE) > world.now &&
             run->stage == RUN_ASKING && world.now > run->asked_at + SECOND)

@@ -7,8 +7,8 @@
  * leader needs links to a majority, and an election takes one to two seconds. A
  * member lags behind the leader by the delay of the link between them. A read
  * waits for a quorum. A write that is in flight during a fault may be
- * committed, lost, or committed by the next leader, and its client gets a
- * timeout after seven seconds.
+ * committed, lost, or committed by the next leader. If a member cannot answer a
+ * request within seven seconds, the client gets a timeout.
  */
 #ifndef TESTS_SIM_FLEET_CLUSTER_H
 #define TESTS_SIM_FLEET_CLUSTER_H

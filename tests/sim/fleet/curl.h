@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A simulated shell script that uses the HTTP API with curl: it acquires a key,
- * renews its session, and releases the key. After each successful request it
- * relies on the lock for one TTL, counted from when it sent the request. After
- * a failed request it tries the next arbiter.
+ * renews its session, and releases the key. After a grant or a renewal, the
+ * script relies on the lock for 99 % of the TTL, counted from when it sent the
+ * request. If a request gets no answer or a 5xx status, the next request goes
+ * to the next arbiter.
  */
 #ifndef TESTS_SIM_FLEET_CURL_H
 #define TESTS_SIM_FLEET_CURL_H

@@ -14,8 +14,8 @@
 
 /*
  * How long the simulation continues after the period in which faults begin.
- * This is long enough for the fault to end, and for an endless wait to be
- * detected.
+ * This gives temporary faults time to end, and the checker time to detect an
+ * endless wait.
  */
 #define COOL_DOWN (75 * SECOND)
 #define SET_UP_LIMIT (60 * SECOND)

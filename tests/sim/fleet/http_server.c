@@ -76,8 +76,9 @@ void http_server_close(struct http_server *server)
 }
 
 /*
- * Process one packet. Returns the exchange if the arbiter has to see it,
- * because a request has arrived or its client has gone, and otherwise NULL.
+ * Process one packet. Returns the exchange if a request has arrived, or if the
+ * client has gone while the arbiter was handling its request. Otherwise returns
+ * NULL.
  */
 static struct hf_exchange *take_packet(struct http_connection *connection)
 {

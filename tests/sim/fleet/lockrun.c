@@ -33,9 +33,9 @@ static const struct hf_error *error_of(const struct process *process)
 }
 
 /*
- * Wait for the next event of the session. Returns "no event" at the time
- * `until`, if the process is killed, or if it gets SIGTERM while it is
- * requesting its key.
+ * Wait for the next event of the session. Returns "no event" in three cases:
+ * the time `until` has come, the process is killed, or the process gets SIGTERM
+ * while it is requesting its key.
  */
 static enum hf_session_event next_event(struct process *process, int64_t until)
 {
@@ -234,7 +234,8 @@ static bool run_locked(struct process *process)
     result = supervise(process);
     if (task_is_killed())
         /*
-         * checker_killed has already accounted for what is left in the store.
+         * Report a clean exit, because checker_killed has already accounted for
+         * what the killed client has left in the store.
          */
         return true;
     if (result.ending == HF_ENDING_EXIT)

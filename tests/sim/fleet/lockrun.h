@@ -11,7 +11,8 @@
 
 /*
  * Carry out `run` in the current task. Returns true if the client has left
- * nothing behind in the store.
+ * nothing behind in the store. If the task is killed, the result may be true
+ * anyway, because checker_killed accounts for what such a client leaves.
  */
 bool lockrun(struct run *run);
 

@@ -158,8 +158,9 @@ static const struct verdict *run_alone(uint64_t seed, uint64_t parts,
 /* ---- searching ----------------------------------------------------------- */
 
 /*
- * Shrink a failing plan: omit one part after the other, as long as the same
- * check still fails. Returns the set of the parts that remain.
+ * Shrink a failing plan. Try to omit each part in turn, and leave the part out
+ * if the same check still fails without it. Repeat until no part can be
+ * omitted. Returns the set of the parts that remain.
  */
 static uint64_t shrink(uint64_t seed, const char *check)
 {

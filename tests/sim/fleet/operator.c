@@ -137,10 +137,10 @@ static void advance_until_done(struct hf_sim_random *random,
                                                   .now = is_now};
 
             /*
-             * The data was lost, but no arbiter can distinguish this from a new
-             * cluster. So lockctl itself waits until the old leases have
-             * expired. The length of that wait is longest_ttl in
-             * lockctl-cluster(8).
+             * If the cluster has lost all its data, it may look to the arbiters
+             * like a new cluster. Leases from before the loss may still be in
+             * use, so lockctl itself waits until they have expired. The length
+             * of that wait is longest_ttl in lockctl-cluster(8).
              */
             if (is_set_up && !epoch.epoch && !epoch.checks.failed[0]) {
                 auditor_all_is_lost();
@@ -362,9 +362,9 @@ void operator_move(struct fault *fault)
 /* ---- disasters ---------------------------------------------------------- */
 
 /*
- * Kill one arbiter together with etcd, sometimes wipe the arbiter's disk, and
- * restart the arbiter after a random delay. This is realistic because arbiters
- * usually run on the same servers as etcd.
+ * Kill one arbiter while restore() stops etcd, sometimes wipe the arbiter's
+ * disk, and restart the arbiter after a random delay. Such a joint failure is
+ * realistic, because arbiters usually run on the same servers as etcd.
  */
 static void crash_server_with_etcd(void *argument)
 {

@@ -10,7 +10,10 @@
 
 #include "tests/sim/fleet/plan.h"
 
-/* Start a task that gives each cluster its first epoch, and its shard map. */
+/*
+ * Start a task that gives each cluster its first epoch. If there are two
+ * clusters, the task also writes the shard map to both.
+ */
 void operator_set_up(void);
 /* Has the task of operator_set_up finished? */
 bool operator_has_set_up(void);

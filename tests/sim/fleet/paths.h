@@ -15,9 +15,9 @@
 #include "tests/sim/fleet/fleet.h"
 
 /*
- * An allowance is an exception to the promise of progress. It applies even to
- * hosts with a healthy path, during an operator's action or an abnormal state
- * of the store.
+ * An allowance is an exception to the promise of progress, made during an
+ * operator's action or an abnormal state of the store. The exception applies
+ * even to hosts with a healthy path.
  */
 enum allowance {
     /* The service may refuse new jobs, for example under overload. */

@@ -4,8 +4,9 @@
  * waits, so a simulated program can be written as ordinary sequential code.
  *
  * A task that is killed continues to run, but all its waits return at once. It
- * must notice this with task_is_killed, free its memory and return. Its sockets
- * have already been closed, so it can no longer affect other machines.
+ * must notice this with task_is_killed, free its memory and return. To simulate
+ * the death of a process, first close the task's sockets with network_hang_up,
+ * so that the task can no longer affect other machines.
  */
 #ifndef TESTS_SIM_FLEET_TASK_H
 #define TESTS_SIM_FLEET_TASK_H

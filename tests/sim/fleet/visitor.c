@@ -208,7 +208,8 @@ static void send_flood(void *argument)
 void visitor_flood(struct fault *fault)
 {
     /*
-     * A dozen floods at once would exceed a simulation's processor time limit.
+     * Limit the number of simultaneous floods, because a dozen of them would
+     * exceed a simulation's limit of processor time.
      */
     enum { FLOODS_MAX = 4 };
     struct flood *flood;

@@ -66,8 +66,9 @@ void sim_heap_remove(struct sim_heap *heap, struct sim_op *op);
 struct sim_op *sim_heap_first(const struct sim_heap *heap);
 
 /*
- * Copy a request and everything that its input points to. Free it with
- * sim_request_free.
+ * Make a deep copy of a request, for an execution whose answer is discarded.
+ * The guard of a renewal and the input of a watch are not copied. Free the copy
+ * with sim_request_free.
  */
 struct hf_store_request *sim_request_copy(const struct hf_store_request *from);
 void sim_request_free(struct hf_store_request *request);

@@ -143,8 +143,9 @@ uint32_t hf_sim_process(const struct hf_store *handle);
 
 /*
  * A snapshot is a copy of the whole state, which can be restored later in one
- * of the following ways. A restore ends all outstanding watches with
- * REFUSED_COMPACTED. Other requests are executed against the restored state.
+ * of the following ways. A restore ends all watches that are waiting for a
+ * change, with REFUSED_COMPACTED. Requests that have not reached the store yet
+ * are executed against the restored state.
  */
 enum hf_sim_restore {
     /*

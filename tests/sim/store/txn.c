@@ -135,7 +135,10 @@ static int by_creation(const void *left, const void *right)
     return order ? order : (x.size > y.size) - (x.size < y.size);
 }
 
-/* Collect the keys in state->found, sorted, and return their number. */
+/*
+ * Put the keys that begin with `prefix` into state->found, oldest first, and
+ * return their number.
+ */
 static size_t find_all(struct sim_state *state, struct hf_bytes prefix)
 {
     size_t place = sim_key_place(state, prefix);

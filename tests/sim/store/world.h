@@ -52,8 +52,8 @@ bool sim_is_expected(const struct sim_state *state,
 void sim_fail(struct hf_store_request *request, enum hf_err code,
               const char *why);
 /*
- * Execute a request now, and fill in its answer. For a watch, this performs
- * only the checks that may refuse it.
+ * Execute a request now, and fill in its answer. For a watch, this only checks
+ * the store's identity; sim_watch_start does the rest.
  */
 void sim_execute(struct hf_sim_world *world, uint32_t process,
                  struct hf_store_request *request);

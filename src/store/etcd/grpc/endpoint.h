@@ -11,8 +11,10 @@
 struct hf_endpoint {
     struct sockaddr_storage address;
     socklen_t address_size; /* 0 if the host name has not been resolved */
-    /* Why the host name has no address, as a static string. NULL if the lookup
-     * has not finished. */
+    /*
+     * Why the lookup of the host name has failed, as a static string. NULL if
+     * the lookup has succeeded or has not finished.
+     */
     const char *look_up_error;
     /* The address as text, or "" if it could not be converted. */
     char numeric[64];

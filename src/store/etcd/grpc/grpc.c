@@ -401,7 +401,11 @@ void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
         if (grpc->channel->ops->start(grpc->channel, call,
                                       grpc->token ? grpc->token : ""))
             return;
-        /* A connection runs out of HTTP/2 stream ids after 2^30 calls. */
+        /*
+         * The channel could not start the call, so start no more calls on it.
+         * One possible cause is that a connection runs out of HTTP/2 stream ids
+         * after 2^30 calls.
+         */
         move(grpc, ENDING);
     }
     snprintf(call->why, sizeof(call->why), "%.255s",

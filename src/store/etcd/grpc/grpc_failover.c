@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Chooses the etcd member to talk to. No time limit can tell a slow member from
- * a dead one, so a member that is late is compared with the other members: each
- * gets a probe, which is a linearizable read, on a side connection. See "Calls"
- * in docs/internals/etcd-store.md.
+ * a dead one. So if the member in use is late, it is compared with the other
+ * members. Each member gets a probe (a linearizable read) on a separate
+ * connection, called a side connection. See "Calls" in
+ * docs/internals/etcd-store.md.
  */
 #include <etcd.pb-c.h>
 #include <string.h>

@@ -55,7 +55,8 @@ struct hf_grpc {
     char why[400];
     char *token;
 
-    /* When the member last showed that it has a quorum. */
+    /* When the member last showed that it has a quorum. If it has not shown
+     * that on this connection, when the attempt to connect began. */
     struct hf_time progress;
     uint64_t term; /* the newest Raft term seen on this connection */
     struct hf_span slowest;

@@ -33,8 +33,8 @@ enum {
     /* The highest total cost of the revocations in flight, for each of the two
      * queues in etcd->revoke_queues. */
     REVOKING_MAX = 500,
-    /* The number of keys to assume for a lease while the cache is being
-     * filled. */
+    /* The number of keys to assume for a lease whose keys cannot be counted
+     * yet, because the cache of keys (watch/cache.h) is still being filled. */
     KEYS_UNKNOWN = 100,
     /* A lease with at most this many keys counts as small. When it expires, its
      * revocation normally bypasses the queues. */

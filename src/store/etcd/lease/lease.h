@@ -52,8 +52,9 @@ struct hf_etcd_lease {
     /* What a renewal returns as `lease_version` (store.h). When the client sees
      * a new value, it reads the keys of this lease again. */
     uint64_t version;
-    /* The number of unanswered transactions that change this lease's keys in a
-     * way that its client must learn of (`disturbs` in store.h). */
+    /* The number of transactions that disturb this lease and whose outcome is
+     * not known. A transaction disturbs a lease if it changes the keys in a way
+     * that the client must learn of (`disturbs` in store.h). */
     unsigned int disturbed;
 
     /* The remaining members are used only if this handle has granted the

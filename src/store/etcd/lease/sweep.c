@@ -3,8 +3,8 @@
  * The sweep is a periodic scan of etcd; see sweep.h. It reads all lease records
  * about once a minute, in case the watch has missed a change. Less often it
  * also reads all keys. If a key is on a backing lease that has no lease record,
- * an arbiter has died while it was ending that lease, and the sweep revokes the
- * backing lease.
+ * the sweep revokes that backing lease. Such keys remain if a revocation fails,
+ * or if an arbiter dies while it is ending a lease.
  *
  * All pages are read at one revision. Otherwise the keys of a lease that was
  * created between two pages would seem to have no lease record.

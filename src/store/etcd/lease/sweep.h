@@ -24,8 +24,9 @@ struct hf_etcd_sweep {
     /* The backing leases that have a lease record, or that this sweep has
      * already revoked. */
     struct hf_table backings;
-    /* The hashes of the keys that the watch has reported during this sweep. The
-     * sweep must not overwrite them in the cache. */
+    /* If this sweep fills the cache of keys (watch/cache.h), the hashes of the
+     * keys that the watch has reported since the sweep began. The sweep must
+     * not overwrite their entries in the cache. */
     struct hf_table changed;
     struct hf_time began;
     struct hf_time page_at;

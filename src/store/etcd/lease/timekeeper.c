@@ -44,8 +44,8 @@ enum { HAND_OVER_PAGES_MAX = 50 };
 #define FAILURE_LASTS hf_span_ms(1500)
 /*
  * Every handle runs a timer for a fixed-term lease, which is one that is never
- * renewed. All other handles end the lease this much later than the handle that
- * granted it, so that etcd usually gets only one revocation.
+ * renewed. The handle that granted the lease ends it first. The other handles
+ * wait this much longer, so that etcd usually gets only one revocation.
  */
 #define FIXED_STAGGER hf_span_ms(500)
 
@@ -270,8 +270,8 @@ static bool handle_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
     }
-    /* A fixed-term lease is never renewed, so no renewal can race with its end.
-     * So its record need not be deleted first: one revocation deletes the
+    /* The record of a fixed-term lease need not be deleted first, because no
+     * renewal can race with the end of the lease. One revocation deletes the
      * record and the keys, in one revision. */
     if (lease->is_fixed) {
         lease->has_lapsed = true;
@@ -429,9 +429,9 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Returns whether to write the remaining time of the lease into its record
- * before this handle closes. Without that, another handle adopts the lease and
- * restarts its timer. So if the arbiters restarted in turn, a dead holder could
- * keep its key for ever.
+ * before this handle closes. If the time is not written, another handle adopts
+ * the lease and restarts its timer with the full TTL. If the arbiters kept
+ * restarting in turn, a dead holder could then keep its key for ever.
  *
  * A lease that was renewed recently is skipped, which saves a write for each
  * live lease. Either its client renews it at another arbiter, or its next

@@ -10,13 +10,17 @@
 #include "store/etcd/lease/lease.h"
 #include "store/etcd/pb.h"
 
-/* Build a put of the lease record that names this handle as timekeeper. */
+/*
+ * Build a put of the lease record that names this handle as timekeeper. The
+ * record of a fixed-term lease names no timekeeper.
+ */
 Hf__Op *hf_build_lease_put(struct hf_build *build,
                            const struct hf_etcd_lease *lease);
 /*
  * Note that etcd has committed a put from hf_build_lease_put, at
- * task->revision. This handle becomes the timekeeper and restarts the timer,
- * unless a newer revision of the record is already known.
+ * task->revision. If a newer revision of the record is already known, nothing
+ * changes. Otherwise this handle restarts the timer and, except for a
+ * fixed-term lease, becomes the timekeeper.
  */
 void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                            const struct hf_task *task);
@@ -63,8 +67,9 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /*
  * Before the handle closes, write the remaining time of its leases into their
- * records. Returns true when no such write is in flight any more. This is the
- * function `hand_over` of struct hf_store_traits. `context` is the handle.
+ * records. A recently renewed lease is skipped. Returns true when no such write
+ * is in flight any more. This is the function `hand_over` of struct
+ * hf_store_traits. `context` is the handle.
  */
 bool hf_etcd_hand_over(void *context);
 /* Handle the answer to an HF_TASK_HAND_OVER, and free the task. */

@@ -38,7 +38,7 @@
  * How often the canary key (see cluster.h) is written. Once etcd has compacted
  * the revision of our last put, that put can no longer be checked, and the
  * canary key reveals a rollback instead. So this period must be much less than
- * the five minutes of history that compaction leaves.
+ * the five minutes of history that compaction normally leaves.
  */
 #define CANARY_EVERY hf_span_ms(60000)
 /*
@@ -204,8 +204,8 @@ void hf_etcd_require_round(struct hf_etcd *etcd)
 
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd)
 {
-    /* A full etcd accepts no put. So the store record cannot be written, but a
-     * late transaction cannot succeed either. */
+    /* A full etcd accepts no put, so the store record cannot be written. But
+     * etcd then also refuses the puts of a late transaction. */
     if (etcd->has_alarm)
         return;
     etcd->round.needs_barrier = true;
@@ -499,7 +499,8 @@ static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
          * cases. */
         ask_txn(etcd, HF_STEP_LAST);
     else if (step == HF_STEP_CANARY && call->status != HF_RPC_OK)
-        /* Continue without the canary key, because releases must still work
+        /* The put of the canary key has failed, perhaps because etcd is full.
+         * Continue anyway, because clients must still be able to release locks
          * on a full cluster. */
         compare_members(etcd);
     else if (call->status == HF_RPC_RESOURCE_EXHAUSTED && etcd->has_alarm)

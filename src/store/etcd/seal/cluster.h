@@ -4,8 +4,9 @@
  * the handle is connected to, and whether that cluster has lost data. Only for
  * src/store/etcd; state.h explains the other terms.
  *
- * The *canary* is a key that a handle writes about once a minute, so that it
- * can detect a rollback. Its path is heartbeat/NAME.
+ * The *canary* is the key heartbeat/NAME, with which a handle detects a
+ * rollback. A handle that has a state file writes its canary about once a
+ * minute, provided that it has made other puts in the meantime.
  */
 #ifndef HF_STORE_ETCD_SEAL_CLUSTER_H
 #define HF_STORE_ETCD_SEAL_CLUSTER_H

@@ -42,9 +42,9 @@ struct hf_etcd_memory {
     uint64_t canary;
     struct hf_etcd_commit commit; /* our newest acknowledged put */
     int64_t ttl_ms; /* the longest TTL in use in the last minute or two */
-    /* The longest TTL that this arbiter has ever granted. It is saved before
-     * the grant. After a crash the saved `ttl_ms` may be outdated, so `ttl_ms`
-     * is then raised to this value. */
+    /* The longest TTL of any renewable lease that this arbiter has ever
+     * granted. The value is saved before the grant. After a crash the saved
+     * `ttl_ms` may be outdated, so `ttl_ms` is then raised to this value. */
     int64_t ttl_max_ms;
     bool is_closed; /* the arbiter has stopped cleanly */
     /* The largest number of arbiters in the roster (roster.h) in the last
@@ -112,9 +112,9 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
 void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
                                uint64_t revision);
 /*
- * Call this before granting a lease. If `ttl_ms` is longer than any TTL so far,
- * it is saved in the state file, which blocks. Errors: SUSPENDED if the state
- * file cannot be written; the lease must not be granted then.
+ * Call this before granting a renewable lease. If `ttl_ms` is longer than any
+ * TTL so far, it is saved in the state file, which blocks. Errors: SUSPENDED if
+ * the state file cannot be written; the lease must not be granted then.
  */
 enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
                                         struct hf_error *error);
@@ -122,10 +122,10 @@ enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /*
  * Remember that the roster of the unsealed store has `count` arbiters. A lower
- * count replaces a higher one only after a minute. The reason is that each
- * advance of the epoch empties the roster. Other arbiters may rejoin it and
- * grant leases before this arbiter reads it again, so for a while the old count
- * is the safer one.
+ * count replaces a higher one only after a minute or two. The lower count may
+ * be too low, because each advance of the epoch empties the roster. Other
+ * arbiters may then rejoin the roster and grant leases before this arbiter
+ * reads the roster again.
  */
 void hf_etcd_last_seen_arbiters(struct hf_etcd *etcd, uint32_t count);
 /*

@@ -263,8 +263,8 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
 
     if (memory->identity.epoch_min < epoch_min)
         memory->identity.epoch_min = epoch_min;
-    /* If no epoch is known yet, evaluate_record sets it when it reads the store
-     * record. */
+    /* A seal raises epoch_min by one. If no epoch is known yet, evaluate_record
+     * sets epoch_min later, from the store record. */
     if (memory->identity.epoch_min)
         memory->identity.epoch_min++;
     memory->is_unused = false;

@@ -6,8 +6,8 @@
  * In etcd, an operation of a transaction can itself be a transaction, called a
  * child here. The conditions of all children see the state before the outermost
  * transaction, but a read sees the writes that precede it. So each branch
- * becomes a child in which the reads come first. If there are several branches
- * that are not independent, the reads of all branches come first, in children
+ * becomes a child in which the reads come first. If one branch may write a key
+ * that another branch reads, the reads of all branches come first, in children
  * of their own:
  *
  *     if the store record is unchanged
@@ -54,11 +54,11 @@
  */
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
 /*
- * Up to this many branches are direct children of the outermost transaction.
- * More are wrapped in an extra child. That costs time, because etcd checks all
- * writes again at each level of nesting. But it helps to stay within etcd's
- * limit of 128 operations, which etcd applies by taking the longest list of
- * operations at each level of nesting and adding up their lengths.
+ * If a transaction has more branches than this, all its branches are wrapped in
+ * an extra child. That costs time, because etcd checks all writes again at each
+ * level of nesting. But it helps to stay within etcd's limit of 128 operations.
+ * For that limit, etcd counts only the longest list of operations at each level
+ * of nesting, and adds up those lengths.
  */
 enum { UNWRAPPED_MAX = 48 };
 /*
@@ -334,9 +334,9 @@ static Hf__Op *touch_lease_record(struct hf_build *build,
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_GREATER, use->own_revision);
     /* Leave the put out if etcd is full, because releases must still work then.
-     * The holder then misses nothing important. A full etcd executes only
-     * transactions without puts, and the only such transaction that disturbs a
-     * lease is a release which the holder's own identity has asked for. */
+     * A full etcd executes only transactions without puts. The only such
+     * transaction that disturbs a lease is a release requested under the
+     * holder's own identity. So the holder misses nothing important. */
     if (!build->etcd->has_alarm)
         txn->success[txn->n_success++] = put;
     return hf_build_txn_op(build, txn);

@@ -96,8 +96,8 @@ bool hf_etcd_record(const struct hf_etcd *etcd, const Hf__KeyValue *from,
         memcmp(from->key.data, etcd->prefix, skip - 3) != 0 ||
         memcmp(from->key.data + skip - 3, "kv/", 3) != 0)
         return false;
-    /* Remove the last line of the value, which has the low 16 bits of the lease
-     * id. See value_of in txn.c. */
+    /* If the key is on a lease, the last line of its value has the low 16 bits
+     * of the lease id. Remove that line. See value_of in txn.c. */
     if (from->lease && size >= 5 && value[size - 5] == '\n') {
         for (size_t i = size - 4; i < size; i++)
             use = use * 16 + ((unsigned int)hf_hex_digit(value[i]) & 15);
@@ -356,9 +356,9 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
         handle_complete_answer(etcd, task, answer);
         return;
     }
-    /* Repeat a call that was not executed, or that only reads. But do not
-     * repeat a request that could not be packed, because it would fail again in
-     * the same way. */
+    /* Repeat a call that was never sent, or a read whose answer was lost. But
+     * do not repeat a request that could not be packed, because it would fail
+     * again in the same way. */
     if ((call->end == HF_RPC_UNSENT && !call->out.failed) ||
         (task->is_reading && call->end == HF_RPC_LOST)) {
         hf_etcd_uses_end(etcd, task, NULL, false);

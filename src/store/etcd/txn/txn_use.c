@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tracks what transactions do to leases; see txn_use.h. The first transaction
- * that puts a key on a lease of this handle also creates the lease record. The
- * transaction that is marked with `is_last` also deletes the record, if no key
- * is left. So a whole lease costs only two commits, and its backing lease is
- * then empty and can be reused.
+ * that puts a key on a lease of this handle also creates the lease record. If a
+ * branch has `is_last` (store.h) and removes the last keys of the lease, that
+ * branch also deletes the record. So a whole lease costs only two commits, and
+ * its backing lease is then empty and can be reused.
  */
 #include "store/etcd/txn/txn_use.h"
 

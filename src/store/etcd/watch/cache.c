@@ -58,9 +58,10 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                            (void *)(uintptr_t)id);
         return;
     }
-    /* Give the former lease of the key a new lease_version (store.h), so that
-     * its holder reads its keys again after the next renewal. If somebody
-     * deleted the key with etcdctl, nothing else would tell the holder. */
+    /* The key is gone or has no lease. If it was on a lease, give that lease a
+     * new lease_version (store.h), so that the holder reads its keys again
+     * after the next renewal. If somebody deleted the key with etcdctl, nothing
+     * else would tell the holder. */
     id = (uintptr_t)hf_table_remove(&etcd->seen, entry_of(etcd, key));
     lease = hf_etcd_lease_find(etcd, id);
     if (lease)

@@ -89,10 +89,10 @@ static void feed_free(struct hf_feed *feed)
 }
 
 /*
- * Remove all waiting requests from a feed whose changes up to `compacted` are
- * gone. With `compacted` 0, none of its changes can be trusted. A request that
- * needs such changes is refused, so its caller reads the keys again. The other
- * requests start again, and get another feed.
+ * Remove all waiting requests from the feed. A request that needs changes up to
+ * the revision `compacted` is refused, so its caller reads the keys again. The
+ * other requests start again, and get another feed. If `compacted` is 0, no
+ * change can be trusted, and all requests are refused.
  */
 static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
                         uint64_t compacted)
@@ -571,8 +571,8 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
         feed_stop(etcd, feed);
     if (task->call.is_broken) {
         etcd->feeds->allows_fragments = true;
-        /* The next live feed must not begin at an earlier revision (see
-         * LOOK_BACK), or it would get the oversized response again. */
+        /* The next live feed must begin at the newest revision, without
+         * LOOK_BACK, or it would get the oversized response again. */
         etcd->feeds->previous_live_end = UINT64_MAX;
     }
     hf_task_free(task);
