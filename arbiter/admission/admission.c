@@ -34,7 +34,7 @@ static const struct {
 
 enum {
     SCAN_SEATS = 4,
-    COUNT_SEATS = 32, /* the cost of a grant that counts a large namespace */
+    COUNT_SEATS = 32, /* a grant's minimum cost near a namespace quota */
     /* If a SHOW returns more records than this, the next SHOWs of the same
      * identity are charged SCAN_SEATS extra; see scans_until. */
     SCAN_RECORDS = 64,
@@ -338,8 +338,9 @@ enum hf_err admission_check(struct admission *admission,
     const struct account *account = ticket->account;
     const struct identity_limit *limit;
 
-    /* Under overload, grants are refused. So are read-only requests, except
-     * those of root, who may need to diagnose the problem. */
+    /* Under overload, refuse grants and read-only requests. The read-only
+     * requests of root are still served, because root may need to diagnose the
+     * problem. */
     if ((ticket->priority == HF_PRIORITY_GRANT ||
          (ticket->priority == HF_PRIORITY_QUERY && !account->is_exempt)) &&
         admission_check_load(admission, operations, error))
@@ -347,8 +348,9 @@ enum hf_err admission_check(struct admission *admission,
     if (account->is_exempt)
         return HF_ERR_OK;
     /*
-     * Limit the holds of one session. A renewal could not check more holds than
-     * this, and deleting them all when the session ends would stall the store.
+     * Limit a session to HF_SESSION_HOLDS_MAX holds. A renewal could not check
+     * more holds than that. Also, deleting more holds at once when the session
+     * ends would stall the store.
      */
     if (request->kind == HF_REQUEST_ACQUIRE && request->session.id[0] &&
         usage_session_is_full(&admission->usage, &account->usage,

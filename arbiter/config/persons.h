@@ -40,10 +40,10 @@ bool arbiter_members(const struct hf_yaml_node *persons,
                      struct arbiter_member **list, size_t *count);
 
 /*
- * Return the name of the person who has this identity, or who has one of the
- * `names` of a Unix user (see hf_names_of; `names` may be NULL). The caller
- * frees the string. Returns NULL if no person matches, if several match, or if
- * out of memory.
+ * Return the name of the person whose identities include `identity` or one of
+ * `names`. `names` lists the client's user and group names (see hf_names_of),
+ * and may be NULL. The caller frees the returned string. Returns NULL if no
+ * person matches, if several match, or if out of memory.
  */
 char *arbiter_person(const struct arbiter_member *list, size_t count,
                      const char *identity, const char *names);

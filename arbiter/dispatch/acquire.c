@@ -31,10 +31,11 @@
  * again during STAY_TIME.
  *
  * If all arbiters are slow, the waiter should end up here again, because this
- * arbiter holds its place in the key's queue. But another arbiter that
- * remembers the waiter from an earlier round would let it stay there. So
- * STAY_TIME must be longer than FAILOVER_LIMIT: the other arbiters have then
- * forgotten the waiter by the time we next send it away.
+ * arbiter holds its place in the key's queue. But the other arbiters follow the
+ * same rule. An arbiter that has sent the waiter away remembers it for
+ * FAILOVER_LIMIT, and keeps it if it returns within that time. So STAY_TIME
+ * must be longer than FAILOVER_LIMIT: the other arbiters have then forgotten
+ * the waiter by the time we next send it away.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -491,10 +492,10 @@ static bool is_surely_not_granted(const struct hf_request *request)
 
 /*
  * If the session that the arbiter has just opened is already lost, open another
- * session, but only once for each request. This happens if the store's epoch
- * had been advanced, and this arbiter still opened the session in the old
- * epoch. The client has never seen the lost session, so the client need not be
- * told. Returns true if a new session is being opened.
+ * session, but only once for each request. A new session is lost if this
+ * arbiter opened it in an epoch that had already ended. The client has never
+ * seen the lost session, so the client need not be told. Returns true if a new
+ * session is being opened.
  */
 static bool reopen_session(struct dispatcher *dispatcher,
                            struct pending_request *pending)

@@ -8,9 +8,10 @@
 #include "arbiter/identity/identity.h"
 #include "base/array.h"
 
-/* With --allow-unsafe-etcd, refuse a lock whose class needs correctness but has
- * no fence. An old version of etcd can grant a lock twice, and only a fence
- * would prevent the damage. */
+/* With --allow-unsafe-etcd, refuse a lock if two holders at once would do
+ * damage and the guarded resource does not check fencing tokens. The lock's
+ * class states both facts. An old version of etcd can grant a lock twice, and
+ * only a check of the tokens would prevent the damage. */
 static bool is_too_risky(const struct arbiter_context *context,
                          const struct hf_classes *classes,
                          const struct hf_request *request,
@@ -53,12 +54,13 @@ static enum hf_err check_class(const struct hf_classes *classes,
 }
 
 /*
- * Like identity_authenticate, with two exceptions. First, a host that enrolls
- * has no identity yet. Second, a pod whose token cannot be verified may still
+ * Like identity_authenticate, but also accept two kinds of client that have no
+ * verified identity. First, a host may ask to enroll; it gets the identity
+ * ARBITER_UNENROLLED. Second, a pod whose token cannot be verified may still
  * use its session, so that its job is not killed just because the signing keys
- * of its Kubernetes cluster cannot be fetched. This is safe because a session
- * id is signed together with the identity and the session's secret, and the
- * lock service refuses the request unless all three match.
+ * of its Kubernetes cluster cannot be fetched. Accepting the pod is safe
+ * because a session id is signed together with the identity and the session's
+ * secret, and the lock service refuses the request unless all three match.
  */
 static int authenticate(const struct arbiter_context *context,
                         const struct policy_document *document,
@@ -78,8 +80,8 @@ static int authenticate(const struct arbiter_context *context,
     if (exchange->pod.state != HF_POD_UNCHECKED)
         return status;
     /* The pod's token is unverified, so only its session can prove its
-     * identity. So refuse every request whose session would not be checked.
-     * This includes a RELEASE without a fencing token, which only cancels a
+     * identity. Refuse every request whose session would not be checked. One
+     * such request is a RELEASE without a fencing token, which only cancels a
      * wait. */
     if (!identity_is_proved_by_session(request->kind) ||
         !request->session.id[0] ||

@@ -81,9 +81,10 @@ static struct shard *by_name(struct shard_list *shards, const char *name,
 
 /*
  * Does any cluster have a shard map that differs from ours? If so, our map may
- * be outdated, and we must grant nothing. Even a cluster that agrees with us is
- * no exception, because it may have been restored from a snapshot with the old
- * map. This function ignores sealed clusters, which refuse all grants.
+ * be outdated, and we must grant nothing. We must not even grant in a cluster
+ * whose map equals ours, because that cluster may have been restored from a
+ * snapshot with the old map. This function ignores sealed clusters, which
+ * refuse all grants.
  */
 static bool has_other_map(const struct shard_list *shards,
                           struct hf_error *error)

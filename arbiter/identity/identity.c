@@ -223,7 +223,8 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
     enum hf_request_kind kind = request->kind;
 
     /* Anonymous clients may send only the requests that the web page needs. The
-     * answers to these requests omit the keys that a class has reserved. */
+     * answers to these requests omit the keys that a class reserves for certain
+     * identities. */
     if (strcmp(identity, ARBITER_ANONYMOUS) == 0) {
         if (kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
             kind == HF_REQUEST_EXPECT_LIST || kind == HF_REQUEST_FORCE_LIST ||

@@ -36,8 +36,8 @@ void hf_conn_flush(struct hf_conn *conn, struct hf_time now);
 /* Read from a plain or a TLS connection. Returns the number of bytes, 0 at the
  * end of the input, or -errno. */
 ssize_t hf_conn_read(struct hf_conn *conn, void *to, size_t size);
-/* Shut down our side of the connection, and let it wait in the state ENDING
- * until the client closes its side. */
+/* Shut down our side of the connection. The connection then stays in the state
+ * ENDING until the client closes its side, or until a timeout. */
 void hf_conn_shut_down(struct hf_conn *conn, struct hf_time now);
 
 #endif

@@ -18,7 +18,9 @@
 #include "arbiter/net/listen.h"
 
 /* These limits keep one turn (the calls of hf_server_next until it returns
- * NULL) to about 10 ms. */
+ * NULL) to about 10 ms. Work is counted in steps: serving a connection once
+ * costs one step, or HANDSHAKE_STEPS if the connection uses TLS and has not
+ * sent a request yet. */
 enum {
     EVENTS_MAX = 128,
     TURN_POLLS = 16,
@@ -32,8 +34,8 @@ enum {
 void hf_server_options_init(struct hf_server_options *options)
 {
     *options = (struct hf_server_options){
-        /* Envoy allows 60 KiB of headers, but real requests have less than 4
-         * KiB. */
+        /* The limit for headers is below Envoy's 60 KiB. It is enough, because
+         * real requests have less than 4 KiB of headers. */
         .limits = {.head_bytes_max = 16384, .body_bytes_max = 65536},
         .connections_max = 10000,
         .connections_reserve = 1000,

@@ -2,7 +2,7 @@
 /*
  * An HTTP/1.1 server for Unix sockets, TLS, and plain TCP on loopback. It knows
  * nothing about locks: hf_server_next returns requests, and the caller answers
- * each of them whenever it is ready. The server is single-threaded, has no
+ * each of them, at once or later. The server is single-threaded, has no
  * callbacks, never blocks, and gets the time as an argument. An error on one
  * connection closes only that connection. The program must ignore SIGPIPE,
  * because OpenSSL's writes can raise it.
@@ -58,7 +58,7 @@ void hf_server_options_init(struct hf_server_options *options);
 enum hf_err hf_server_new(const struct hf_server_options *options,
                           struct hf_server **server, struct hf_error *error);
 /* Close all connections without answering them, remove the Unix sockets that
- * the server created, and free it. `server` may be NULL. */
+ * the server created, and free the server. `server` may be NULL. */
 void hf_server_close(struct hf_server *server);
 
 /* ---- where it listens --------------------------------------------------- */

@@ -61,8 +61,9 @@ struct hf_conn {
  * handshake costs as much as a hundred requests, and happens before we know who
  * the client is. To keep handshakes from starving other clients, each queue has
  * its own budget in every turn of the event loop. KNOWN is for connections that
- * have sent a request, and NEW for those that have not. If a user or IP address
- * has HF_CROWD or more new connections, they go to CROWD instead of NEW.
+ * have sent a request, and NEW for those that have not. If one user or IP
+ * address has HF_CROWD or more connections that have not sent a request, those
+ * connections go to CROWD instead of NEW.
  */
 enum hf_conn_rank { HF_RANK_KNOWN, HF_RANK_NEW, HF_RANK_CROWD, HF_RANKS };
 enum { HF_CROWD = 16 };

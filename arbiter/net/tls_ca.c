@@ -117,8 +117,9 @@ struct purpose {
     int days;
     bool is_ca;
     /* The period of validity, in seconds since 1970. If `from` is 0, it begins
-     * EARLY_SECONDS ago; if `until` is 0, it ends in `days`. Host certificates
-     * set `from`, because revocations are compared with that time. */
+     * EARLY_SECONDS ago; if `until` is 0, it ends in `days`. A host certificate
+     * must not be backdated, because a revocation applies to all certificates
+     * that began before it. So host certificates set `from`. */
     time_t from;
     time_t until;
 };
@@ -266,7 +267,7 @@ static bool read_pair(BIO *from, struct pair *pair)
 
 /*
  * Read a certificate and its key from a file. If `all` is NULL, `pair` gets the
- * first pair in the file. Otherwise it gets the last pair, and every
+ * first pair in the file. Otherwise `pair` gets the last pair, and every
  * certificate in the file is appended to `all`. A missing file is not an error,
  * and leaves `pair` empty.
  */
@@ -434,9 +435,9 @@ enum hf_err hf_tls_ca_prepare(const char *path, const char *name,
 
 /* ---- hosts --------------------------------------------------------------- */
 
-/* Like load_pair, for the CA's file, which must exist. The file is only ever
- * replaced atomically, so this takes no lock and never waits for another
- * process. */
+/* Read the CA's file in the folder `path` with load_pair. A missing file is an
+ * error here. The file is only ever replaced atomically, so this function takes
+ * no lock and never waits for another process. */
 static enum hf_err load_authority(const char *path, struct pair *authority,
                                   struct hf_buf *all, struct hf_error *error)
 {

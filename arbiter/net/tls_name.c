@@ -94,9 +94,9 @@ static enum hf_err read_alternatives(X509 *certificate,
     enum hf_err err = HF_ERR_OK;
     int uris = 0;
 
-    /* `found` is -1 if the extension is absent. An extension that is present
-     * but cannot be decoded must be an error, or else the client would be
-     * identified by its common name. */
+    /* `found` is -1 if the extension is absent. If the extension is present but
+     * cannot be decoded, refuse the certificate. Ignoring the extension would
+     * identify the client by its common name instead. */
     if (!all && found != -1)
         return HF_ERR_DENIED;
     for (int i = 0; !err && i < sk_GENERAL_NAME_num(all); i++)
@@ -165,8 +165,8 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
 {
     enum hf_err err;
 
-    /* The handshake checks the expiry too, but not when it resumes a TLS
-     * session. */
+    /* Refuse an expired certificate, and the certificate of a CA. A full TLS
+     * handshake checks the expiry too, but a resumed session does not. */
     if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
         X509_check_ca(certificate) != 0)
         return HF_ERR_DENIED;
@@ -193,8 +193,9 @@ static const char *skip_field(const char *at, const char *name)
                : at;
 }
 
-/* Percent-decode the text up to the closing quote, which must be its last
- * character. Returns the size of the result, or 0 if the text is malformed. */
+/* Percent-decode the text at `at` into `to`, up to the closing quote. Nothing
+ * may follow that quote. Returns the size of the result, or 0 if the text is
+ * malformed. */
 static int unquote(const char *at, char *to)
 {
     int size = 0;

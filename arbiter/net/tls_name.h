@@ -24,8 +24,9 @@ struct hf_tls_names {
 time_t hf_tls_start_of(const struct x509_st *certificate);
 time_t hf_tls_expiry_of(const struct x509_st *certificate);
 /* Fill in `names` from a certificate whose chain has been verified. Errors:
- * NOMEM; DENIED (the certificate has expired, belongs to a CA, or has a SPIFFE
- * name that is invalid or is not its only URI). */
+ * NOMEM; DENIED (the certificate has expired, is a CA's own certificate, has a
+ * malformed name, or has a SPIFFE name that is invalid or is not its only
+ * URI). */
 enum hf_err hf_tls_names_read(struct x509_st *certificate,
                               struct hf_tls_names *names);
 /*

@@ -24,7 +24,7 @@ bool health_can_grant(const struct arbiter_node *node, struct hf_error *why)
 }
 
 /* One healthy shard is enough. If this arbiter cannot reach a cluster, the
- * other arbiters probably cannot either. If all arbiters then failed this
+ * other arbiters probably cannot either. If that made all arbiters fail this
  * check, a load balancer would have nowhere to send the renewals for the
  * healthy clusters. */
 bool health_can_renew(const struct arbiter_node *node, struct hf_error *why)

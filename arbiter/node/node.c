@@ -85,14 +85,15 @@ void arbiter_node_close(struct arbiter_node *node)
 }
 
 /*
- * Refuse an https client that has no verified credentials, unless it is
- * enrolling or is a pod that uses an existing session. Returns true if the
- * request was refused.
+ * Refuse an https client that has no verified credentials. There are two
+ * exceptions: a host that is enrolling, and a Kubernetes pod whose token cannot
+ * be checked at present, if the pod uses an existing session. Returns true if
+ * the request was refused.
  *
- * Whether such a client is refused or served, its connection is closed after
- * the answer, so it needs a new connection for each request. That limits the
- * load it can cause, because the server gives new connections only a small
- * share of its time.
+ * The connection of a client without verified credentials is closed after the
+ * answer, even if the request is served. So the client needs a new connection
+ * for each request. That limits the load it can cause, because the server gives
+ * new connections only a small share of its time.
  */
 static bool refuse_unenrolled(struct arbiter_node *node,
                               struct hf_exchange *exchange)
@@ -157,8 +158,9 @@ struct hf_time arbiter_node_step(struct arbiter_node *node)
 
     /*
      * Read the clocks again, because the process may have been paused since
-     * `now` was last set. With an outdated time, a lease could start before its
-     * request was even sent, and so expire before the deadline of its holder.
+     * `now` was last set. With an outdated `now`, we could date the start of a
+     * lease earlier than the client sent its request. The lease would then
+     * expire while the client still relies on it.
      */
     read_clocks(&node->context);
     admission_begin_turn(node->admission);

@@ -67,9 +67,9 @@ struct hf_time arbiter_node_step(struct arbiter_node *node);
  * once. */
 void arbiter_node_drain(struct arbiter_node *node);
 /* Before this arbiter exits, tell the other arbiters how much time is left on
- * the leases whose expiry it tracks. Once the last client has been answered,
- * call this function after each arbiter_node_step until this function returns
- * true. */
+ * the leases whose expiry it tracks. Returns true when that is done. Begin to
+ * call this function once the last client has been answered, and repeat the
+ * call after each arbiter_node_step. */
 bool arbiter_node_hand_over(struct arbiter_node *node);
 /* Read the class files again; see policy_reload. */
 enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,

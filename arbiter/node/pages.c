@@ -191,9 +191,10 @@ static void send_refusal(struct arbiter_node *node,
 /*
  * Has another web site made the user's browser send this request? That is
  * possible when a user forwards the arbiter's port to their own machine to view
- * the page. A cross-origin request is recognized by its Origin header. DNS
- * rebinding is recognized by the Host header, which then contains a name with a
- * dot instead of localhost or a loopback address.
+ * the page. A cross-origin request is recognized by its Origin header. On a
+ * connection without TLS, we also look for DNS rebinding: the Host header then
+ * contains a name with a dot, instead of localhost or a loopback address. With
+ * TLS, the browser's check of our certificate prevents DNS rebinding.
  */
 static bool is_cross_site(const struct hf_exchange *exchange)
 {

@@ -25,8 +25,8 @@ struct arbiter_context {
 };
 
 /* Write one line to the log. Never log the id of a session or of a grant,
- * because another process with the client's identity might be able to use
- * it. */
+ * because another process with the client's identity might be able to use that
+ * id. */
 void context_log(const struct arbiter_context *context,
                  enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -66,9 +66,9 @@ typedef void arbiter_worker_function(struct arbiter_worker *worker,
 struct arbiter_ca_ops {
     /* Compute a SHA-256 hash. Returns false if out of memory. */
     bool (*hash)(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
-    /* Format the join token that has this secret, as the line of text with
-     * which a host enrolls. Errors: CONFIG (the arbiter has no address that
-     * other hosts can reach), NOMEM. */
+    /* Write the join token for `secret` to `to`. A join token is the line of
+     * text with which a host enrolls. Errors: CONFIG (the arbiter has no
+     * address that other hosts can reach), NOMEM. */
     enum hf_err (*print_join_token)(struct arbiter_platform *platform,
                                     const uint8_t secret[HF_JOIN_SECRET_SIZE],
                                     char to[HF_JOIN_LINE_SIZE],

@@ -21,10 +21,10 @@
  * stamp avoids stopping grants for a "policy apply" that would be refused
  * anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
-/* The kinds of records that are scanned, in order. A waiter becomes a holder,
- * and a holder leaves a minimum hold behind, so a scan in this order cannot
- * miss a client that moves from one kind of record to the next during the
- * scan. */
+/* The kinds of records that are scanned, in order. A client's records change in
+ * the same order: a waiter becomes a holder, and a holder leaves a minimum hold
+ * behind. So the scan cannot miss a client whose record changes its kind during
+ * the scan. */
 enum { WAITS, HOLDS, SHARES, MIN_HOLDS, AREAS };
 
 struct announcement {
@@ -231,9 +231,10 @@ bool announcement_has_stamped(const struct announcement *announcement)
     return announcement->has_stamped;
 }
 
-/* Find the classes to stamp, and the classes that must not be in use. A class
- * that is removed is not checked now. It is checked later if a class of the
- * same name is added again. Returns false if out of memory. */
+/* Find the classes to stamp, and the classes that must not be in use. Removing
+ * a class is allowed even while the class is in use. Its locks are looked for
+ * only if a later policy adds a class of the same name. Returns false if out of
+ * memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)

@@ -13,9 +13,10 @@
 #include "base/field.h"
 #include "core/core.h"
 
-/* In the store, the JSON is split into parts of one record each. All parts and
- * a head record must be written in a single transaction, so the limit on a
- * transaction's actions limits the size of the policy. */
+/* In the store, the JSON is split into parts, and each part is one record. A
+ * further record, the head, describes the last change. All these records must
+ * be written in one transaction. So the maximum number of actions in a
+ * transaction limits the size of the policy. */
 enum {
     POLICY_PARTS_MAX = HF_STORE_ACTIONS_MAX - 1,
     POLICY_BYTES_MAX = POLICY_PARTS_MAX * HF_STORE_VALUE_BYTES_MAX

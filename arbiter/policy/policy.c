@@ -92,8 +92,8 @@ struct policy {
     bool is_saving;
 };
 
-/* The policy is kept in the first cluster of the "coord" tier, the default
- * group of clusters in the shard map. Both the shards and the tier's list are
+/* The policy is kept in the first shard whose cluster is in the "coord" tier.
+ * That tier is the default group of clusters in the shard map. The shards are
  * sorted by name, so all arbiters choose the same cluster. */
 const struct shard *policy_home(const struct policy *policy)
 {
@@ -122,8 +122,9 @@ static enum hf_err no_memory(struct hf_error *error)
 
 /* ---- the state file ------------------------------------------------------ */
 
-/* Complete a write of the state file, if one has been started. Returns false if
- * the write is still running, which is possible only without `blocks`. */
+/* Complete a write of the state file, if one has been started. If `blocks` is
+ * set, wait for the write to end. Returns false if the write is still
+ * running. */
 static bool finish_save(struct policy *policy, bool blocks)
 {
     int errnum;
@@ -228,8 +229,9 @@ static void install_policy(struct policy *policy, struct policy_document *from)
     publish_classes(policy);
     policy->is_unsaved = true;
     if (!policy->shards->count)
-        /* No store is open yet. Save nothing, since another arbiter may turn
-         * out to own the database. */
+        /* No store is open yet. Do not write the state file, because another
+         * arbiter may already be running with the same database and state
+         * file. */
         return;
     /* An arbiter without etcd waits until the state file is on disk, as it does
      * for every write to its database. If that database is lost, the maximum
@@ -562,8 +564,9 @@ static bool is_store_behind(const struct policy *policy)
  * An apply has announced its change with a stamp (announce.h), which blocks
  * grants in the changed classes, but has not written its policy. Write the
  * current rules again, with a later time than the stamp's, so that these
- * classes can be granted again. If the apply that wrote the stamp is still
- * running, the compare-and-swap lets only one of the two writes succeed.
+ * classes can be granted again. That apply may still be running, and may write
+ * its policy at the same time. Both writes are a compare-and-swap on the head
+ * record, so only one of them succeeds.
  */
 static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
 {
@@ -711,9 +714,9 @@ static enum hf_err handle_parts(struct policy *policy,
         install_policy(policy, &copy);
     }
     /* If the arbiter has its own database, its class files always override the
-     * stored policy. So where the two policies differ, the current version must
-     * be higher than the stored version. It may not be yet, for example if the
-     * state file was lost and versions began again at 1. */
+     * stored policy. So if the two policies differ, make the current version
+     * higher than the stored version. The current version can be too low if,
+     * for example, the state file was lost and versions began again at 1. */
     if (stored.at_ms != policy->current.at_ms &&
         stored.version >= policy->current.version &&
         !policy->context->is_on_etcd) {

@@ -47,9 +47,10 @@ void policy_close(struct policy *policy);
 /*
  * Read the class files again and put them into force. This is only for an
  * arbiter with its own database. If the files change how a class forms its
- * keys, applying them is put off until the next round. If that class is then in
- * use, the round refuses the files and logs an error. The errors are those of
- * the platform's read_policy_files, and leave the policy unchanged.
+ * keys, they are not applied now, but by the next round. If the class is in use
+ * at that time, the round keeps the old classes and logs an error. The errors
+ * are those of the platform's read_policy_files, and leave the policy
+ * unchanged.
  */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
 /* Advance the current round, or begin a round if one is due. Call this in every

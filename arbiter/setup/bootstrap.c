@@ -134,8 +134,9 @@ static enum hf_err write_file(const struct arbiter_join_file *file,
 
 /* ---- the command --------------------------------------------------------- */
 
-/* If an earlier run has written the join file `path`, reuse the CAs in it, and
- * check that it describes the same cluster. */
+/* If an earlier run has written the join file `path`, check that the file
+ * describes the same cluster as `plan`. If `authority` and `etcd` are still
+ * empty, copy the file's two CAs into them. */
 static enum hf_err reuse_join_file(const struct arbiter_join_file *plan,
                                    const char *path, struct hf_buf *authority,
                                    struct hf_buf *etcd, struct hf_error *error)

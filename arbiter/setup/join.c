@@ -426,10 +426,11 @@ static enum hf_err etcdctl(struct join *join, const char *server,
 }
 
 /*
- * etcdctl has just failed to list the members. We may assume that the cluster
- * does not exist yet only if no server answers, so check that none does. A
- * timeout is no proof, because etcdctl also times out if TLS fails. We ask each
- * server separately, because etcdctl logs the TLS error of only one server.
+ * etcdctl has just failed to list the members. Check that no server answers,
+ * because only then may we assume that the cluster does not exist yet. A
+ * timeout alone does not prove that, because etcdctl also times out if TLS
+ * fails. We ask each server separately, because etcdctl logs the TLS error of
+ * only one server.
  *
  * A cluster that has lost its quorum does not answer either. Mistaking it for a
  * cluster that does not exist is safe: the local etcd asks its peers before it
@@ -593,10 +594,11 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
     if (arbiter_join_file_read(&join->plan, path, error) ||
         find_etcd(join, error))
         return error->code;
-    /* Refuse a join file that is meant for another server. We refuse it only if
-     * another server's name resolves to this machine and the name of the file's
-     * own server does not. We cannot require the latter to resolve here,
-     * because behind NAT no server's name does. */
+    /* Refuse a join file that is meant for another server. We take that to be
+     * the case if the name of the file's server does not resolve to this
+     * machine, but the name of another server does. The first condition alone
+     * is not enough, because behind NAT no server's name resolves to a local
+     * address. */
     for (size_t i = 0; i < join->plan.server_count; i++)
         if (is_this_machine(join, join->plan.servers[i]) &&
             !is_this_machine(join, join->plan.server))

@@ -3,8 +3,8 @@
  * The health probe of a shard; see probe.h. Every two seconds the probe sends a
  * series of requests, called a round. Each answer triggers the next request of
  * the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST, LIST and
- * EXPECT_LIST. The last two are left out of some rounds if the store has many
- * locks or jobs.
+ * EXPECT_LIST. If the store has many locks, some rounds end before LIST. If it
+ * has many jobs with --expect-every, some rounds end before EXPECT_LIST.
  */
 #include "arbiter/shard/probe.h"
 

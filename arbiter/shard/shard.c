@@ -74,9 +74,10 @@ void shard_list_close(struct shard_list *shards)
 }
 
 /*
- * Is the store reachable? Being connected is not enough: if no other etcd
- * member is better, the etcd client can stay connected for a long time to a
- * member that does not answer. So the health probe must be getting answers too.
+ * Is the store reachable? Being connected is not enough: the etcd client can
+ * stay connected for a long time to a member that does not answer, if it finds
+ * no better member to switch to. So the health probe must be getting answers
+ * too.
  */
 static bool has_contact(const struct shard *shard)
 {

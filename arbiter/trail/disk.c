@@ -74,10 +74,10 @@ static enum hf_err open_file(struct trail_writer *writer,
     return HF_ERR_OK;
 }
 
-/* Save the offset between the wall clock and the steady clock if it has changed
- * by a tenth of HF_AUDIT_SKEW_MS or more. The next arbiter process compares the
- * saved offset with its own, to detect that the clock was stepped between the
- * two runs. */
+/* Save the offset between the wall clock and the steady clock if it differs
+ * from the saved offset by at least HF_AUDIT_SKEW_MS / 10. The next arbiter
+ * process compares the saved offset with its own, to detect that the clock was
+ * stepped between the two runs. */
 static enum hf_err save_clock(struct trail_writer *writer,
                               struct hf_error *error)
 {

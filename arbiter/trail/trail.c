@@ -43,8 +43,8 @@ struct trail {
     bool is_watching;              /* the writer's last request was a WATCH */
     struct hf_time batch_began_at; /* when the writer's batch or pause began */
 
-    /* The TRAIL requests of clients, oldest first. We store the time of arrival
-     * in their `needed_by`. */
+    /* The TRAIL requests of clients, oldest first. In these requests,
+     * `needed_by` is not a deadline, but the time of arrival. */
     struct hf_request_queue queries;
     /* The query that the reader is working on, or NULL. */
     struct hf_request *reading;
@@ -79,9 +79,10 @@ static bool has_waited(const struct trail *trail, struct hf_time since,
     return hf_time_reached(hf_time_add(since, span), trail->context->now);
 }
 
-/* Should the writer stop waiting for more changes, and commit? The writer has
- * read the changes up to the revision `after`. Queries cannot make it commit
- * more than once per QUERY_POLL_EVERY. */
+/* Should the writer stop waiting for more changes, and commit? It should after
+ * COMMIT_EVERY. It should sooner if a query is waiting for changes that the
+ * writer has already read, that is, for a revision up to `after`. Queries
+ * cannot cause more than one commit per QUERY_POLL_EVERY. */
 static bool is_commit_due(const struct trail *trail, uint64_t after)
 {
     if (!has_waited(trail, trail->batch_began_at, QUERY_POLL_EVERY))

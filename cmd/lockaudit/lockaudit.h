@@ -47,7 +47,8 @@ enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
 
 /*
  * The commands. Each puts its output into audit->out, and may set
- * audit->status. If it returns an error, main prints that instead.
+ * audit->status. If a command returns an error, main prints the error instead
+ * of the output.
  */
 
 /* Show who held a key at a time, or during a period. */

@@ -40,9 +40,10 @@ struct phrase words_of_end(const struct hf_audit_span *span);
 struct phrase words_of_gap(const struct hf_audit_span *gap);
 
 /*
- * Open the store and the sink, read the history of `operand` into `source`, and
- * close both again. `operand` is a key, the path of a command, a prefix that
- * ends with a slash, or NULL for all keys. Errors: those of hf_source_read.
+ * Read the history of `operand` into `source`. This opens and closes the store,
+ * and also the sink (a copy of the audit trail) if the user has named one.
+ * `operand` is a key, the path of a command, a prefix that ends with a slash,
+ * or NULL for all keys. Errors: those of hf_source_read.
  */
 enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
                            struct hf_source *source, struct hf_error *error);

@@ -47,14 +47,15 @@ struct progress {
     uint64_t gaps;
     struct hf_time at;      /* when the next batch is due */
     enum hf_err last_error; /* the error that was last logged, or OK */
-    /* A difference between the clocks was logged, and still exists. */
+    /* Our clock differs from the arbiter's, and we have logged that. */
     bool is_skewed;
 };
 
 struct tail {
     /*
-     * Must be the first member. The sink and the row buffer in `follow` are
-     * also used when copying from an arbiter's trail.
+     * Must be the first member. `follow` copies the changes of the embedded
+     * store. When we copy an arbiter's trail instead, we still use the sink and
+     * the row buffer in `follow`.
      */
     struct hf_follow follow;
     struct lockaudit *audit;
@@ -103,9 +104,9 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
         set_clusters(tail, request.out.maps.items->config.clusters);
     hf_request_clear(&request);
     /*
-     * USAGE only means that this kind of store has no map of clusters. Any
-     * other error is returned only if we have never had an answer. After that,
-     * we go on with the clusters that we know.
+     * USAGE only means that this kind of store has no map of clusters. After
+     * any other error, go on with the clusters from the last answer. If there
+     * has been no answer yet, return the error.
      */
     if (err && err != HF_ERR_USAGE && !tail->map_at.ns)
         return err;
@@ -154,10 +155,10 @@ static bool is_covered(const struct progress *progress,
 
 /*
  * Remember that the sink has caught up with the store. With --once, also record
- * that in the sink as a "checkpoint" row. Without that row, the next run of
- * tail would record a gap if the arbiter's trail had been wiped and had begun
- * anew at this revision. The row's index sorts it before any row that an
- * arbiter may still add for this revision.
+ * that in the sink as a "checkpoint" row. The arbiter's trail may later be
+ * wiped and begin anew at this revision. The checkpoint then tells the next run
+ * of tail that there is no gap. The checkpoint's index sorts it before any row
+ * that an arbiter may still add for this revision.
  */
 static void record_caught_up(struct tail *tail, struct progress *progress,
                              const struct hf_epoch_info *store,

@@ -139,8 +139,9 @@ static void widen(struct hf_time_range *used, int64_t first_ms, int64_t last_ms)
 }
 
 /*
- * Choose the ends of the axis. Where the user gave no --since or --until, the
- * axis shrinks to the holds, the waits and the times of --mark.
+ * Choose the ends of the axis. Without --since, leave out the time before the
+ * first hold, wait or mark. Without --until, leave out the time after the last
+ * hold, wait or mark.
  */
 static void choose_axis(const struct lockaudit *audit,
                         struct timeline *timeline)

@@ -37,8 +37,8 @@ int timeline_offset(const struct timeline *timeline, int64_t ms, int width);
  * Iterate over the ticks of the axis. Ticks lie at round times, such as full
  * hours, and the distance between two ticks is at least the length of the axis
  * divided by `most`. Start with *ms set to 0. Each call moves *ms to the next
- * tick, and sets `label` to at most 10 characters. Returns false when there are
- * no more ticks.
+ * tick, and puts that tick's time or date into `label`, in at most 10
+ * characters. Returns false when there are no more ticks.
  */
 bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
                    struct phrase *label);

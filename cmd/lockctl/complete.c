@@ -20,8 +20,10 @@ static void offer_name(const char *name, const char *prefix, struct hf_buf *to)
         (void)hf_buf_printf(to, "%s\n", name);
 }
 
-/* Returns the key as people type it. A plain name loses its "local/default/",
- * unless the typed `prefix` already contains a slash. */
+/*
+ * Returns the key as people type it. For "local/default/NAME", returns only
+ * NAME, unless NAME or the typed `prefix` contains a slash.
+ */
 static const char *short_of(const char *key, const char *prefix)
 {
     static const char home[] = HF_KEY_DEFAULT_HOME "/";

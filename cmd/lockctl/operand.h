@@ -21,9 +21,9 @@
 enum hf_err operand_key(struct lockctl *ctl, const char *operand,
                         char key[HF_KEY_SIZE], struct hf_error *error);
 /*
- * Converts an operand of the form PREFIX to a key prefix. It is an error if no
- * valid key can start with the operand, because an empty result would look as
- * if nothing were held. Errors: USAGE.
+ * Converts an operand of the form PREFIX to a key prefix. If no valid key can
+ * start with the operand, this function fails. Otherwise the user would get an
+ * empty list, and conclude that nothing is held. Errors: USAGE.
  */
 enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
                            char prefix[HF_KEY_SIZE], struct hf_error *error);

@@ -114,10 +114,10 @@ static enum hf_err filter_lines(struct filter *filter,
 }
 
 /*
- * Check and write what has been read so far. The mark (the file with the
- * highest accepted token) stays locked until the lines are written, so that two
- * filters cannot overtake each other. The mark is raised, durably, before any
- * line is written.
+ * Check the lines that have been read so far, and write the accepted ones. The
+ * mark is the highest accepted token, which is kept in a file. That file stays
+ * locked until the lines are written, so that two filters cannot overtake each
+ * other. A raised mark is stored durably before any line is written.
  */
 static enum hf_err flush_lines(struct filter *filter, bool is_end)
 {

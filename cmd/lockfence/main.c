@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence: makes a resource refuse stale writers. Files and pipelines are
- * handled in this program. Commands that need a large library run in a helper,
- * which replaces this process.
+ * lockfence: makes a resource refuse stale writers. This program handles files
+ * and pipelines itself. For the commands that need libpq or libcurl, it
+ * executes lockfence-helper.
  */
 #include <errno.h>
 #include <unistd.h>

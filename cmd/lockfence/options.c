@@ -268,9 +268,9 @@ static const struct hf_command commands[] = {
 static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
 
 /*
- * UNAVAILABLE and NOSPACE are left out here and described in `exits`, because
- * their standard texts speak of the lock store, and lockfence means the
- * resource.
+ * UNAVAILABLE and NOSPACE are left out here, and are described in `exits`
+ * instead. Their standard texts speak of the lock store, but in lockfence these
+ * errors usually concern the fenced resource.
  */
 static const enum hf_err errors[] = {
     HF_ERR_USAGE,    HF_ERR_REJECTED, HF_ERR_INTERNAL,      HF_ERR_DENIED,

@@ -43,8 +43,8 @@ enum { CONTENTS_MAX = 1 << 24, VARIABLES_MAX = 16384, OUTPUT_MAX = 4096 };
  *
  * A stopped writer may hold a lock that the next holder needs, such as a row
  * lock. So the writer is resumed, at the latest, after PATIENCE_MS plus four
- * times the duration of a write. If the next holder has to wait for that, the
- * test does not fail, because the resource has serialized the two writes.
+ * times the duration of a write. It is no failure if the next holder has to
+ * wait until then, because the resource has then serialized the two writes.
  */
 enum { STOPS = 32, BUDGET_MS = 5000, PATIENCE_MS = 200 };
 
@@ -157,9 +157,9 @@ static enum hf_err acquire_key(const struct test *test, struct holder *holder)
 
 /*
  * The token that a writer presents: the token that lockrun gave to the holder,
- * the token 9, or none. As a number, 9 is lower than every real token. The
- * token 9 exposes a resource that compares tokens as text, where "9" sorts
- * after a token that begins with a lower digit.
+ * the token 9, or none. The token 9 detects a resource that compares tokens as
+ * text. As a number, 9 is lower than every real token. As text, "9" sorts after
+ * every token that begins with a lower digit.
  */
 enum presented_token { AS_GRANTED, TOKEN_NINE, NO_TOKEN };
 
@@ -191,10 +191,11 @@ static void set_lock_variables(const struct hf_buf *variables,
 }
 
 /*
- * Start a shell command in a process group of its own, with its output in the
- * file `output`. If `variables` is not NULL, the command gets those LOCK_*
- * variables, and its standard error goes to `output` too. Otherwise the command
- * inherits the environment and the standard error of this process.
+ * Start the shell command `line` in a process group of its own, with its
+ * standard output on the descriptor `output`. If `variables` is not NULL, the
+ * command gets those LOCK_* variables as modified by `presented_token`, and its
+ * standard error goes to `output` too. Otherwise the command inherits the
+ * environment and the standard error of this process.
  */
 static pid_t start_command(struct test *test, const char *line,
                            const struct hf_buf *variables,
@@ -298,7 +299,8 @@ static void write_as(struct test *test, const struct holder *holder,
 
 /*
  * Check that the current holder's command has succeeded, and has changed the
- * contents. Otherwise the test would prove nothing.
+ * contents of the resource. If even the current holder cannot write, the
+ * refusal of a stale writer proves nothing.
  */
 static enum hf_err expect_written(struct test *test,
                                   const struct outcome *outcome)
@@ -420,10 +422,10 @@ static enum hf_err try_late_write(struct test *test, struct round *round,
 }
 
 /*
- * Let the next holder read, then the first writer write, and then the next
- * holder write. Sets *has_hole if the first writer has changed the contents
- * after the read and the next holder's write was accepted too. That means that
- * an update was lost.
+ * Run three steps: the next holder reads, the first writer writes, and the next
+ * holder writes. Sets *has_hole if an update was lost. That is the case if the
+ * first writer changed the contents after the read, and the next holder's write
+ * was still accepted.
  */
 static enum hf_err try_lost_update(struct test *test, struct round *round,
                                    bool *has_hole)

@@ -83,8 +83,8 @@ static bool is_on_this_host(const struct hf_hold_info *info)
  * Appends the holder's host. A host that has a certificate from `lockctl host
  * enroll` is shown with the name in that certificate. A client on the arbiter's
  * Unix socket can claim any host name, and could thus pose as an enrolled host.
- * Unless that client is on our own host, we therefore put "the arbiter's
- * machine" before its name.
+ * So we put "the arbiter's machine" before the host name of such a client,
+ * unless the client runs on our own host (`is_local`).
  */
 static void add_host(const struct hf_holder *who, bool is_local,
                      struct hf_buf *to)

@@ -32,8 +32,8 @@ void busy_show(const struct hf_open_options *store, const char *key,
 /*
  * Reads the record *info from the store again, in order to learn the state of
  * its lease. *info stays unchanged if the store does not answer or no longer
- * has the record. This opens a second connection to the store, so use it only
- * when lockrun is about to give up.
+ * has the record. Each call opens a second connection to the store, so call
+ * this only after the key has been refused.
  */
 void busy_refresh(const struct hf_open_options *store, const char *key,
                   struct hf_sys *sys, struct hf_hold_info *info);

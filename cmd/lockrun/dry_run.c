@@ -118,9 +118,10 @@ static void add_times(const struct lockrun_options *options,
 }
 
 /*
- * Applies if this lockrun runs inside the job of another lockrun that holds the
- * key. Appends a line if the run would join that hold, or returns the error
- * with which the run would be refused. Does nothing if both use shared mode.
+ * Checks whether we run inside the job of another lockrun that holds the key.
+ * If so, appends a line saying that a real run would join that hold, or returns
+ * the error with which a real run would be refused. Does nothing if both
+ * lockruns use shared mode. `show` is the store's list of holders.
  */
 static enum hf_err check_nesting(const struct lockrun_options *options,
                                  const char *key, const struct hf_request *show,
@@ -268,9 +269,9 @@ static enum hf_err check_store_access(const char *store_path,
 
 /*
  * Checks that the descriptor of --json-fd is writable. If a local store was
- * named explicitly, also checks that this store is writable. A real run needs
- * both. A dry run opens the store read-only, and would not notice a problem
- * without these checks.
+ * named explicitly, also checks that this store is writable. A real run would
+ * fail if either is not. A dry run writes to neither, so it needs these checks
+ * to notice the problem.
  */
 static enum hf_err check_write_access(const struct lockrun_options *options,
                                       struct hf_transport *transport,

@@ -3,8 +3,8 @@
  * Builds the environment of the job or of a hook. It is the environment of
  * lockrun's caller, except that the LOCK_* variables of this run replace any
  * that were there. A hook gets further LOCK_* variables that say what happened.
- * In the job's environment, job/socket_activation.h later updates the variables
- * that contain lockrun's pid.
+ * For the job, job/socket_activation.h later replaces lockrun's pid in
+ * LISTEN_PID and WATCHDOG_PID with the command's pid.
  */
 #ifndef LOCKRUN_ENVIRONMENT_H
 #define LOCKRUN_ENVIRONMENT_H
@@ -51,8 +51,10 @@ struct environment_words {
 
 struct environment {
     char **list; /* for execve(2) */
-    /* How many bytes the LOCK_* variables take up of the kernel's size limit
-     * for arguments and environment. */
+    /*
+     * The number of bytes that our LOCK_* variables add. These bytes count
+     * toward the kernel's size limit for arguments and environment.
+     */
     size_t added;
     /* The strings of the LOCK_* entries. All other entries of `list` point into
      * the caller's environment. */

@@ -71,9 +71,9 @@ static int choose_key(struct run *run)
 }
 
 /*
- * Returns how long the next request may wait for the key. If the run is meant
- * to wait, the result is at least 1 ms even when its time is used up, because a
- * wait of 0 would mean to try once without joining the queue.
+ * Returns how long the next request may wait for the key. A wait of 0 means to
+ * try once, without joining the queue. So if the run is meant to wait, the
+ * result is at least 1 ms, even if its time to wait is used up.
  */
 static int64_t wait_ms(const struct run *run)
 {
@@ -226,8 +226,8 @@ static int report_busy(struct run *run)
     /*
      * A duplicate means that another host or user is running this job or has
      * just run it. Report a duplicate only on a terminal. If many hosts have
-     * the same cron line, all but one of them get this answer, and cron would
-     * mail the message from each of those hosts.
+     * the same cron line, all but one of them are refused as duplicates, and
+     * cron would mail our message from each of those hosts.
      */
     bool is_silent = options->skips || (is_duplicate && !isatty(STDERR_FILENO));
     const char *what;
@@ -307,8 +307,7 @@ static int check_holder_once(struct run *run)
     if (!hf_session_is_local(run->session) && !is_blocked)
         return 0;
     run->has_begun_waiting = true;
-    /* If the holder is the lockrun inside whose job we run, the wait would
-     * never end. */
+    /* If we run inside the holder's own job, the wait would never end. */
     if (!nested_find(run, &outer)) {
         say_step(&run->say, "waiting for %s", run->key);
         /* Report the holder that blocked us when we joined the queue. */

@@ -39,9 +39,10 @@ static _Noreturn void exec_shell(const char *line, char *const *envp,
 }
 
 /*
- * Detaches from the caller's terminal and closes lockrun's descriptors, because
- * an inherited descriptor could keep a file lock held. The hook's standard
- * output then goes to standard error.
+ * Detaches from the caller's terminal, and closes all descriptors except
+ * standard error and `status_fd`, because an inherited descriptor could keep a
+ * file lock held. Then redirects standard input from /dev/null, and standard
+ * output to standard error.
  */
 static void detach_from_caller(int status_fd)
 {

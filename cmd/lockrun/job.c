@@ -124,10 +124,10 @@ static void forward_continue(struct job *job, struct hf_time now)
         return;
     }
     /*
-     * Whoever resumed lockrun has usually resumed the command as well; if not,
-     * we must resume it. But a second ^Z may already have stopped the command
-     * again, and we must not undo that. So wait a moment for the guardian's
-     * report before deciding.
+     * Whoever resumed lockrun has usually resumed the command as well. If the
+     * command was resumed and then stopped by a second ^Z, it must stay
+     * stopped. So wait a moment, and resume the command only if the guardian
+     * has reported no change since lockrun stopped.
      */
     job->has_stopped_self = false;
     job->resume_at = hf_time_add(now, RESUME_AFTER);
@@ -182,10 +182,10 @@ static void forward_signal(struct job *job, int number)
  * signal is forwarded immediately.
  *
  * A service manager ends a service by signalling each of its processes, so the
- * job must not get that signal a second time from us. We recognise this case
- * because the guardian gets the signal too, although it is in none of the job's
- * process groups. The guardian may be signalled later than lockrun, so we hold
- * back these signals for a moment.
+ * job must not get that signal a second time from us. The guardian is in none
+ * of the job's process groups. So if the guardian gets the signal too, we
+ * assume that every process got it. The guardian may be signalled later than
+ * lockrun, which is why we hold back these signals for a moment.
  */
 static struct held *held_of(struct job *job, int number)
 {
@@ -287,15 +287,15 @@ void job_signal(struct job *job, const struct arrived *arrived,
         held->arrived.sender == arrived->sender)
         return;
     /*
-     * To preserve the order of signals, first forward those that we are holding
-     * back. But if we forward them early, the job may get them twice. So we
-     * keep holding them back in two cases.
+     * Normally we now forward all held signals, so that they reach the job
+     * before the new signal. A signal that is forwarded early may reach the job
+     * twice, however. So we keep holding the earlier signals in two cases.
      *
      * First, the new signal is SIGCONT, which a service manager sends right
      * after its SIGTERM.
      *
-     * Second, the new signal is of a kind that we hold back too, and its entry
-     * in job->held is free.
+     * Second, the new signal is of a kind that we hold back, and no signal with
+     * the same number is held yet.
      */
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
         release_held_until(job, HF_TIME_NEVER);
@@ -626,8 +626,9 @@ void job_tick(struct job *job, struct hf_time now)
 
 /*
  * Whether the command is still stopped, and no SIGCONT is pending for lockrun.
- * The job may have been resumed since the guardian reported the stop. If
- * lockrun then stopped itself, nobody would resume lockrun.
+ * We check this because the job may have been resumed since the guardian
+ * reported the stop. If lockrun stopped itself after the job was resumed, no
+ * further SIGCONT would come to resume lockrun.
  */
 static bool is_still_stopped(struct job *job)
 {
@@ -642,10 +643,10 @@ static bool is_still_stopped(struct job *job)
 }
 
 /*
- * Detects a stop that the kernel does not report. If a child of the command was
- * stopped before execve(), the command hangs in vfork(2) and cannot stop
- * itself. We check repeatedly, because the child can take a long time to stop
- * on a busy machine.
+ * Detects a stop that the kernel does not report. If the command has called
+ * vfork(2) and the child was stopped before execve(), the command stays blocked
+ * in vfork(2) and cannot stop. We check repeatedly, because the child can take
+ * a long time to stop on a busy machine.
  */
 static void detect_unreported_stop(struct job *job, struct hf_time now)
 {

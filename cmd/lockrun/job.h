@@ -67,10 +67,11 @@ struct job {
     struct hf_time retry_at; /* when to repeat SIGKILL */
     /* When to report processes that survived SIGKILL. */
     struct hf_time stuck_at;
-    /* When to stop waiting for such processes; HF_TIME_NEVER to wait
-     * forever. */
+    /* When to stop waiting for processes that survived SIGKILL; HF_TIME_NEVER
+     * to wait forever. */
     struct hf_time give_up_at;
-    /* The processes that were already reported as impossible to stop. */
+    /* The processes that we have already reported because we could not end
+     * them. */
     struct pids reported;
 
     /* The guardian began to end the job, because lockrun did not act in
@@ -148,13 +149,14 @@ void job_drop_cgroup(struct job *job);
 
 /*
  * Starts the command below a guardian, and fills in `spawn->cgroup_fd` and
- * `spawn->marker_fd`. `words_added` is the size of the LOCK_* variables, for
- * the message if the environment is too large.
+ * `spawn->marker_fd`. `words_added` is the size of the LOCK_* variables in
+ * bytes. It is used only in the error message about an environment that is too
+ * large.
  *
- * Returns 0, or an exit status with a message in `error`; in that case the
- * command never ran and no process of it is left. If *needs_no_cgroup is set,
- * the kernel refused to create a process in the cgroup, and nothing was
- * started: call job_drop_cgroup and try again.
+ * Returns 0 on success. On failure, returns an exit status and sets `error`;
+ * the command then never ran, and no process of it is left. If the kernel
+ * refuses to create a process in the cgroup, starts nothing, sets
+ * *needs_no_cgroup and returns 0. Then call job_drop_cgroup and try again.
  */
 int job_start(struct job *job, const struct guardian_options *options,
               struct spawn *spawn, size_t words_added, bool *needs_no_cgroup,

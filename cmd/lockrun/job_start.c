@@ -114,8 +114,9 @@ static bool lacks_pidfd(struct hf_error *error)
     return true;
 }
 
-/* Whether a failure to create a process may be due to the cgroup, that is, it
- * is not due to a lack of memory, processes or descriptors. */
+/* Whether the cgroup may be the reason why a process could not be created. We
+ * assume so for every error except a lack of memory, processes or
+ * descriptors. */
 static bool is_about_cgroup(int errnum)
 {
     return errnum != EAGAIN && errnum != ENOMEM && errnum != EMFILE &&

@@ -79,11 +79,10 @@ static int finish(const struct say *say_, struct hf_buf *out,
 }
 
 /*
- * Applies the defaults from the configuration file. If the file is invalid but
- * --store or HOLDFAST_STORE names the store, we print a warning and ignore the
- * file. An unreadable file causes no warning, because it may be meant for root
- * alone. If the store is not named in either way, hf_open reports the invalid
- * file later.
+ * Applies the defaults from the configuration file. An invalid file is ignored
+ * here. If --store or HOLDFAST_STORE names the store, we warn about the invalid
+ * file; otherwise hf_open reports it later. We do not warn about an unreadable
+ * file, because it may be meant for root alone.
  */
 static void read_defaults(struct hf_sys *sys, const struct say *say_,
                           struct lockrun_options *options,

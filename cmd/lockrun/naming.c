@@ -89,8 +89,9 @@ enum hf_err naming_key(const struct lockrun_options *options,
                        const struct hf_class *class, char key[HF_KEY_SIZE],
                        struct hf_error *error)
 {
-    /* The key of a -c line depends on the line only, not on the shell: SHELL
-     * differs between a login and cron, and one line must not get two keys. */
+    /* For -c, derive the key as if the shell were /bin/sh. SHELL differs
+     * between a login and cron, and the same line must get the same key in
+     * both. */
     char *const shell_line[] = {(char *)(uintptr_t) "/bin/sh",
                                 (char *)(uintptr_t) "-c",
                                 (char *)(uintptr_t)options->line, NULL};

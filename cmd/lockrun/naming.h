@@ -13,11 +13,14 @@
 /*
  * Puts the run's key into `key`: that of --key, or else the expansion of the
  * class's key template. The template is expanded from the command line as it
- * was written, so that the same line never runs twice at once. If the template
- * uses {command path}, the key depends on all arguments. The key then depends
- * on the working directory too, unless the command is an absolute path and each
- * argument is an option or an absolute path. The key does not depend on which
- * files exist at the moment. Errors: USAGE, NOMEM, UNAVAILABLE.
+ * was written, so that the same line never runs twice at once. The key does not
+ * depend on which files exist at the moment.
+ *
+ * If the template uses {command path}, the key depends on all arguments and
+ * usually on the working directory. The directory is left out if the command is
+ * an absolute path and each argument is an option or an absolute path.
+ *
+ * Errors: USAGE, NOMEM, UNAVAILABLE.
  */
 enum hf_err naming_key(const struct lockrun_options *options,
                        const struct program *program,

@@ -62,8 +62,8 @@ static bool is_running(const struct hf_hold_info *info)
 /*
  * Whether the recorded pid is credible. Another user of the arbiter's socket
  * could pose as our outer lockrun by claiming the pid of one of our ancestors,
- * such as cron. So we believe the pid in another user's hold only if the
- * process runs as that user, or if that user is root.
+ * such as cron. So if the holder is another user, and is not root, the process
+ * with that pid must run as that user.
  */
 static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 {
@@ -116,9 +116,9 @@ static bool is_inside_job(const struct hf_hold_info *info)
 }
 
 /*
- * Whether our environment comes from the job of this hold. That job may then be
- * waiting for us although we are not its descendant, for example if it started
- * us over ssh or in a container.
+ * Whether our environment comes from the job of this hold. If so, that job may
+ * be waiting for us even if we are not its descendant. For example, the job may
+ * have started us over ssh or in a container.
  */
 static bool is_named_by_environment(const struct hf_hold_info *info)
 {
@@ -237,9 +237,10 @@ enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          struct hf_error *error)
 {
     bool is_enough = outer->kind == HF_HOLD || options->mode == HF_SHARED;
-    /* Two shared locks may always nest. Normally the inner request is simply
-     * granted. If a queued exclusive request blocks it, we join the outer hold
-     * instead. So the command runs no matter who else is waiting. */
+    /* Two shared locks may nest even without --nested=join. Normally the inner
+     * request is simply granted. If a queued exclusive request blocks the inner
+     * request, we join the outer hold instead, so that the command runs no
+     * matter who else is waiting. */
     bool both_share = outer->kind == HF_SHARE && options->mode == HF_SHARED;
 
     if (!is_inside_job(outer))

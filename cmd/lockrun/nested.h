@@ -16,8 +16,8 @@
 
 struct run;
 
-/* Returns the hold of an outer lockrun among the records of the answer `who`,
- * or NULL. */
+/* Returns the hold of an outer lockrun among the records in `who`, which is an
+ * answered SHOW or LIST request. Returns NULL if there is no such hold. */
 const struct hf_hold_info *nested_among(const struct hf_request *who);
 /*
  * Checks whether the command may run under the hold `outer`. We must be a

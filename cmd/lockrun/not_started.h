@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Sends the records that let `lockctl jobs` notice a job that does not run: how
- * often the job is expected, and that its command could not be executed.
- * Without these records, such a job would not appear to have a problem.
+ * Sends the records that let `lockctl jobs` notice a job that does not run: one
+ * record says how often the job is expected to run, and another says that its
+ * command could not be executed. Without these records, such a job would not
+ * appear to have a problem.
  */
 #ifndef LOCKRUN_NOT_STARTED_H
 #define LOCKRUN_NOT_STARTED_H
@@ -20,9 +21,10 @@ struct run;
  */
 void run_record_not_started(struct run *run, int status);
 /* Records the interval of --expect-every in the store. The record also says
- * whether this run has succeeded or, if not, whether it was refused the key
- * (run->was_refused). Call this only while the session has no request in
- * flight. An error is printed, but has no other effect. */
+ * whether this run has succeeded. If the run has not succeeded, the record says
+ * whether the key was refused (run->was_refused). Call this only while the
+ * session has no request in flight. An error is printed, but has no other
+ * effect. */
 void run_expect(struct run *run, bool has_succeeded);
 
 #endif

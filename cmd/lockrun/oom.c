@@ -48,8 +48,9 @@ static bool try_counter_file(struct oom_counter *oom_counter, const char *root,
 
 /*
  * Looks for the counter in our cgroup, and then at the root of the hierarchy.
- * The second attempt is for containers: there, /proc may show the path that our
- * cgroup has on the host, although the cgroup is mounted as the root.
+ * The second attempt is for containers: a container may have our cgroup mounted
+ * as the root, while /proc still shows the path that the cgroup has on the
+ * host.
  */
 static void find_counter_file(struct oom_counter *oom_counter, const char *root,
                               const char *group, const char *file)

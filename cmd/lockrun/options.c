@@ -134,10 +134,10 @@ static enum hf_err read_cluster_cron(struct lockrun_options *options,
                              "--restart or -s: every host would run the job");
     options->is_try = options->skips = true;
     /*
-     * The default of --hold-min is half of cron's shortest period of a minute.
-     * A host whose clock is up to 30s behind still finds the key taken, and so
-     * does not repeat this run. A host whose clock is up to 30s ahead finds the
-     * key free for the next run.
+     * With --cluster-cron, --hold-min defaults to 30s, which is half of cron's
+     * shortest period of a minute. A host whose clock is up to 30s behind still
+     * finds the key taken, and so does not repeat this run. A host whose clock
+     * is up to 30s ahead finds the key free for the next run.
      */
     if (!options->hold_min.is_given)
         options->hold_min.span = hf_span_ms(30000);

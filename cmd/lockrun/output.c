@@ -20,7 +20,8 @@
 /*
  * The collector keeps the first and the last PART bytes of the output, which
  * together fit into a mail. It copies up to PIECE bytes at a time. PART is a
- * multiple of PIECE, so that no piece spans two parts.
+ * multiple of PIECE, so that each piece occupies one contiguous range of the
+ * file.
  */
 enum { PART = 512 * 1024, PIECE = 32 * 1024 };
 

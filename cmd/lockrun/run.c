@@ -271,9 +271,9 @@ static int find_program(struct run *run)
 }
 
 /*
- * Finishes with the store. We close it properly if lockrun may still have to
- * wait for hooks or output, or if another run follows. Otherwise the process
- * exits next, and we leave the closing to the kernel.
+ * Ends our use of the store. If lockrun may still have to wait for hooks or
+ * output, or if another run may follow, we close the store. Otherwise the
+ * process exits next, and we leave the closing to the kernel.
  */
 static void close_store(struct run *run)
 {
@@ -286,11 +286,10 @@ static void close_store(struct run *run)
 }
 
 /*
- * Exits with `status`, or dies of SIGINT if that signal ended the run. At ^C a
- * shell aborts its script only if the command that it waited for was killed by
- * SIGINT; after a normal exit with 130 the script would continue. If lockrun is
- * pid 1 of a container, it cannot kill itself, and so calls exit() even after
- * SIGINT.
+ * Exits with `status`. If SIGINT ended the run, lockrun instead kills itself
+ * with SIGINT, so that ^C also aborts a shell script that called lockrun. After
+ * a normal exit with 130, the script would continue. If lockrun is pid 1 of a
+ * container, it cannot kill itself, and so calls exit() even after SIGINT.
  */
 static _Noreturn void exit_run(const struct run *run, int status)
 {

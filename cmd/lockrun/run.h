@@ -60,8 +60,8 @@ struct run {
     struct job job;
     struct output output;
     struct hf_time asked_at; /* when the key was requested */
-    /* If the class changes, the request for the key must be repeated. This is
-     * the time for which the earlier requests have waited. */
+    /* How long our earlier requests for the key have waited. There are earlier
+     * requests if the rules of the class changed and we had to ask again. */
     int64_t spent_wait_ms;
     /* Why the run was refused or failed; "" if the exit status is all that we
      * know. */
@@ -76,9 +76,9 @@ struct run {
     /* The last signal that arrived while the job ran and that would end a
      * process by default, or 0. */
     int last_signal;
-    /* The key was refused because it is taken, frozen or over a quota. This
-     * stays false for a duplicate, that is, if another host or user is running
-     * the same job or has just run it. */
+    /* The key was refused because it is taken, frozen or over a quota. The flag
+     * stays false if the run was refused as a duplicate: another host or user
+     * is running the same job, or has just run it. */
     bool was_refused;
     /* We have waited for the job of a killed holder to end, and have asked for
      * the key again. */

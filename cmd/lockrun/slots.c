@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chooses the key that a run with --slots requests next: a slot, or a *turn*. A
- * turn is a key whose holder is first in the queue for a slot. See slots.h. */
+ * turn is a key that the jobs queue for while they wait for a slot. The job
+ * that holds the turn is the next to take a slot. See slots.h. */
 #include "cmd/lockrun/slots.h"
 
 #include <ctype.h>
@@ -269,9 +270,10 @@ static bool must_queue(struct run *run)
 }
 
 /*
- * With --one-per-host, returns the record of a slot that this host holds, or
- * NULL. A record with a valid lease is preferred. A record whose lease appears
- * to have expired counts too, because its holder may still renew the lease.
+ * Returns the record of a slot that this host holds. Returns NULL if there is
+ * none, or if the run is not limited to one slot per host. A record with a
+ * valid lease is preferred. A record whose lease appears to have expired counts
+ * too, because its holder may still renew the lease.
  */
 static const struct hf_hold_info *
 find_slot_of_this_host(const struct slots *slots, const struct hf_request *list)
@@ -323,8 +325,8 @@ static void choose_next_request(struct run *run, const struct hf_request *list)
     unsigned slot = find_free_slot(slots, list, own);
 
     /* With --one-per-host, another job of this host may keep us from taking a
-     * slot. Then give up our first place in the queue of all hosts, so that
-     * other hosts can proceed. */
+     * slot. In that case release TURN_OF_ALL, so that we do not block the jobs
+     * of other hosts that are queued behind us. */
     if (needs_turn_of_host(slots) || (own && !slot))
         end_turn(run, &slots->turns[TURN_OF_ALL]);
     if (needs_turn_of_host(slots))
@@ -411,8 +413,8 @@ int slots_granted(struct run *run, bool *is_held)
         return run_open_session(run);
     }
     /*
-     * We got a slot, but must release it again in two cases, both with
-     * --one-per-host.
+     * We got a slot. Normally we keep it, but with --one-per-host we must
+     * release it in two cases.
      *
      * First, we have lost the turn of this host, and so are no longer first
      * among its jobs. Another job of this host may then have taken a slot too.

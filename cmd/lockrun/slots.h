@@ -54,9 +54,9 @@ struct slots {
     /* If the requested key is busy, the run gives up with this reason. If this
      * is NULL, the run requests another key instead. */
     const char *why_busy;
-    /* A request of ours has failed. From now on we join the queue (by
-     * requesting the turn) even if a slot is free, so that only the first of
-     * the waiting jobs keeps retrying. */
+    /* A request of ours has failed. From now on we request the turn before a
+     * slot, even if a slot is free. That way only the holder of the turn
+     * retries, and the other jobs wait in the queue. */
     bool was_refused;
     /* The slots that we have requested since the last pause, indexed by
      * number. */

@@ -89,10 +89,10 @@ static struct guardian_limits limits_of(const struct run *run)
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
     /*
-     * Give the guardian no deadline if the job runs without a lock, or if it
-     * would be allowed to continue after losing its lock. In the second case,
-     * the deadline must be removed while the lease is still valid. If we waited
-     * until the lease was lost, the guardian might already have ended the job.
+     * Give the guardian no deadline if the job runs without a lock. Do the same
+     * if the job still has its lock but may continue without it (unlocked.h).
+     * If we removed the deadline only after the lease was lost, the guardian
+     * might already have ended the job.
      */
     if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
@@ -427,10 +427,10 @@ static void supervise_job(struct run *run)
         report_guardian_action(run);
     }
     /*
-     * If the job is gone and the deadline has passed, lockrun was stalled, and
-     * the next holder may have killed the job. If somebody else has taken the
-     * key, we must exit with the status for a lost lease, so let the session
-     * ask the store.
+     * If the job is gone and the deadline has passed, lockrun may have been
+     * stalled. Another holder may then have taken the key and killed the job.
+     * In that case we must exit with the status for a lost lease. So let the
+     * session ask the store whether we still hold the key.
      */
     run_read_clocks(run);
     if (run->job.is_gone &&
@@ -462,9 +462,9 @@ static void release_key(struct run *run)
     if (record_phase(run, HF_PHASE_GONE, NULL))
         say_step(&run->say, "%s", hf_session_error(run->session)->text);
     /*
-     * A job without a lock skips the release in two cases: it never got the
-     * key, or the arbiter is still unreachable and we would wait for its answer
-     * in vain.
+     * If the job ran without a lock, skip the release in two cases. Either we
+     * never got the key, or the arbiter is still unreachable, so that we would
+     * wait for its answer in vain.
      */
     if (run->is_unlocked && (!hf_session_is_lost(run->session) ||
                              hf_session_in_doubt(run->session)))

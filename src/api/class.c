@@ -17,9 +17,9 @@
 
 /*
  * The duplicate window is the time in which other hosts may not repeat a run.
- * It is 30 s, half of cron's shortest period. So a host that starts the same
- * run up to 30 s late is refused, but a host that starts the next minute's run
- * up to 30 s early gets the key.
+ * In the class `batch` it is 30 s, half of cron's shortest period. So a host
+ * that starts the same run up to 30 s late is refused, but a host that starts
+ * the next minute's run up to 30 s early gets the key.
  */
 const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true,
                                         .duplicate_window_ms = 30000};

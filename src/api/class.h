@@ -58,8 +58,9 @@ struct hf_class {
      * key stays taken, even if the job ends sooner; or 0. */
     int64_t hold_min_ms;
     /*
-     * The duplicate window (core/min_hold.h): a weaker kind of minimum hold,
-     * which makes a cron line on many hosts run only once; or 0.
+     * The duplicate window (core/min_hold.h): a weaker kind of minimum hold. It
+     * ensures that a cron job that is installed on many hosts runs on only one
+     * of them. 0 means no window.
      */
     int64_t duplicate_window_ms;
     /* How many jobs may run under one key, or 0 if the class has no slots. A
@@ -90,7 +91,8 @@ struct hf_class {
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
     /* Patterns, in the same form, for the keys that this class reserves. An
-     * arbiter grants such a key only in a class that reserves it. */
+     * arbiter grants a reserved key only if the request names a class that
+     * reserves the key. */
     char reserves[HF_CLASS_WHO_SIZE];
     /* The hf_class_digest of the class. It is set only in an arbiter's answer
      * to DESCRIBE. */
@@ -111,9 +113,9 @@ extern const struct hf_class *const hf_classes_built_in[];
 const struct hf_class *hf_class_built_in(const char *name);
 
 /*
- * Return the longest minimum hold that a client may ask for: the class's
- * hold_max, but at least its hold_min and at most 24 h. Without a hold_max it
- * is 24 h.
+ * Return the longest minimum hold that a client may ask for: 24 h if the class
+ * has no hold_max or its hold_max exceeds 24 h, and otherwise the larger of
+ * hold_max and hold_min.
  */
 int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
 

@@ -67,8 +67,8 @@ struct hf_host {
 };
 
 /*
- * The JSON fields of a host and of a join token. Those of a host are used both
- * in the store and on the wire; those of a join token are its form on the wire.
+ * The JSON fields of a host and of a join token. The first table is used both
+ * in the store and on the wire. The second table is for the wire only.
  */
 extern const struct hf_field hf_host_fields[];
 extern const struct hf_field hf_join_token_fields[];
@@ -94,7 +94,8 @@ struct hf_enrollment_in {
     int64_t ttl_ms;
     /* For lists: the last host name or token id of the previous page. */
     char after[HF_HOST_NAME_SIZE];
-    /* HOST_ENROLL: no join token may enroll this name. */
+    /* HOST_ENROLL: host.name is reserved or revoked, so no join token may
+     * enroll it. */
     bool is_name_reserved;
     /* HOST_RENEW: when the host's name was revoked, or 0. */
     int64_t revoked_ms;

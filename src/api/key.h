@@ -119,13 +119,14 @@ enum { HF_SLOTS_MAX = 256 };
  */
 unsigned hf_key_slot(const char *key);
 
-/* Like hf_key_slot, but return 0 unless `key` is a slot of the key `of`. */
+/* If `key` is OF/slot-N, where OF is the key `of`, return N. Otherwise return
+ * 0. */
 unsigned hf_key_slot_of(const char *key, const char *of);
 
 /*
- * Return whether `key` begins with `name`. With `is_whole`, only these keys
- * match: `name` itself, `name` followed by a "line-HASH" segment, and the slots
- * of those two keys.
+ * Without `is_whole`, return whether `key` begins with `name`. With `is_whole`,
+ * return true only for these keys: `name` itself, `name` followed by a
+ * "line-HASH" segment, and the slots of those two keys.
  */
 bool hf_key_matches(const char *key, const char *name, bool is_whole);
 

@@ -33,9 +33,10 @@ static const struct format {
 };
 
 /*
- * Add the pattern for a string with this name, if it has one. With `is_member`,
- * the string is a JSON member and not a part of the URL's path. The pattern
- * then also allows the empty string, which counts as a missing member.
+ * If `formats` has a pattern for `name`, add that pattern. `is_member` is true
+ * for a JSON member or a query parameter, and false for a part of the URL's
+ * path. If it is true, the pattern also allows the empty string, which counts
+ * as a missing value.
  */
 static void add_pattern(struct hf_json *json, const char *name, bool is_member)
 {

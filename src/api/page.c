@@ -95,8 +95,8 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
     }
     page->more = page->next[0] || count < page->info_count;
     page->info_count = count;
-    /* End the page at the last record that it returns. A later cursor could
-     * reveal a key that the client may not see. */
+    /* Take the cursor from the last record in the page. A cursor from a later
+     * record could reveal a key that the client is not allowed to see. */
     if (page->more)
         hf_page_end_at(page, last);
     if (!count) {

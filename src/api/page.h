@@ -14,9 +14,9 @@
 size_t hf_info_bytes(const struct hf_hold_info *info);
 
 /*
- * Make the page end no later than `cursor`. Call this if some records after the
- * cursor may not have been read. hf_page_cut then drops all records after the
- * cursor.
+ * Make the page end no later than `cursor`. Call this if the records that were
+ * read are complete only up to that cursor. hf_page_cut then drops all records
+ * after the cursor.
  */
 void hf_page_end_at(struct hf_records *page, const char *cursor);
 

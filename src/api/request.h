@@ -58,14 +58,14 @@ struct hf_request_row {
         HF_EFFECT_SCANS, /* reads the records of many keys */
         HF_EFFECT_WRITES
     } effect;
-    /* To which of several etcd clusters an arbiter sends the request, unless
-     * the request names a cluster or a session. */
+    /* Which of its etcd clusters an arbiter sends the request to. This applies
+     * only if the request names neither a cluster nor a session. */
     enum hf_route {
         HF_ROUTE_ANY,
         HF_ROUTE_KEY,    /* the cluster that has the key */
         HF_ROUTE_PREFIX, /* the cluster that has all keys with the prefix */
         HF_ROUTE_MERGE,  /* Every cluster that may have keys with the prefix. */
-        /* Every cluster; but one is enough for a read about one key. */
+        /* Every cluster. A read that names a key goes to only one cluster. */
         HF_ROUTE_ALL
     } route;
     /* Under load, an arbiter serves requests in this order of priority. */
@@ -383,8 +383,8 @@ enum hf_event_kind {
     HF_EVENT_GRANTED,     /* A free key was granted. */
     HF_EVENT_HANDED_OVER, /* A release has passed the key to a waiter. */
     /* The holder has released the key. If the key passes from an exclusive
-     * holder to an exclusive waiter, only HANDED_OVER is reported, unless the
-     * WATCH has `not_started` set. */
+     * holder to an exclusive waiter, normally only HANDED_OVER is reported. A
+     * WATCH with the option `not_started` gets both events. */
     HF_EVENT_RELEASED,
     HF_EVENT_ENDED, /* The holder has died, or its lease expired. */
     /* An advance of the epoch has ended the hold or the wait. */
@@ -528,9 +528,9 @@ struct hf_job_in {
 };
 
 /*
- * The answer to LIST and SHOW. If a RELEASE is answered with NOT_HELD, this
- * struct contains the key's exclusive holder, if there is one and the client
- * may see the key.
+ * The answer to LIST and SHOW. The answer NOT_HELD to a RELEASE also uses this
+ * struct. It then contains the key's exclusive holder, provided that there is
+ * one and that the client may see the key.
  */
 struct hf_records {
     struct hf_hold_info *infos;
@@ -598,8 +598,9 @@ struct hf_acquire_out {
 /*
  * The input of three requests. RELEASE names one hold of `key`; see
  * hf_request_set_hold. WITHDRAW has the grant id and mode of an ACQUIRE, and
- * the token that the client has got, or 0. END_MIN_HOLD has `token` and
- * `owner_id`, unless the request names a session.
+ * the token that the client has got, or 0. END_MIN_HOLD identifies the minimum
+ * hold by the request's session or, if there is no session, by `token` and
+ * `owner_id`.
  */
 struct hf_hold_in {
     enum hf_mode mode;
@@ -729,7 +730,7 @@ struct hf_trail_in {
 };
 struct hf_job_sum {
     char key[HF_KEY_SIZE];
-    /* The three counts cover the runs that had not ended before `from_ms`. */
+    /* The three counts leave out the runs that ended before `from_ms`. */
     uint64_t runs;
     uint64_t failures;
     uint64_t gave_up;
@@ -756,8 +757,8 @@ struct hf_trail_out {
     int64_t missing_ms;
     /* When the trail's last gap ended; 0 if it has no gap. */
     int64_t gap_ms;
-    /* The epoch and revision at which that gap ended, in the form of a
-     * token. */
+    /* The epoch and revision at which the last gap ended, combined as in a
+     * fencing token. */
     uint64_t gap_token;
     int64_t began_ms; /* the time of the trail's first row */
     /* `clock_steps` is how often the wall clock has jumped since the `from_ms`
@@ -792,8 +793,8 @@ struct hf_due {
     int64_t tried_ms;
     bool is_overdue;
     bool is_forgotten;
-    /* For a forgotten job: the token of the failed run that is no longer to be
-     * shown, or 0. */
+    /* Forgetting a job also hides its last failure. This is the token of that
+     * failed run, or 0. */
     uint64_t token;
 };
 struct hf_expectation {
@@ -1108,9 +1109,9 @@ const char *hf_request_name(enum hf_request_kind kind);
 /*
  * A box saves memory for an ACQUIRE that waits, perhaps for hours. Such a
  * request is mostly zeros. While the request's member `waiter` is set, the
- * owner may pack the request into a tenth of the space. The owner or the
- * service unpacks the request when it is needed again. The unpacked request has
- * a new address.
+ * owner of the box may pack the request into a tenth of the space. The owner or
+ * the service unpacks the request when it is needed again. The unpacked request
+ * has a new address.
  */
 struct hf_request_box {
     struct hf_request *request; /* from malloc; NULL while it is packed */

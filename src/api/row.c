@@ -17,8 +17,8 @@
 
 /*
  * Enums and hex ids are marked ALWAYS, so they are written even if they are
- * zero. If such a member were left out, its database column would get "" and
- * not the text that stands for zero.
+ * zero. Their zero value has a text form, such as "exclusive". If such a member
+ * were left out, its database column would get "" instead of that text.
  */
 const struct hf_field hf_audit_row_fields[] = {
     ROW("change", change, TEXT, ALWAYS),

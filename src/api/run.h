@@ -76,8 +76,8 @@ extern const struct hf_field hf_run_fields[];
 void hf_run_derive(struct hf_run *run);
 
 /*
- * Return whether the run is a hold whose time is known, but whose holder is
- * not.
+ * Return whether the history knows when this run held the key, but not who the
+ * holder was.
  */
 bool hf_run_is_anonymous(const struct hf_run *run);
 

@@ -10,8 +10,8 @@
 #include "base/words.h"
 
 /*
- * This hash key must never change. With another one, lock keys would belong to
- * other clusters.
+ * This SipHash key must never change, because the hash decides which cluster
+ * serves each lock key.
  */
 static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE] = {0};
 
@@ -148,9 +148,9 @@ bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
     const char *lists[] = {from->entity_keys, to->entity_keys};
     char prefix[HF_MAP_LIST_SIZE];
 
-    /* Take the longest prefix in `lists` with which a key begins, or "" if
-     * there is none. In both maps, the key has the same tier as that prefix. So
-     * it is enough to check the prefixes in `lists`, and "". */
+    /* It is enough to check "" and the prefixes in `lists`. In either map, a
+     * key is in the same tier as the longest of these prefixes that matches
+     * it. */
     for (size_t i = 0; i < 2; i++)
         while (hf_map_next(&lists[i], prefix, sizeof(prefix)))
             if (gains_at(from, to, cluster, prefix))

@@ -33,8 +33,8 @@ struct hf_map {
 };
 
 /*
- * The record in which a cluster stores its own name and map. It is all zero if
- * the cluster has never had a map.
+ * The record in which a cluster stores its own name and the shard map. The
+ * record is all zero if the cluster has never had a map.
  */
 struct hf_map_record {
     uint32_t version;
@@ -79,8 +79,11 @@ struct hf_map_step {
 };
 
 /*
- * Rows of field tables (base/field.h) for a map and a map record. `at` is the
- * member prefix of that struct within `type`, such as `config.map.`.
+ * These macros expand to rows of a field table (base/field.h) for the struct
+ * `type`. The first describes a struct hf_map, and the second a struct
+ * hf_map_record. `at` is the path from `type` to the described struct, with a
+ * final dot, such as `config.map.`. If `type` is itself the described struct,
+ * `at` is empty. `word` is a prefix for the JSON names, such as "next_".
  */
 #define HF_MAP_FIELDS(word, type, at)                                          \
     HF_FIELD_AS(word "coord", type, at coord, TEXT, OPTIONAL),                 \

@@ -51,9 +51,9 @@ void hf_wire_read_answer(struct hf_request *request, int status,
                          const char *body, size_t size);
 
 /*
- * Parse the body of an error response into `error`. Returns whether the request
- * may have been carried out all the same. That is assumed if the body has no
- * known error code, as when it comes from a proxy.
+ * Parse the body of an error response into `error`. Returns true if the request
+ * may have been carried out despite the error. Also returns true if the body
+ * has no known error code, as in a response from a proxy.
  */
 bool hf_wire_read_problem(int status, const char *body, size_t size,
                           struct hf_error *error);

@@ -56,8 +56,8 @@ static char *path_member(const struct hf_wire_row *row,
 /* ---- writing ------------------------------------------------------------ */
 
 /*
- * Append the request's input as a URL query. Each field is encoded as JSON
- * first, and its value is cut out of that.
+ * Append the request's input as a URL query. To format a value, this encodes
+ * the field as a JSON object and extracts the value from that text.
  */
 static enum hf_err add_query(const struct hf_field *fields,
                              const struct hf_request *request,
@@ -229,7 +229,8 @@ static enum hf_err read_members(const struct hf_wire_row *row,
 }
 
 /*
- * Fill in defaults and derived members, and check what the field tables cannot.
+ * Fill in defaults and derived members, and check the rules that the field
+ * tables cannot express.
  */
 static enum hf_err complete(struct hf_request *request, struct hf_error *error)
 {

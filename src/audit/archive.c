@@ -371,8 +371,8 @@ static enum hf_err verify(struct archive *archive, const char *head,
                           struct hf_error *error)
 {
     /*
-     * Always fetch the first segment, so that an empty archive fails: all of
-     * its files may have been deleted.
+     * An empty archive must fail verification, because somebody may have
+     * deleted all its files. So always try to fetch the first segment.
      */
     do {
         struct hf_segment segment = {.number = 0};

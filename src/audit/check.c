@@ -184,8 +184,8 @@ static enum hf_err begin_hold(struct key *key,
 }
 
 /*
- * Check the end of a hold. It is no violation in itself if we have not seen the
- * hold begin: the hold may have begun before the history, or in a gap.
+ * Check the end of a hold. An end without a matching grant is not in itself a
+ * violation, because the hold may have begun before the history or in a gap.
  */
 static void end_hold(struct key *key, const struct hf_audit_change *change,
                      struct hf_audit_finding *finding)

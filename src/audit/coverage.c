@@ -226,12 +226,11 @@ static bool is_relevant(const struct hf_coverage *coverage,
 }
 
 /*
- * Find when the queried keys were held in earlier and in later stores. A store
- * is earlier if all its rows about holds precede the first row of `store`. A
- * store is later if all its rows about holds follow those of `store`. The
- * result's `first_ms` is the time of the last such row in an earlier store, or
- * 0. Its `last_ms` is the time of the first such row in a later store, or
- * INT64_MAX.
+ * Find when the queried keys were held in earlier and in later stores. In other
+ * stores, only rows about holds count. A store is earlier if all its rows
+ * precede the first row of `store`. A store is later if all its rows follow the
+ * last row about a hold in `store`. The result runs from the last row of any
+ * earlier store (or 0) to the first row of any later store (or INT64_MAX).
  */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)

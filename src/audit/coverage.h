@@ -52,11 +52,12 @@ typedef void hf_coverage_gap_fn(void *context, const char *why,
 void hf_coverage_each_gap(const struct hf_coverage *coverage,
                           hf_coverage_gap_fn *take, void *context);
 /*
- * Find the limits for the end of a hold or wait that has no recorded end, in
- * the store `lineage`. Sets *sure_ms to the time until which the hold or wait
- * certainly went on, or to INT64_MAX if that is the present. Returns the time
- * by which it must have ended, which is when the queried keys first appear in a
- * later store. If they appear in no later store, returns INT64_MAX.
+ * A hold or wait in the store `lineage` has no recorded end. Find the earliest
+ * and the latest time at which it can have ended. Sets *sure_ms to the time
+ * until which the hold or wait certainly went on, or to INT64_MAX if that is
+ * the present. Returns the time by which it must have ended, which is when the
+ * queried keys first appear in a later store. If they appear in no later store,
+ * returns INT64_MAX.
  */
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);

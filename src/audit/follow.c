@@ -18,9 +18,9 @@ enum {
     BACKLOG_MAX = 100000
 };
 /*
- * A batch of rows can exceed BATCH by the changes of one whole answer to a
- * WATCH request, and each change can add one row about the trail itself, such
- * as "epoch".
+ * A batch may already have almost BATCH rows when the last WATCH is answered.
+ * That answer adds up to BATCH changes. Each of those changes can also add a
+ * row about the trail itself, such as "epoch".
  */
 _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
@@ -243,8 +243,10 @@ static struct hf_audit_row *add_fact(struct hf_follow *follow,
 }
 
 /*
- * If the trail begins here or has a gap here, add the row that says so.
- * `time_ms` is the time of whatever follows that row.
+ * If the trail is empty, add a "watching" row. Otherwise, if the cursor has
+ * skipped changes, add a "missed" row. The row gets the time `time_ms`, from
+ * which the trail is complete. `epoch` is used only if the cursor has no epoch
+ * yet.
  */
 static void add_start(struct hf_follow *follow, uint32_t epoch, int64_t time_ms)
 {
@@ -305,9 +307,9 @@ static int64_t complete_since_ms(const struct hf_follow *follow,
 
     if (cursor->last.epoch)
         return hf_audit_row_latest_ms(row);
-    /* If a new trail cannot read the store's first changes, the arbiter cannot
-     * confirm the time of the oldest remaining change. So use the time at which
-     * it read that change. */
+    /* If an arbiter's new trail starts after revision 0, the arbiter cannot
+     * confirm when the trail's first change happened. So use the time at which
+     * the arbiter read that change. */
     if (follow->is_live && cursor->after)
         return row->seen_ms;
     return row->time_ms;

@@ -25,8 +25,9 @@ struct hf_follow_cursor {
     const char *gap;
     /* A lower bound for the time of the next change, or 0. */
     int64_t earliest_ms;
-    /* Like earliest_ms, but it rests on our own clock alone, and not on the
-     * times in the records of earlier changes. */
+    /* When we last had all changes of the store, by our own clock; or 0. This
+     * is also a lower bound for the time of the next change. Unlike
+     * earliest_ms, it is never advanced by the times in the store's records. */
     int64_t caught_up_ms;
     /* The earliest time for the next "checkpoint" row, which records that
      * nothing has happened. */

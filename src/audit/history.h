@@ -99,7 +99,7 @@ enum hf_err hf_history_load_clock(struct hf_history *history,
 struct hf_history_trim {
     int64_t from_ms; /* Rows that ended before this time are deleted. */
     /*
-     * While the trail is larger than this, newer rows that have ended are
+     * If the trail is larger than this, rows that ended after `from_ms` may be
      * deleted too.
      */
     uint64_t bytes_max;

@@ -468,9 +468,10 @@ enum hf_err hf_sink_sqlite_open(const struct hf_sink_options *options,
 /*
  * Create the file if necessary, and check that it can be read. This is not left
  * to SQLite, which does not say why it cannot open a file. SQLite would also
- * make a new file readable for everybody, although some users may not see all
- * keys in the file. This uses mknod(2) instead of open(2), because closing a
- * descriptor would drop the POSIX locks that another thread holds on the file.
+ * make a new file readable for everybody, although the file can contain keys
+ * that some users are not allowed to see. This function uses mknod(2) instead
+ * of open(2), because closing a descriptor would drop the POSIX locks that
+ * another thread holds on the file.
  */
 static enum hf_err prepare_file(const struct hf_history *history,
                                 bool read_only, struct hf_error *error)

@@ -60,8 +60,9 @@ struct hf_history {
     struct hf_history_table events;
 
     /*
-     * What the writer remembers about the store (lineage) of the last appended
-     * change: that store's newest change, and its last restore.
+     * The writer caches two facts about the store (lineage) whose changes it is
+     * appending: the newest change from that store, and the store's last
+     * restore. They are valid only if `knows_lineage` is set.
      */
     bool knows_lineage;
     struct hf_audit_row last;

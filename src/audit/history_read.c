@@ -426,11 +426,11 @@ static const char later_page_of_runs[] =
 /* clang-format on */
 
 /*
- * Widen the time range to include the nearest hold before it and the nearest
- * hold after it. A hold that began before the trail has no row until it ends,
- * so the key may look free in the range although it was held. If a neighbouring
- * hold is exclusive, the client can rule out such an unrecorded hold, because
- * the two could not have coexisted.
+ * Widen the time range to include the nearest hold before the range and the
+ * nearest hold after it. If a hold is older than the trail, the trail has no
+ * row for that hold until it ends. So the key may look free in the range
+ * although it was held. If a neighbouring hold is exclusive, the client can
+ * rule out such an unrecorded hold, because the two could not have coexisted.
  */
 static void widen_to_neighbours(struct page *page, int64_t *from_ms,
                                 int64_t *until_ms)
@@ -487,9 +487,11 @@ static void record_gap(struct hf_trail_out *out, uint32_t epoch,
 
 /*
  * Add the runs that `select` returns. The query must have the columns of
- * LAST_RUNS. It orders by position and not by time, so steps of the clock do
- * not matter. A corrupt run might have been a failure, so it is also reported
- * as a gap.
+ * LAST_RUNS. A corrupt run might have been a failure, so it is also reported as
+ * a gap.
+ *
+ * The queries for the last runs sort by position and not by time, so a step of
+ * the clock cannot change which runs are last.
  */
 static void add_last_runs(struct page *page, sqlite3_stmt *select)
 {
@@ -705,9 +707,10 @@ enum hf_err hf_history_answer(struct hf_history *history,
     struct hf_audit_row newest;
 
     /*
-     * A whole key also matches the keys that continue it with "#" or "/", which
-     * both sort before "0". A prefix matches any continuation, and all
-     * characters of keys sort before "~".
+     * Set `page.end`, which must sort after all matching keys. A whole key also
+     * matches the keys that continue it with "#" or "/", and both characters
+     * sort before "0". A prefix matches any continuation, and all characters of
+     * keys sort before "~".
      */
     snprintf(page.end, sizeof(page.end), "%s%c", request->key,
              request->whole ? '0' : '~');

@@ -81,10 +81,10 @@ static bool trim_start(struct hf_history *history, int64_t count,
 
     resume_gap(history, HF_HISTORY_START_ID, &start);
     /*
-     * Ignore events at revision 0 when looking for old rows. Such an event says
-     * that the trail reaches back to the creation of its store. This stays true
-     * until some other row is deleted, so the event is deleted only together
-     * with another row.
+     * An event at revision 0 says that the trail reaches back to the creation
+     * of its store. That stays true until some other row is deleted. So the
+     * search for old rows ignores such events, and they are deleted only
+     * together with another row.
      */
     if (!extend_gap(history,
                     hf_history_query(history,
@@ -131,9 +131,9 @@ static bool find_busiest(struct hf_history *history,
 }
 
 /*
- * If one identity wrote more than half of the trail, delete its oldest rows, so
- * that it cannot push out the rows of others. Returns false if nothing was
- * deleted.
+ * If find_busiest finds an identity, delete that identity's oldest rows, so
+ * that one busy client cannot push the rows of others out of the trail. Returns
+ * false if nothing was deleted.
  */
 static bool trim_busiest(struct hf_history *history, int64_t count)
 {

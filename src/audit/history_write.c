@@ -209,10 +209,12 @@ static bool end_all_conflicting_holds(struct hf_history *history,
 }
 
 /*
- * Add a run for an unknown holder that has handed the key over in this change,
- * unless a known hold of the key ended in the same revision. If a holder got
- * the key during a gap and records no outcome, no change mentions that holder.
- * Without the added run, the key would seem to have been free.
+ * The change `row` shows that the key was handed over. If no known hold of the
+ * key ended in the same revision, add a run for the unknown previous holder.
+ * Without that run, the key would seem to have been free.
+ *
+ * A holder is unknown if it got the key during a gap and recorded no outcome of
+ * its job, because then no change mentions that holder.
  */
 static void add_anonymous_holder(struct hf_history *history,
                                  const struct hf_audit_row *row, int64_t at_ms)
@@ -293,9 +295,10 @@ static void set_reported_end(struct hf_run *run, const char *cause,
                                                 : hf_audit_row_reached_ms(row);
 
     /*
-     * If the hold is "outdated" and we never saw its grant, do not claim that
-     * it lasted until now. The hold may have ended long ago, because a restore
-     * can bring back old records.
+     * An "outdated" change says that a new epoch has ended the hold. If we
+     * never saw the grant of that hold, do not claim that the hold lasted until
+     * this change. It may have ended long ago, because a restore can bring back
+     * old records.
      */
     if (is_change(row, "outdated") && row->token &&
         !run->steps[HF_RUN_GRANTED].epoch)
@@ -319,8 +322,10 @@ static void end_run(struct hf_history *history, const struct hf_audit_row *row)
 
     if (!load_unfinished_run(history, row, row->token, &stored)) {
         /*
-         * We have no run for this hold. If a run of the same waiter was cut off
-         * by a gap, the waiter got the key in that gap, so continue that run.
+         * We have no unfinished run with this token. If the change ends a hold,
+         * and a gap has cut off a wait with the same grant id, then the waiter
+         * got the key during that gap. In that case continue the run of the
+         * wait. Otherwise begin a new run.
          */
         if (!row->token || !load_unfinished_run(history, row, 0, &stored) ||
             !stored.run.ended_by[0])
@@ -353,9 +358,10 @@ static void record_revocation(struct hf_history *history,
 }
 
 /*
- * Record a hold that was found by listing the store. It may have lasted through
- * a gap, or be older than all changes that we have. A run whose end is already
- * known is left alone, because the hold may have ended after the listing.
+ * Record a hold that was found by listing the store. The history may lack this
+ * hold, or may have ended its run at a gap that the hold outlasted. If the end
+ * of the run is already known, the run is left alone, because the hold may have
+ * ended after the listing.
  */
 static void confirm_hold(struct hf_history *history,
                          const struct hf_audit_row *row)
@@ -482,15 +488,18 @@ static void select_lineage(struct hf_history *history, const char *lineage)
         "t", lineage);
 }
 
-/* Fill in `earliest_ms`, the lower bound for the time of a row, where the
+/*
+ * Fill in `earliest_ms`, the lower bound for the time of a row, where the
  * reader of the store could not.
  *
- * For a gap, and for a change that was read only after a restart, the bound is
- * the time of the previous change.
+ * For a "missed" row, the bound is the time of the previous row. The same bound
+ * is used for a change of a key that was noticed late (hf_audit_row_is_late),
+ * if the previous row is a change of a key or a checkpoint.
  *
- * For the first row of a new store that replaces an old one, the bound is the
- * old store's last known change, because later changes of the old store may be
- * lost. */
+ * For the first row of a new store that replaces an old store, the bound is the
+ * time of the old store's last known change, because later changes of the old
+ * store may be lost.
+ */
 static void set_earliest(struct hf_history *history, struct hf_audit_row *row)
 {
     const struct hf_audit_row *before = &history->last;

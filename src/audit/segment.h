@@ -23,7 +23,10 @@ struct hf_segment {
     char data[HF_SEGMENT_HASH_SIZE];     /* the hash of the compressed rows */
     char hash[HF_SEGMENT_HASH_SIZE];     /* the hash of the header */
     uint32_t rows;
-    /* The position of the last row. All rows have its epoch and lineage. */
+    /*
+     * The position of the last row. All rows of a segment have the same epoch
+     * and lineage.
+     */
     struct hf_audit_position last;
     int64_t from_ms;  /* the lowest time_ms of the rows */
     int64_t until_ms; /* the highest time_ms of the rows */

@@ -142,9 +142,10 @@ static enum hf_err select_position(struct clickhouse *clickhouse,
 }
 
 /*
- * Check that ClickHouse still has the last row that we appended. It confirms an
- * insert before the rows are on disk, so a crash can lose them. If we then
- * appended more rows, the hole would never be filled.
+ * Check that ClickHouse still has the last row that we appended. ClickHouse
+ * confirms an insert before the rows are on disk, so a crash can lose them. If
+ * we then appended more rows, the lost rows would never be sent again, because
+ * a writer continues after the last stored row.
  */
 static enum hf_err check_last_row(struct clickhouse *clickhouse,
                                   struct hf_error *error)

@@ -28,11 +28,15 @@ struct reading {
     struct hf_request list;
     /*
      * Rows up to this position come from the sink, and later rows from the
-     * store. Its epoch is 0 if the store does not continue the sink.
+     * store. The epoch is 0 if there is no sink, or if the store cannot
+     * continue where the sink ends.
      */
     struct hf_audit_position seam;
-    /* How many changes of the revision in `seam` we have read from the store.
-     * The sink may have only some of that revision's changes. */
+    /*
+     * How many changes with the revision of `seam` we have read from the store.
+     * The sink may end within that revision, so this count is needed to skip
+     * only the changes that the sink already has.
+     */
     uint32_t skipped;
     /* The kind of gap row to emit before the store's next change, or NULL. */
     const char *gap;
@@ -175,7 +179,9 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
 
 /*
  * Send a TRAIL request, and set *clock_offset_ms as hf_trail_first_page does.
- * The arbiter has read its clock between our request and its answer.
+ * If the two clocks agree, the arbiter's `now_ms` lies between the times at
+ * which we sent the request and received the answer. The offset is how far
+ * `now_ms` lies outside of that interval.
  */
 static enum hf_err call_trail(struct hf_sys *sys,
                               struct hf_transport *transport,
@@ -205,11 +211,13 @@ static bool is_unconfirmed_in(const struct hf_audit_row *row,
 }
 
 /*
- * Count the changes of a page whose times the arbiter could not confirm. If the
- * page has rows rather than runs, all rows after the first unconfirmed one
- * count as well. The later the first unconfirmed change comes, the lower the
- * count is. So the trail with the lowest count is the one that `lockaudit tail`
- * can follow furthest.
+ * Count the unconfirmed changes in a page: those whose times the arbiter could
+ * not confirm. The count is used to choose between the trails of several
+ * arbiters.
+ *
+ * If the page has rows rather than runs, all rows after the first unconfirmed
+ * row count as well. This favours the trail whose first unconfirmed row comes
+ * latest, which is the trail that `lockaudit tail` can follow furthest.
  */
 static size_t count_unconfirmed(const struct hf_request *page)
 {
@@ -231,8 +239,11 @@ static size_t count_unconfirmed(const struct hf_request *page)
 
 /* What is wrong with the answer of a trail. All zero if nothing is. */
 struct defects {
-    /* Roughly how much time is missing. The number of steps of the arbiter's
-     * clock is added, and so is the difference between that clock and ours. */
+    /*
+     * A score: roughly how many ms the trail lacks, plus 1 for each step of the
+     * arbiter's clock. If that clock differs from ours by more than
+     * HF_AUDIT_SKEW_MS, the difference is added too.
+     */
     int64_t lack_ms;
     size_t unconfirmed; /* how many changes have unconfirmed times */
 };
@@ -252,7 +263,10 @@ static struct defects defects_of(const struct hf_request *page,
                             count_unconfirmed(page)};
 }
 
-/* A missing change is worse than any number of unconfirmed changes. */
+/*
+ * Return whether `a` has fewer defects than `b`. Missing time or a wrong clock
+ * is worse than any number of unconfirmed changes.
+ */
 static bool is_better(struct defects a, struct defects b)
 {
     if (a.lack_ms != b.lack_ms)
@@ -535,9 +549,12 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     source->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
     from_ms = out->from_ms;
-    /* Read the trails of the other clusters only if this cluster's trail has
-     * rows. An empty trail has no row that says what is missing from it, so
-     * with the rows of the other trails the history would look complete. */
+    /*
+     * Read the trails of the other clusters only if this cluster's trail has
+     * rows. An empty trail does not even have a row that marks a gap. So the
+     * rows of the other trails would make the history look complete, although
+     * this cluster's part is missing.
+     */
     if (!err && !reading->sink && !source->cluster &&
         !source->skips_former_clusters && !source->away.code && out->began_ms)
         err = read_other_trails(reading, asked, out->clusters, error);
@@ -659,10 +676,11 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
 
 /*
  * Emit a "held" row for a hold that the store lists at present. Without that
- * row we would miss a hold that is older than all changes that we have. If the
- * holder has died or its lease has expired, emit a "dead" row instead. The
- * embedded store keeps the record of such a hold until somebody else wants the
- * key.
+ * row we would miss a hold that is older than all changes that we have.
+ *
+ * The list can also have a hold whose holder has died or whose lease has
+ * expired, because the embedded store keeps such a record until somebody else
+ * wants the key. For such a hold, emit a "dead" row instead.
  */
 static enum hf_err emit_current_hold(struct reading *reading,
                                      const struct hf_hold_info *info,
@@ -677,11 +695,11 @@ static enum hf_err emit_current_hold(struct reading *reading,
         return HF_ERR_OK;
     snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
     /*
-     * If the token is above `gap_token`, the hold was granted after the trail's
-     * last gap. Then either the trail has already sent us the hold's start, or
-     * the hold began after the window. So the start time in the store's record
-     * is not needed. Replace it with the present time, because it may come from
-     * another arbiter's wrong clock.
+     * The start time in the store's record may come from another arbiter's
+     * wrong clock, so replace it with the present time if it is not needed. It
+     * is not needed if the token is above `gap_token`, because the hold was
+     * then granted after the trail's last gap. In that case either the trail
+     * has already sent us the hold's start, or the hold began after the window.
      */
     if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
         info->token > reading->source->gap_token)
@@ -722,8 +740,8 @@ static enum hf_err read_epoch(struct reading *reading, struct hf_error *error)
 
 /*
  * Read the epoch, list the current holds, and read the epoch again. The changes
- * are later read up to the revision of that second answer. So each hold is
- * either in the list, or has a row.
+ * are later read up to the revision in the second answer about the epoch. So if
+ * a hold ended just before the listing, we still read the change that ended it.
  */
 static enum hf_err read_epoch_and_holds(struct reading *reading,
                                         struct hf_error *error)

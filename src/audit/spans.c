@@ -147,8 +147,9 @@ static void add_wait_span(struct hf_spans *spans,
 
 /*
  * Set the bounds for the end of a run that has no recorded end. The run
- * certainly lasted until the last row of its store. If its key later appeared
- * in another store, the run had ended by then.
+ * certainly lasted until the last row of its store. If a hold of any queried
+ * key appears in a later store, the keys have moved to that store, so the run
+ * had ended by then.
  */
 static void bound_open_run(const struct hf_spans *spans,
                            const struct hf_run *run, struct hf_audit_span *span)
@@ -175,8 +176,8 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
 
     /*
      * If the history has seen the grant, the start is in doubt only if the rows
-     * of that time have been trimmed. The row for a later step of the clock may
-     * have been trimmed with them.
+     * of that time have been trimmed. A later step of the clock could show that
+     * the start is wrong, but the row for that step may have been trimmed too.
      */
     if (granted_at.epoch)
         return hf_coverage_gap_of(&spans->coverage, &granted_at, gap) &&

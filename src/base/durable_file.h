@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A small file that a daemon replaces as a whole, so that it survives a crash
- * or a power failure. The write runs in the background, because a slow disk
- * must not delay the caller's event loop.
+ * A small file that a daemon replaces as a whole, so that the file survives a
+ * crash or a power failure. The write runs in the background, because a slow
+ * disk must not delay the caller's event loop.
  *
  * The functions are in a table, so that the simulator can supply a file that
- * lives in memory. All of them are for one thread. A result of type int is 0 or
- * an errno.
+ * lives in memory. Call all functions of a file from the same thread. A result
+ * of type int is 0 or an errno.
  */
 #ifndef HF_BASE_DURABLE_FILE_H
 #define HF_BASE_DURABLE_FILE_H

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* 64-bit FNV-1a (draft-eastlake-fnv), for short names and to detect torn
- * files. Where an attacker chooses the input, use siphash.h. */
+/*
+ * The 64-bit FNV-1a hash (draft-eastlake-fnv). It is used to derive short
+ * names, and as a checksum, for example to detect partly written files. If an
+ * attacker can choose the input, use siphash.h instead.
+ */
 #ifndef HF_BASE_FNV_H
 #define HF_BASE_FNV_H
 

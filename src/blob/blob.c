@@ -50,8 +50,8 @@ enum hf_err hf_blob_read(struct hf_blob_store *store, const char *name,
         errnum = lseek(fd, 0, SEEK_SET) ? errno : hf_read_all(fd, to);
     (void)close(fd);
     /*
-     * EFBIG is no error: an S3 store that ignores the Range header sends more
-     * than the buffer's limit.
+     * Ignore EFBIG, which means that the data exceeds the buffer's limit. That
+     * happens if an S3 store ignores the Range header.
      */
     if (errnum && errnum != EFBIG)
         return hf_blob_fail(error, errnum, "read");

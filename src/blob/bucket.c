@@ -54,8 +54,8 @@ static enum hf_err send_once(struct bucket *bucket,
 }
 
 /*
- * Send `call` for the file `name`, and retry while the store is unavailable. If
- * `name` is NULL, the request is about the bucket itself.
+ * Send `call` for the file `name`. If the store is unavailable, make up to
+ * TRIES attempts. If `name` is NULL, the request is about the bucket itself.
  */
 static enum hf_err send_call(struct bucket *bucket, const char *name,
                              struct hf_s3_call call, struct hf_error *error)

@@ -54,7 +54,7 @@ static enum hf_err folder_get(struct hf_blob_store *store, const char *name,
     return errnum ? hf_blob_fail(error, errnum, "read") : HF_ERR_OK;
 }
 
-/* Create the directories that `name` contains. Returns 0 or an errno. */
+/* Create the parent directories of `name`. Returns 0 or an errno. */
 static int make_parents(int dir, const char *name)
 {
     int errnum = 0;

@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 /*
- * Longer header lines of an answer are ignored. The longest value that we need
- * is a lock key, of up to 512 bytes.
+ * A header line of an answer is ignored if it has HEADER_LINE_MAX bytes or
+ * more. The longest value that we need is a lock key, of up to 512 bytes.
  */
 enum { HEADER_LINE_MAX = 4096 };
 
@@ -420,8 +420,9 @@ enum hf_err hf_s3_send(struct hf_s3 *s3, const struct hf_s3_call *call,
 
 /* ---- answers ------------------------------------------------------------ */
 
-/* Copy the text of an element of an XML error, truncated to fit; "" if it is
- * missing. For messages only: hf_error_set escapes it for terminals. */
+/* Copy the text of the XML element `name` from an error answer, truncated to
+ * fit. A missing element gives "". Control characters are not escaped here;
+ * hf_error_set does that. */
 static void read_element(const struct hf_s3_answer *answer, const char *name,
                          char *to, size_t room)
 {

@@ -61,7 +61,8 @@ enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                               enum hf_s3_stamp stamp, const char *prefix,
                               const char *text, struct hf_error *error);
 
-/* Like hf_s3_bytes_open, for a copy of `data`. Errors: NOMEM, USAGE. */
+/* Copy `data` into *bytes, and hash it. Call hf_s3_bytes_clear after success.
+ * Errors: NOMEM, USAGE. */
 enum hf_err hf_s3_bytes_make(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                              const char *data, size_t size,
                              struct hf_error *error);

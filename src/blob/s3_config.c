@@ -110,8 +110,8 @@ static bool is_word(struct span text, const char *word)
     return text.size == strlen(word) && !memcmp(text.at, word, text.size);
 }
 
-/* Is the line the header of this section: "[KIND NAME]", or "[NAME]" if `kind`
- * is NULL? */
+/* Is `line` the section header "[KIND NAME]"? If `kind` is NULL, the header
+ * must be "[NAME]" instead. */
 static bool is_section(struct span line, const char *kind, const char *name)
 {
     struct span inside = trim((struct span){line.at + 1, line.size - 1});

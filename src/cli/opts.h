@@ -5,7 +5,7 @@
  * the option list of the manual and the shell completions all work from that
  * table. This module does not read configuration files.
  *
- * There are two forms of help. --help fits on one screen: it shows only the
+ * There are two forms of help. --help fits on one screen. It describes only the
  * options that have a `summary` and the commands that are marked `is_common`.
  * --help-all shows everything, as the manual and the completions do.
  *
@@ -195,8 +195,9 @@ struct hf_opt {
 struct hf_command {
     const char *name; /* NULL ends the list */
     int id;           /* from the tool's own enum */
-    /* The names that other tools have for this command, such as "list dir", or
-     * NULL. They are not accepted, but the error suggests the right name. */
+    /* The names that other tools have for this command, separated by spaces,
+     * such as "list dir". May be NULL. These names are not accepted, but the
+     * error suggests the right name. */
     const char *others;
     const char *operands; /* as in a usage line: "KEY", "[KEY]...", or NULL */
     /* A heading that --help-all prints before this command, or NULL. */
@@ -212,8 +213,8 @@ struct hf_command {
     int operands_least;
     int operands_most; /* negative if there is no limit */
     enum hf_opt_offer offer;
-    /* The tool's --help shows the summary of this command, not only its name.
-     */
+    /* If set, the tool's --help shows the summary of this command, not only its
+     * name. */
     bool is_common;
     /* Leaves the command out of the help, the manual and the completions. */
     bool is_hidden;

@@ -229,7 +229,7 @@ enum hf_err hf_opts_help_all(const struct hf_tool *tool,
 /* ---- the short help ----------------------------------------------------- */
 
 /* Appends one line for each option that has a summary, with only its first
- * letter and its first long name. *heading is printed before the first such
+ * short name and its first long name. *heading is printed before the first such
  * line, and is then set to NULL. */
 static void put_common_options(struct hf_buf *out, const struct hf_opt *rows,
                                const char **heading)

@@ -45,7 +45,8 @@ struct hf_failover {
     bool has_reauthenticated;
     struct hf_retry retry;
     struct hf_http_call calls[HF_RETRY_SLOTS];
-    /* The last error of each address. */
+    /* The last error of each address. A connection error does not replace an
+     * earlier refusal. */
     struct hf_error causes[HF_ADDRESSES_MAX];
 };
 

@@ -2,7 +2,7 @@
 /*
  * Creates an HTTP client for https. Loading libcurl would double the start-up
  * time of lockrun, so lockrun links https_other.c instead of https.c. In that
- * implementation, hf_https_client_new replaces the process with the program
+ * implementation, hf_https_client_new calls execv to run the program
  * lockrun-https, which does link libcurl.
  */
 #ifndef HF_CLIENT_HTTPS_H
@@ -19,8 +19,8 @@
 enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error);
-/* If hf_https_client_new would replace the process, do that now. If that fails,
- * this returns without reporting the error. */
+/* In a program without libcurl, call execv now, as hf_https_client_new would. A
+ * failure is not reported. In other programs, do nothing. */
 void hf_https_prepare(void);
 
 #endif

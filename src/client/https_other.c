@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The implementation of https.h for programs that do not link libcurl. It
- * replaces the running program NAME with NAME-https, which does link libcurl.
+ * The implementation of https.h for programs that do not link libcurl. The
+ * program NAME calls execv to restart as NAME-https, which does link libcurl.
  */
 #include "client/https.h"
 

@@ -44,8 +44,9 @@ bool hf_can_check_spiffe_id(void)
     return library && hf_begins_with(library, ours);
 }
 
-/* Does the certificate have one of these SPIFFE IDs? The X509-SVID
- * specification also requires that it has exactly one URI and is not a CA. */
+/* Does the certificate have one of these SPIFFE IDs? As the X509-SVID
+ * specification requires, the certificate must also have exactly one URI and
+ * must not be a CA. */
 static bool has_spiffe_id(X509 *certificate, const char *ids)
 {
     GENERAL_NAMES *names =

@@ -2,8 +2,8 @@
 /* Tracks the renewals and the deadline of a lease; see lease.h. */
 #include "client/lease.h"
 
-/* If we wake up this long after a deadline, we assume that the process was
- * stalled. */
+/* If we wake up at least this long after a deadline, we assume that the process
+ * was stalled. */
 #define LATE hf_span_ms(20)
 /* The bounds for how long a renewal may block. The minimum applies even when
  * SIGTERM is due sooner. The minimum is below 100 ms because the guardian (the
@@ -12,8 +12,8 @@
  * no signals while a renewal blocks. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
-/* After this many slow renewals we conclude that the TTL is too short for this
- * arbiter. */
+/* After this many slow renewals (see hf_lease_is_too_short in lease.h), we
+ * conclude that the TTL is too short for this arbiter. */
 enum { SLOW_RENEWALS_MAX = 5 };
 
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,

@@ -80,8 +80,8 @@ bool hf_lease_check_deadline(struct hf_lease *lease, struct hf_time now);
 /* Return when the verdict will change next unless a renewal succeeds, or
  * HF_TIME_NEVER if it is already KILL. */
 struct hf_time hf_lease_next_deadline(const struct hf_lease *lease);
-/* Return until when a renewal that is sent now may block the calling
- * process. */
+/* Return until when a renewal that is sent now may block the calling process.
+ * `has_job` says whether a job is running under the lease. */
 struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,
                                     struct hf_time now);
 

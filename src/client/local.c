@@ -79,8 +79,8 @@ enum hf_err hf_local_open(struct hf_sys *sys,
                             "the path of the store of user %u is too long",
                             (unsigned)geteuid());
     }
-    /* If no store was named, pass NULL. The store then uses this user's default
-     * path, which `path` also contains in that case. */
+    /* If no store was named, pass NULL, so that hf_sqlite_open uses this user's
+     * default store. In that case `path` is needed only for the transport. */
     with.path = options->store ? path : NULL;
     err = hf_sqlite_open(sys, &with, &store, error);
     if (err)

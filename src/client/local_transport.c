@@ -12,9 +12,9 @@
 /* The SQLite store answers within the call, or fails if it cannot lock the
  * database in time. So this limit is not normally reached. */
 #define ANSWER_LIMIT hf_span_ms(60000)
-/* A tool sends one request at a time, but cancelled requests may still be
- * cleaning up, so OPS_MAX lets the service have several operations in
- * progress. */
+/* The most operations that the service may have in progress. A tool sends only
+ * a few requests at a time, but the operation of a cancelled request may still
+ * be cleaning up. */
 enum { OPS_MAX = 64 };
 
 static struct hf_local *local_of(struct hf_transport *transport)

@@ -3,8 +3,9 @@
  * Logs a user in at the arbiter's OpenID Connect provider, with the device flow
  * of RFC 8628. The tokens are kept in one file for each `store`
  * ("https://..."). All functions block. They fail in a program that was built
- * without libcurl. For an https store, however, hf_open and hf_open_prepare
- * replace such a program with one that has libcurl.
+ * without libcurl. If such a program calls hf_open or hf_open_prepare for an
+ * https store, that call execs another program, which has libcurl (see
+ * client/https.h).
  */
 #ifndef HF_CLIENT_LOGIN_H
 #define HF_CLIENT_LOGIN_H

@@ -31,8 +31,8 @@ static int open_tmpfs(struct hf_sys *sys, const char *path)
     return -1;
 }
 
-/* Is this a regular file that only our user can access? Any user could have
- * created a file with our file's name in these folders. */
+/* Is this a regular file that only our user can access? The check is needed
+ * because another user could have created the file before us. */
 static bool is_private(struct hf_sys *sys, int fd)
 {
     struct stat about;
@@ -78,9 +78,10 @@ static bool read_value(struct hf_sys *sys, const char *path,
     return has_value;
 }
 
-/* Mix the host name into the id. A container may share a tmpfs with its host,
- * and a virtual machine may be cloned together with its memory, but their host
- * names still differ. */
+/* Compute the id from the value in the file and the host name. Two machines can
+ * have the same value: a container may share a tmpfs with its host, and a
+ * virtual machine may be cloned together with its memory. The host name tells
+ * such machines apart. */
 static void mix_host_name(const uint8_t value[HF_OWNER_ID_SIZE],
                           uint8_t id[HF_OWNER_ID_SIZE])
 {

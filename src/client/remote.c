@@ -53,9 +53,9 @@ struct remote {
     /* The TTL to send with an ACQUIRE, for the session that the arbiter opens
      * when it handles that request. */
     int64_t ttl_ms;
-    /* When we release the last hold of a session, the arbiter closes that
-     * session too, so no SESSION_CLOSE is needed. This is the id of the most
-     * recent such session. */
+    /* The id of the most recent session whose last hold we have released. The
+     * arbiter closes a session at that release, so this session needs no
+     * SESSION_CLOSE. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request_queue answered;
 };
@@ -186,9 +186,9 @@ static void advance_flight(struct remote *remote, struct flight *flight,
  * with the ACQUIRE, which saves a round trip. Until then the session has no id,
  * and its lease is counted from now.
  *
- * A SESSION_OPEN that names a key does not come here, but is really sent. The
- * client library uses that form, because its sessions have many holds and need
- * their session id at once. */
+ * A SESSION_OPEN that names a key is not handled here, but is sent to the
+ * arbiter. The client library uses that form, because its sessions have many
+ * holds and need their session id at once. */
 static void defer_session_open(struct remote *remote,
                                struct hf_request *request, struct hf_time now)
 {

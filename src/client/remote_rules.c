@@ -65,8 +65,8 @@ static bool name_file(const char *store_name, const char *class_name,
     return !hf_class_check_name(class_name, &error);
 }
 
-/* Append the text to a file in the folder, or else replace the file atomically.
- * Returns 0 or -errno. */
+/* Write the text to a file in the user's folder. If `appends` is set, append to
+ * the file. Otherwise replace the file atomically. Returns 0 or -errno. */
 static int write_file(struct hf_sys *sys, const char *name, bool appends,
                       const struct hf_buf *text)
 {

@@ -206,9 +206,8 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
         session->renew.in.renew.block_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
     /* While VERIFYING, the job cannot start until a renewal is answered
-     * quickly. If several renewals have been slow, try another arbiter, which
-     * may be faster. A single slow answer is not enough to give up a
-     * connection. */
+     * quickly. If at least two renewals have been slow, try the next arbiter,
+     * which may be faster. */
     session->renew.in.renew.tries_next =
         session->state == VERIFYING && session->lease.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
@@ -568,10 +567,9 @@ static bool check_overdue_renewal(struct hf_session *session)
 /* Check the deadline, and return true if TERM or KILL was queued.
  *
  * With a local store, a hold survives its deadline as long as nobody else asks
- * for the key. So with such a store, hf_session_next first sends any renewal
- * that is due, and only then calls this function. The exception is a lease that
- * is already in doubt, for which hf_session_next calls this function before it
- * renews. */
+ * for the key. So if the store is local and the lease is not in doubt,
+ * hf_session_next sends any renewal that is due before it calls this function.
+ * In all other cases it calls this function first. */
 static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
     if (session->state != HELD ||

@@ -292,8 +292,8 @@ static void socket_run(struct hf_http_client *client, struct hf_time now)
 static void socket_close(struct hf_http_client *client)
 {
     /* Close the epoll descriptor first, so that conn_free does not call
-     * epoll_ctl. In a forked child, that would remove the sockets from the
-     * epoll set that it shares with its parent. */
+     * epoll_ctl. A forked child shares the epoll set with its parent, so
+     * epoll_ctl in the child would remove the parent's sockets from the set. */
     close(client->fd);
     client->fd = -1;
     while (socket_client_of(client)->conns)

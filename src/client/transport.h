@@ -55,10 +55,10 @@ enum hf_feature {
     HF_FEATURE_FAIL_OPEN = 1 << 4,
     /* It keeps a history of locks, which the request TRAIL reads. */
     HF_FEATURE_TRAIL = 1 << 5,
-    /* A WATCH is answered in pages. A page may take a while to arrive, and its
-     * events may lack their times. A service without this feature answers a
-     * WATCH at once if it has changes to report, so a delay means that it has
-     * none. */
+    /* It answers a WATCH in pages. A page may take a while to arrive, and its
+     * events may lack timestamps. Without this feature, a WATCH is answered at
+     * once if there are changes to report, so a delay means that there are no
+     * changes. */
     HF_FEATURE_PAGED_WATCH = 1 << 6
 };
 

@@ -22,15 +22,15 @@ enum hf_acquire_state {
     /* No store request is in progress. The operation may be waiting for the
      * epoch to be read, or for a timer. */
     HF_ACQUIRE_START,
-    /* Read the key's records before trying to put the hold. This is done if a
-     * quota or freeze applies. On etcd a failed try costs a commit. So on etcd
-     * the read is skipped only if no quota or freeze applies, this is the first
-     * try, and the store's cache shows the key as free. */
+    /* Read the key's records before trying to put the hold. With any store, we
+     * read first if a quota or freeze applies. On etcd, where a failed try
+     * costs a commit, we also read first if we have tried before or if the
+     * store's cache does not show the key as free. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
-    /* Put our row into the queue. Afterwards, a waiting client has an operation
-     * only while it has something to do; see op_wait.c. */
+    /* Put our row into the queue. While the client then sleeps between polls,
+     * it has no operation, only a struct hf_waiter; see op_wait.c. */
     HF_ACQUIRE_ENQUEUE,
     /* Take the key if it is our turn, and otherwise read the queue. */
     HF_ACQUIRE_POLL,
@@ -54,8 +54,8 @@ struct hf_acquire_seen {
     const struct hf_record *epoch;
     const struct hf_record *session;
     const struct hf_record *hold;
-    /* The key's minimum hold. This is also NULL if the minimum hold is a
-     * duplicate window (core/min_hold.h) that does not block us. */
+    /* The key's minimum hold. NULL if there is none, or if the minimum hold is
+     * a duplicate window (core/min_hold.h) that does not block us. */
     const struct hf_record *min_hold;
     const struct hf_record *share; /* our own shared hold */
     const struct hf_record *wait;  /* our own row in the queue */

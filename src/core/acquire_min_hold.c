@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How an ACQUIRE deals with minimum holds: the one that an earlier job has
- * left, and its own. A new lease for our own minimum hold is created just
- * before each transaction that may grant the key. The store may count the TTL
- * from the lease's creation, so an older lease would end too early.
+ * An ACQUIRE checks the minimum hold that an earlier job has left, and may
+ * create a minimum hold of its own. A new lease for our own minimum hold is
+ * created just before each transaction that may grant the key. The store may
+ * count the TTL from the lease's creation, so an older lease would end too
+ * early.
  */
 #include "core/acquire_min_hold.h"
 
@@ -21,10 +22,9 @@ static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
 
 /*
  * Return whether this duplicate window blocks us. A window (core/min_hold.h)
- * blocks an exclusive request from another owner if that request does not wait.
- * If the request does wait, the window blocks it only if its grant would get a
- * minimum hold, because the record of that minimum hold would overwrite the
- * window.
+ * can block only an exclusive request from another owner. If such a request
+ * does not wait, it is always blocked. If it waits, it is blocked only if its
+ * grant would get a minimum hold, whose record would overwrite the window.
  */
 static bool is_blocked_by(const struct hf_op *op,
                           const struct hf_holder *window)

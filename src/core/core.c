@@ -490,10 +490,10 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
 }
 
 /*
- * The store has not answered in time: cancel the request. The operation gets
- * the outcome UNKNOWN only in the next step, because its handler may reuse the
- * request's memory. The store still uses that memory until it has seen the
- * cancellation.
+ * The store has not answered in time: cancel the request. The store uses the
+ * request's memory until it has seen the cancellation, and the operation's
+ * handler may reuse that memory. So the handler gets the outcome UNKNOWN only
+ * in a later step.
  */
 static void cancel_late_request(struct hf_op *op)
 {
@@ -542,9 +542,9 @@ static void take_timer(struct hf_core *core)
 }
 
 /*
- * Unless the epoch record is still being read, restart the operations that wait
- * for it, or fail them if the read has failed. A restarted operation may have
- * to wait again.
+ * Restart the operations that wait for the epoch record, or fail them if the
+ * read of that record has failed. Does nothing while the read is in progress. A
+ * restarted operation may have to wait again.
  */
 static void resume_blocked_ops(struct hf_core *core)
 {

@@ -37,19 +37,18 @@ struct hf_core_options {
     /* If the store has not answered a request after this time, the core cancels
      * it and treats its outcome as unknown. */
     struct hf_span answer_limit;
-    /* The time limit for the store requests of a renewal. If answer_limit is
-     * longer, answer_limit applies instead. A long limit does no harm for a
-     * renewal, because the client has its own deadline, and asks another
-     * arbiter meanwhile. */
+    /* The time limit for the store requests of a renewal is the longer of this
+     * value and answer_limit. A long limit does no harm for a renewal, because
+     * the client has its own deadline, and asks another arbiter meanwhile. */
     struct hf_span renew_limit;
     /* The maximum number of requests that may be in progress or waiting at one
      * time. Further requests are refused. */
     size_t ops_max;
-    /* Set if the core runs in an arbiter. Clients with different identities
-     * (hf_caller.identity) then use the core, and none may use the session or
-     * release the hold of another. So each session id contains a keyed hash
-     * that proves who opened the session. The hash uses `session_key`, a secret
-     * that all arbiters of one store must share. */
+    /* Set if the core runs in an arbiter. The core then serves clients with
+     * different identities (hf_caller.identity). A client must not use another
+     * identity's session or release its hold. To enforce this, each session id
+     * contains a keyed hash that proves who opened the session. The hash uses
+     * `session_key`, a secret that all arbiters of one store must share. */
     bool in_arbiter;
     uint8_t session_key[HF_SIPHASH_KEY_SIZE];
     /* If not NULL, this points to the secret, and `session_key` is ignored. The

@@ -7,9 +7,10 @@
  *
  * The record has no lease, and many keys are used only once, so old records
  * must be deleted. For that, time is divided into periods of 32 days, numbered
- * 0, 1, 2, 0, and so on. A release writes to the current period, and some
- * releases also delete records of the stale period, which is the one before the
- * previous period.
+ * 0, 1, 2, 0, and so on. The three numbers thus stand for the current period,
+ * the previous period, and the "stale" period before that. A release writes to
+ * the current period, and some releases also delete records of the stale
+ * period.
  */
 #ifndef HF_CORE_LAST_RUN_H
 #define HF_CORE_LAST_RUN_H

@@ -36,8 +36,8 @@ static uint64_t hash_owner(const struct hf_op *op,
 /*
  * Return whether this request can get a duplicate window. Duplicates come from
  * other hosts, so a window exists only with an arbiter. A request that may wait
- * gets no window, and neither does a slot key (api/key.h). A job that is
- * refused one slot tries the next, so a window on a slot would stop no
+ * gets no window, and neither does a slot key (api/key.h). If a slot is taken,
+ * a job tries the next slot. A window on a slot would therefore stop no
  * duplicate, and would only block a free slot.
  */
 static bool gets_window(const struct hf_op *op)
@@ -87,9 +87,9 @@ static const char *base_name(const char *path)
 
 /*
  * Return whether two records look like the same job. One user may have
- * different uids on different hosts, so uids must match only on the same host.
- * A program may have different paths, so only its base name counts. Arguments
- * are ignored, because they may contain a date.
+ * different uids on different hosts, so uids are compared only if both records
+ * come from the same host. A program may have different paths, so only its base
+ * name counts. Arguments are ignored, because they may contain a date.
  */
 static bool is_same_job(const struct hf_holder *a, const struct hf_holder *b)
 {

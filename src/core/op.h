@@ -31,10 +31,9 @@ struct hf_op;
 /* The handlers of one kind of operation. */
 struct hf_op_kind {
     const char *name; /* shown in the trace */
-    /* `size` is the size of this kind's member of hf_op.u. The last `unset`
-     * bytes of that member need not be zeroed. An operation touches no more
-     * memory than it needs, because each newly touched memory page makes a
-     * grant slower. */
+    /* `size` is the size of this kind's member of hf_op.u. hf_op_new zeroes
+     * that member, except for its last `unset` bytes. Those bytes are skipped
+     * because each newly touched memory page makes a grant slower. */
     size_t size;
     size_t unset;
     /* Start the operation. If it had to wait for the epoch (core/seal.h), this
@@ -114,10 +113,10 @@ struct hf_acquire {
     uint64_t wait_created; /* the revision that created our row */
     /* The store's revision at our last read. A watch starts there. */
     uint64_t read_revision;
-    /* The revision of a duplicate window (core/min_hold.h) that does not block
-     * us. The last read found `window_revision`, and the last try was
-     * conditional on `tried_window_revision`. Each is 0 if there was no such
-     * window. */
+    /* Each of these is the revision of a duplicate window (core/min_hold.h)
+     * that does not block us, or 0 if there was no such window.
+     * `window_revision` is what the last read found. `tried_window_revision` is
+     * what the last try was conditional on. */
     uint64_t window_revision;
     uint64_t tried_window_revision;
     /* The lease for our minimum hold is in one of these three members,
@@ -161,8 +160,9 @@ struct hf_release {
     struct hf_hold_ref hold;
     struct hf_session_ref session;
     bool last;
-    /* The hold was found in the cache of grants (core/memo.h). It was not read,
-     * and the delete is sent without the reads that would say why it failed. */
+    /* The hold was found in the cache of grants (core/memo.h), and was not read
+     * from the store. The transaction that deletes the hold then omits the
+     * reads that would explain a failure. */
     bool skips_reads;
     /* A read has shown that the hold belongs to the client. */
     bool is_verified;
@@ -222,7 +222,8 @@ struct hf_forcing {
 
 /* The state of LIST and SHOW; see op_list.c. */
 struct hf_listing {
-    /* The index of the answer's record whose lease is being read. */
+    /* The leases of the listed records are read one at a time. This is the
+     * index of the current record in the answer. */
     size_t next;
     /* The prefixes of the last-run records in the previous and the current
      * period. */
@@ -496,8 +497,8 @@ bool hf_op_may_exist(const struct hf_op *op, const char *path);
 
 /*
  * Guess whether the key has so many waiters that reading its queue is
- * expensive. `queue` has this core's waiters, and may be NULL; the store's
- * cache is consulted too.
+ * expensive. The guess uses the store's cache and `queue`, which lists this
+ * core's own waiters for the key. `queue` may be NULL.
  */
 bool hf_op_is_crowded(const struct hf_op *op,
                       const struct hf_wait_queue *queue);

@@ -42,8 +42,8 @@ enum {
     READ_WAITS
 };
 /*
- * How many rows to read from the head of the queue. It is enough to see whether
- * our row is near the head.
+ * How many rows to read from the head of the queue. This many rows are enough
+ * to tell whether our row is near the head.
  */
 enum { WAITS_READ = HF_AHEAD_MAX + 2 };
 
@@ -251,9 +251,9 @@ static void read_first(struct hf_op *op)
 }
 
 /*
- * Return whether we have not yet tried to put our hold, and the store's cache
- * shows the key as free. On etcd a failed try costs a commit. So on etcd we try
- * without reading first only if this function returns true.
+ * Return true if the store's cache shows the key as free and we have not yet
+ * tried to put our hold. On etcd a failed attempt to put the hold costs a
+ * commit. So on etcd we read the key first, unless this function returns true.
  */
 static bool looks_free(const struct hf_op *op)
 {
@@ -269,9 +269,10 @@ static bool looks_free(const struct hf_op *op)
 
 /*
  * Return whether a grant must also put the session record. An advance of the
- * epoch needs these records to find all leases, unless the store can report its
- * leases itself. With such a store, a session gets a record only when it waits
- * for a key, or when it must find out whether a write was committed.
+ * epoch normally finds all leases through the session records. If the store can
+ * report on all its leases itself, the advance does not need those records. A
+ * session then gets a record only when it waits for a key, or when it must find
+ * out whether a write was committed.
  */
 static bool grant_puts_session(const struct hf_op *op)
 {
@@ -516,8 +517,9 @@ bool hf_acquire_handle_stale(struct hf_op *op,
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
         /* Each freeze rewrites the epoch record, so the record may change many
-         * times in a row. That is no failure of the store, so a retry because
-         * of a newer record does not count towards the limit of retries. */
+         * times in a row. Such changes are not failures of the store. So reset
+         * the count of retries whenever the record is newer than the last one
+         * seen. */
         if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
             op->u.acquire.epoch_seen = seen->epoch->changed;
             op->u.acquire.retries = 0;
@@ -557,10 +559,11 @@ static const struct hf_record *find_grant(const struct hf_op *op,
 }
 
 /*
- * Both the session and the grant id must match. A client that has lost its
- * connection repeats the request with the same grant id, perhaps at another
- * arbiter and in another session. A hold that the other copy has got is not
- * ours, and must not be released when this operation ends.
+ * A hold is ours only if it has both our session and our grant id. A client
+ * that has lost its connection repeats the request with the same grant id,
+ * perhaps at another arbiter and in another session. If that other copy of the
+ * request has got the hold, this operation must not release the hold when it
+ * ends.
  */
 uint64_t hf_acquire_granted_at(const struct hf_op *op,
                                const struct hf_acquire_seen *seen)

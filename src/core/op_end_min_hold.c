@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * END_MIN_HOLD: end a minimum hold (core/min_hold.h) early. Its owner, the
- * client that got the grant, may do that. A request in the session that got the
- * grant may also do it. Clients send such a request if the job has not started,
- * but the core does not check that. Anybody else needs a force-release
+ * END_MIN_HOLD: end a minimum hold (core/min_hold.h) early. The request names
+ * either a token or a session. With a token, the sender must be the client that
+ * got the grant. With a session, that session must be the one that got the
+ * grant. Clients name the session if their job has not started; the core does
+ * not check whether the job has started. Anybody else needs a force-release
  * (op_force.c).
  *
  * Each minimum hold has a lease of its own. So revoking the lease of the record
@@ -28,9 +29,8 @@ static void start(struct hf_op *op)
 }
 
 /*
- * Return whether `who` is the minimum hold that the request means, by its
- * session or its token. hf_policy_admits has already checked that the client
- * owns the session.
+ * Return whether the request's session or token selects the minimum hold `who`.
+ * hf_policy_admits has already checked that the client owns the session.
  */
 static bool is_asked_for(const struct hf_request *request,
                          const struct hf_holder *who)

@@ -323,10 +323,11 @@ static bool is_long_expired(const struct hf_op *op,
 }
 
 /*
- * Each write also examines the next few records, and deletes those that expired
- * long ago, so that the records of retired hosts do not pile up. Stores the
+ * Find records that expired long ago, so that the write can delete them and the
+ * records of retired hosts do not pile up. Each call examines only a few token
+ * and host records, and the next operation continues after them. Stores the
  * paths of the records to delete in op->u.enrollment.swept and their revisions
- * in `revisions`, and returns the number of those records.
+ * in `revisions`. Returns the number of records to delete.
  */
 static size_t find_expired(struct hf_op *op,
                            uint64_t revisions[HF_ENROLLMENT_SWEPT])

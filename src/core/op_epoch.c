@@ -280,8 +280,9 @@ static void seal(struct hf_op *op)
 }
 
 /*
- * Return whether the store has lost data: its epoch record is outdated, or it
- * has no record although an arbiter remembers an epoch of it.
+ * Return whether the store has lost data. That is the case if the recorded
+ * epoch is below the store's epoch_min, or if no epoch is recorded although an
+ * arbiter remembers that this store had one.
  */
 static bool has_lost_data(const struct hf_op *op)
 {

@@ -7,9 +7,10 @@
  *   expector/BY/KEY  empty; counts the jobs that one identity has added
  *   forgot/N         a retired job; N is one of 256 hash values of the key
  *
- * Some requests can keep a job that has not run from being reported as overdue.
- * Such a request also writes an action record (core/action.h), so that the
- * history says who sent it.
+ * Some requests could hide that a job is overdue: a FORGET, a change of the
+ * period, or a success from a client that is not known to run the job. Such a
+ * request also writes an action record (core/action.h), so that the history
+ * says who sent it.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,9 +57,9 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    /* The alias is a keyed hash of the record's path. The hashes in session ids
-     * and grant ids use the same secret. But their input is never a path, so an
-     * alias cannot reveal one of those hashes. */
+    /* The alias is a keyed hash of the record's path. It uses the same secret
+     * as the hashes in session ids and grant ids. That is safe: those hashes
+     * are never computed from a path, so an alias cannot reveal them. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -162,10 +163,10 @@ static bool runs_job(const struct hf_op *op)
 
 /*
  * Return whether the sender may retire the job. The last test lets an identity
- * retire the jobs below its own local/IDENTITY/. That test only checks that the
- * key is below the prefix of some identity. It need not check which identity,
- * because hf_policy_allows_forget has already refused keys that belong to
- * anybody but the sender.
+ * retire the jobs below its own local/IDENTITY/. With the dummy name "nobody",
+ * that test is true for a key below the prefix of any identity. This is enough,
+ * because hf_policy_allows_forget has already refused the keys of all
+ * identities except the sender's.
  */
 static bool may_forget(const struct hf_op *op)
 {

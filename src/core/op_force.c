@@ -5,8 +5,9 @@
  *
  * FORCE and APPROVE first read the records and decide. They then write, on
  * condition that the records have not changed. If something has changed, or the
- * outcome is unknown, they read again. Each write makes its own conditions
- * false, so at most one try takes effect.
+ * outcome is unknown, they read again. Once a write has committed, its
+ * conditions no longer hold. So if the write is repeated, at most one copy
+ * takes effect.
  */
 #include <inttypes.h>
 #include <stdio.h>

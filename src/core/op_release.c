@@ -32,8 +32,9 @@ enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
 enum { RETRIES_MAX = 6 };
 /*
  * If the key has more shares than this, the release of a share attempts no
- * hand-off. To check that no share is left, etcd would read them all and commit
- * nothing else meanwhile. The waiters find a free key by polling anyway.
+ * hand-off. A hand-off requires that no share is left. To check that condition,
+ * etcd would read all the shares, and would commit nothing else meanwhile. The
+ * waiters find a free key by polling anyway.
  */
 enum { SHARES_MAX = 1000 };
 /*
@@ -163,15 +164,17 @@ static bool sweep(struct hf_op *op)
 }
 
 /*
- * Read the hold before releasing it. That is needed in two cases.
+ * Read the hold before releasing it. A release begins with this read in two
+ * cases.
  *
  * First, if the current epoch is unknown or is not the token's. A revision
  * identifies a grant only within one epoch, and a local store can raise its
  * epoch and keep the holds. So the epoch in the hold's record must be compared
  * with the token's.
  *
- * Second, in an arbiter. Anybody can know the token there, so the record must
- * show that the hold belongs to the client.
+ * Second, in an arbiter, unless use_cached_hold succeeds. Other clients of an
+ * arbiter can know the token, so the record must show that the hold belongs to
+ * this client.
  */
 static void read_hold(struct hf_op *op)
 {
@@ -191,12 +194,13 @@ static void read_hold(struct hf_op *op)
 }
 
 /*
- * Tell the store that this release takes a hold from the lease, so that the
- * next renewal does not use a cached answer. If this is the session's last
- * hold, also delete the session record. The exception is a session in which a
- * write had an unknown outcome (was_unsure). That write may require the session
- * record to be absent, so deleting the record could let it commit late. The
- * record of such a session is deleted only when its lease ends.
+ * Tell the store that the lease is losing a hold, so that the next renewal of
+ * the lease does not use a cached answer. If this is the session's last hold,
+ * also delete the session record. The exception is a session in which a write
+ * had an unknown outcome (was_unsure). That write may still be on its way, with
+ * the condition that the session record is absent. Deleting the record could
+ * let the write commit late. The record of such a session is deleted only when
+ * its lease ends.
  */
 static void update_session(struct hf_op *op)
 {
@@ -507,8 +511,9 @@ static void handle_deleted(struct hf_op *op)
 
 /*
  * Return whether this try may have failed only because the store has no room
- * for the last-run record. On SQLite a commit has an unknown outcome only if
- * the disk has refused a write.
+ * for the last-run record. On SQLite (keeps_epoch) every unknown outcome counts
+ * as such a failure, because SQLite reports one only if the disk has refused a
+ * write.
  */
 static bool has_no_room_for_result(const struct hf_op *op,
                                    const struct hf_store_request *store)

@@ -7,9 +7,9 @@
  * its deadline from before the keepalive was sent.
  *
  * The store answers a keepalive with a version number (lease_version in
- * store/store.h). The read is skipped if that number is not 0 and is the same
- * as at an earlier renewal of the same holds. The store then guarantees that
- * the read would give the same result.
+ * store/store.h). If that number is not 0 and is the same as at an earlier
+ * renewal of the same holds, the store guarantees that the read would give the
+ * same result as before. The read is then skipped.
  *
  * If the read shows that operators have revoked the session, the renewal is
  * refused. The core remembers the lease of such a session. At the next renewal
@@ -231,9 +231,10 @@ static void handle_read(struct hf_op *op)
         const struct hf_record *hold = record_of_hold(op, i);
         struct hf_error error;
 
-        /* Report a hold on another lease as not held. Its end would not change
-         * the version of our lease, so a cached answer that it is held could
-         * become wrong. */
+        /* If the hold is attached to another lease, report it as not held. The
+         * end of such a hold would not change the version of our lease. So if
+         * we reported it as held, later renewals could skip the read and miss
+         * its end. */
         if (hold && op->core->options.in_arbiter &&
             hold->lease != request->session.lease)
             hold = NULL;

@@ -114,8 +114,9 @@ static void revoke_lease(struct hf_op *op)
  * is released, never both.
  *
  * The record abandoned/SESSION also keeps the history from reporting the end of
- * the hold as the death of a job (op_watch.c). If `unless_adopted` is not set,
- * that is the record's only purpose, and the put has no condition.
+ * the hold as the death of a job (op_watch.c). If the request does not set
+ * `unless_adopted`, the record is written only for the history, and the put has
+ * no condition.
  */
 static void abandon(struct hf_op *op)
 {

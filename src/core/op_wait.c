@@ -37,9 +37,10 @@ enum { RETRIES_MAX = 12 };
  */
 enum { FAR_BACK_FACTOR = 4 };
 /*
- * On a local store each waiter is a process that polls by itself. Those far
- * back in a long queue slow down so that together they make about CROWD_POLLS
- * polls a second. That adds at most CROWD_MAX_S seconds between two polls.
+ * On a local store each waiter is a process that polls by itself. The waiters
+ * far back in a long queue poll less often, so that together they make about
+ * CROWD_POLLS polls a second. For this, a waiter lengthens its pause by up to
+ * about CROWD_MAX_S seconds.
  */
 enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
 /*
@@ -412,8 +413,10 @@ static const char *row_ahead(struct hf_op *op, size_t place)
 
 /*
  * Build the poll of a waiter that is too far back to take the key. It reads the
- * queue. It also names the rows at the head in a writing transaction, which
- * makes the SQLite store remove those whose owners are dead.
+ * queue. Its conditions name the rows at the head, so that the SQLite store
+ * removes those whose owners are dead. The store does that only in a
+ * transaction that writes, so the poll includes a delete. The delete changes
+ * nothing, because it runs only if its row is absent.
  */
 static void poll_from_far_back(struct hf_op *op)
 {

@@ -2,9 +2,9 @@
 /*
  * WATCH: report the changes to keys with a prefix. This is a long poll: it
  * answers when there is at least one change, and the client asks again for the
- * next ones. The store reports only puts and deletes. What they mean, such as a
- * hand-off, follows from all changes of one revision together, which this file
- * calls a step.
+ * next ones. The store reports only puts and deletes. To recognize an event
+ * such as a hand-off, this file examines all changes of one revision together.
+ * It calls those changes a step.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -94,9 +94,9 @@ static bool is_same_grant(const struct hf_hold_info *a,
 }
 
 /*
- * Return whether the same step has the other half of a move from the queue to a
- * hold. For a new hold, that is the delete of its row in the queue. For a
- * deleted row, it is the put of the hold.
+ * When a waiter gets the key, one step deletes the waiter's row and puts its
+ * hold. `of` is a change of one of these two kinds. Return whether the step
+ * also has the other change for the same grant.
  */
 static bool has_other_half(const struct step *step, const struct seen *of)
 {
@@ -586,8 +586,9 @@ static void take_turn(struct hf_op *op)
 }
 
 /*
- * The watcher's turn has come. On a busy machine many turns can be overdue at
- * once. Limit them again, so that they do not all run in one burst.
+ * The watcher's turn has come. On a busy machine the turns of many watchers can
+ * be overdue at once. So check a second backlog, `decoding_until`, which keeps
+ * these watchers from all decoding in one burst.
  */
 static void turn_has_come(struct hf_op *op)
 {

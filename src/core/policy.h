@@ -5,7 +5,7 @@
  *
  * When one of the functions hf_policy_allows_* returns false, it has failed the
  * operation with an error that gives the reason. The functions that take a
- * const operation only answer a question.
+ * const operation never fail it.
  */
 #ifndef HF_CORE_POLICY_H
 #define HF_CORE_POLICY_H
@@ -109,15 +109,16 @@ bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
 bool hf_policy_has_valid_key(struct hf_op *op);
 
 /*
- * Return the class of the request. If the class is unknown, or has a quota
- * outside an arbiter, fails the operation and returns NULL.
+ * Return the class of the request. Fails the operation and returns NULL if the
+ * class is unknown, or if the class has a quota and the core is not in an
+ * arbiter.
  */
 const struct hf_class *hf_policy_class(struct hf_op *op);
 
 /*
  * Check that the shard map allows this cluster to accept a new holder or waiter
- * for the key. For an ACQUIRE in an arbiter, also call hf_policy_still_allows.
- * The epoch must be known.
+ * for the key. For an ACQUIRE in an arbiter, this function also calls
+ * hf_policy_still_allows. The epoch must be known.
  */
 bool hf_policy_allows_here(struct hf_op *op);
 

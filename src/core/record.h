@@ -53,7 +53,8 @@ void hf_paths_make(struct hf_paths *paths, char room[HF_PATHS_ROOM],
                    const char *key, const char *session,
                    const uint8_t grant[HF_GRANT_ID_SIZE]);
 
-/* Set all paths to prefixes that match every key that starts with `prefix`.
+/* Set the paths to prefixes that match the records of every key (for `session`,
+ * every session id) that starts with `prefix`. `epoch` is the usual path, and
  * `share` and `wait` are empty. */
 void hf_paths_prefixes(struct hf_paths *paths, char room[HF_PATHS_ROOM],
                        const char *prefix);
@@ -158,8 +159,8 @@ enum hf_err hf_record_decode_epoch(struct hf_bytes value,
                                    struct hf_error *error);
 
 /*
- * Decode the shard map record, with the same errors. If `found` is NULL, the
- * cluster has no map, and *map is zeroed.
+ * Decode the shard map record. If `found` is NULL, the cluster has no map, and
+ * *map is zeroed. Errors: DAMAGED, NOMEM.
  */
 enum hf_err hf_record_decode_map(const struct hf_record *found,
                                  struct hf_map_record *map,
@@ -183,8 +184,8 @@ struct hf_holder_cache {
     /* Maps a hash to an index of `hashes` and `infos`. */
     uint16_t places[HF_HOLDER_PLACES];
     uint64_t hashes[HF_HOLDERS_CACHED];
-    /* An entry has `who`. For a last-run record it also has `token`, `age_ms`
-     * and `result`. */
+    /* `who` is set in every entry. The entry of a last-run record also has
+     * `token`, `age_ms` and `result` set. */
     struct hf_hold_info infos[HF_HOLDERS_CACHED];
 };
 

@@ -117,10 +117,10 @@ static void cache_epoch(struct hf_op *op, const struct hf_epoch_record *record,
 
 /*
  * Decide whether the epoch record `found`, which may be NULL, is valid for this
- * store. If the record is missing, outdated or from another store, a new record
- * is written, provided that the store keeps its own epoch and the core may
- * write. Otherwise the store is treated as sealed. A record that says that an
- * advance is unfinished always seals the store.
+ * store. It is invalid if it is missing, outdated or from another store. An
+ * invalid record is replaced if the store keeps its own epoch and the core may
+ * write. If it cannot be replaced, the store is treated as sealed. If the
+ * record shows an unfinished advance, the store is always treated as sealed.
  */
 static void check_record(struct hf_op *op, const struct hf_record *found)
 {

@@ -25,7 +25,8 @@ void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter);
  */
 void hf_wait_gone(struct hf_core *core, struct hf_request *request);
 
-/* The store has answered the watch of this queue: wake its first waiter. */
+/* The store has answered the watch of this queue. Unless the watch has failed,
+ * wake the queue's first waiter. */
 void hf_wait_changed(struct hf_core *core, struct hf_wait_queue *queue);
 
 /*

@@ -55,7 +55,10 @@ struct hf_waiter {
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The waiter has a position, and so is in the list of its queue. */
     bool placed;
-    /* The waiter has no operation. The members below are valid only then. */
+    /*
+     * The waiter has no operation. The members below are valid only while
+     * `asleep` is true.
+     */
     bool asleep;
     bool is_far_back;
     uint8_t ahead_count;
@@ -63,8 +66,11 @@ struct hf_waiter {
     uint8_t extra_poll_s;
     enum hf_mode mode;
     struct hf_request *request; /* NULL if the client has gone */
-    /* If not NULL, the request may have been packed into this box to save
-     * memory. `request` is then stale until hf_request_unpack is called. */
+    /*
+     * If `box` is not NULL, the request may have been compressed into it to
+     * save memory. Then do not use `request`; get the request from
+     * hf_request_unpack.
+     */
     struct hf_request_box *box;
     struct hf_session_ref session;
     int64_t since_wall_ms;
@@ -118,9 +124,9 @@ void hf_queues_position(struct hf_waiter *waiter, uint64_t created);
 void hf_queues_displace(struct hf_waiter *waiter);
 
 /*
- * Free the waiter. If it was the last of its key, the wait queue can no longer
- * be found. The queue is not freed yet, because the store may still have to
- * cancel its watch.
+ * Free the waiter. If it was the last waiter of its key, hf_queues_find no
+ * longer finds the wait queue. The queue is not freed yet, because it contains
+ * a watch that the store may still have to cancel.
  */
 void hf_queues_remove(struct hf_queues *queues, struct hf_waiter *waiter);
 

@@ -79,9 +79,9 @@ static enum hf_err report_damaged(const struct hf_fence_path *location,
 /* ---- one slot ----------------------------------------------------------- */
 
 /*
- * Is the slot unused? After an optional "#" it then has only blanks, newlines
- * and NUL bytes (strchr also matches NUL). A mixture of these is what an
- * interrupted first write leaves.
+ * Is the slot unused? An unused slot may begin with "#", and otherwise has only
+ * blanks, newlines and NUL bytes (strchr also matches NUL). Any mixture of
+ * these is accepted, because an interrupted first write can leave one.
  */
 static bool is_empty(const char bytes[SLOT_SIZE])
 {

@@ -260,8 +260,9 @@ void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
     char name[HF_FENCE_MARK_NAME_MAX + 1];
 
     /*
-     * Listing a large directory is slow, so do it only on file systems where
-     * temporary files have random names.
+     * If this file system needs named temporary files, their names are random,
+     * and we must list the directory to find them. Otherwise there is only one
+     * possible name, so we avoid the listing, which can be slow.
      */
     if (stage->is_named)
         remove_abandoned_files(location, sys);

@@ -152,8 +152,9 @@ static long ms_since(const struct timespec *start)
 
 /*
  * Return where the SQLSTATE starts in a verbose server message, as in "FATAL:
- * 28P01: text", or NULL. We look for five characters of which at least one is a
- * digit. Without the digit, the word "FATAL" would match too.
+ * 28P01: text", or NULL. We look for five capital letters or digits before a
+ * colon. At least one of them must be a digit, so that the word "FATAL" does
+ * not match.
  */
 static const char *find_sqlstate(const char *text)
 {

@@ -92,9 +92,9 @@ static enum hf_err call_guard(struct hf_pg *pg,
 }
 
 /*
- * Run DO $$ BEGIN EXECUTE script; END $$, with quoted literals instead of
- * dollar quotes. COMMIT and similar statements fail inside of it, so a script
- * cannot leave the transaction.
+ * Run the script `sql` with EXECUTE inside a DO block. The script is quoted
+ * once for EXECUTE and once more for DO. COMMIT and similar statements fail in
+ * such a block, so the script cannot end the fenced transaction.
  */
 static enum hf_err run_script(struct hf_pg *pg, const char *sql, size_t size,
                               struct hf_error *error)

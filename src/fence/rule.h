@@ -18,8 +18,8 @@
  * empty session id is compared like any other.
  *
  * Token and session id together identify one acquisition of a lock (a grant).
- * That is because a session that takes a key twice gets two tokens, and a store
- * that was recreated has new sessions.
+ * If one session takes a key twice, the tokens differ. If a recreated store
+ * issues a token again, the session ids differ.
  *
  * The stored marks keep the session id under an older name, so that existing
  * marks stay readable: `grant` in files and S3, and `grant_id` in PostgreSQL.

@@ -106,8 +106,8 @@ static enum hf_err try_write(struct checker *checker, struct hf_s3 *s3,
 }
 
 /*
- * Set *has if the object contains exactly `text`, or, when `text` is NULL, if
- * the object does not exist.
+ * Set *has to whether the object contains exactly `text`. If `text` is NULL,
+ * set *has to whether the object is absent.
  */
 static enum hf_err has_text(struct checker *checker,
                             const struct hf_s3_name *name, const char *text,
@@ -142,8 +142,8 @@ static void record_result(struct checker *checker, enum hf_s3_check_case which,
 
 /*
  * Run one test case: try a conditional write. The write must succeed if
- * `must_succeed` is set, and must be refused otherwise. In either case the
- * object must then contain `expected`.
+ * `must_succeed` is set, and must be refused otherwise. Afterwards the object
+ * must contain `expected`, or be absent if `expected` is NULL.
  */
 static enum hf_err run_write_case(struct checker *checker,
                                   enum hf_s3_check_case which,
@@ -184,9 +184,10 @@ static void wait_for_close(int fd)
 }
 
 /*
- * Runs in a child: write on a separate connection. If `start_fd` is not -1,
- * connect first, then close `ready_fd` and wait until the parent closes the
- * other end of the pipe `start_fd`.
+ * Try the write on a new connection, in a child process, and return the child's
+ * exit status. If `start_fd` is not -1, the write is part of a race. The child
+ * then connects, and closes `ready_fd` to say that it is ready. It writes when
+ * the parent closes the other end of the pipe `start_fd`.
  */
 static int write_in_child(struct checker *checker,
                           const struct attempt *attempt, int start_fd,
@@ -231,8 +232,8 @@ static enum hf_err refresh_etag(struct checker *checker, struct hf_error *error)
 
 /*
  * Run one round of the race, in which all writers use the same ETag as their
- * condition. Sets *is_right if at most one writer succeeded, and the object has
- * the data of that writer.
+ * condition. *is_right becomes true if no writer succeeded, or if exactly one
+ * succeeded and the object has its data.
  */
 static enum hf_err race_once(struct checker *checker, int round, bool *is_right,
                              struct hf_error *error)

@@ -28,7 +28,7 @@ struct hf_s3_check {
     /*
      * True if writing the same data with other metadata gives the same ETag, as
      * it does in most stores. The fence is then fully safe only with
-     * lockfence's option --stamp.
+     * lockfence's option --stamp, which makes the data of each put unique.
      */
     bool etag_is_of_bytes_alone;
 };

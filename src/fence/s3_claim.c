@@ -96,10 +96,10 @@ enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
         return HF_ERR_OK;
     err = hf_s3_read_mark(s3, &claim_name, &claimed, error);
     /*
-     * A writer may be allowed to access only the object, and not its claim
-     * object. Skipping the check loses no update. This writer cannot have made
-     * a claim itself. If another holder has made a claim, that holder's next
-     * get or put finds that the object has changed, and fails.
+     * If this writer may access the object but not its claim object, skip the
+     * check. No update is lost by that. Without access, this writer cannot have
+     * made a claim. If another holder has made one, that holder's next get or
+     * put finds that the object has changed, and fails.
      */
     if (err == HF_ERR_DENIED)
         return HF_ERR_OK;
@@ -159,8 +159,9 @@ enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
         hf_error_wrap(error, "a reader with a token writes a claim object "
                              "(unset LOCK_TOKEN to read only)");
     /*
-     * To a reader, REJECTED means that the object does not exist, and its job
-     * may carry on. A failed claim must not look like that.
+     * Report a failed claim as UNAVAILABLE, not as REJECTED. A reader would
+     * take REJECTED to mean that the object does not exist, and its job might
+     * carry on.
      */
     if (err == HF_ERR_REJECTED) {
         err = HF_ERR_UNAVAILABLE;

@@ -33,7 +33,8 @@ struct hf_s3_put_result {
     char etag[HF_S3_ETAG_SIZE]; /* "" if the store sent no ETag */
     /*
      * The write did not change the ETag, so the If-Match condition of a stale
-     * writer may still hold. lockfence's option --stamp prevents this.
+     * writer may still hold. lockfence's option --stamp prevents this by making
+     * the data of each put unique.
      */
     bool is_etag_kept;
     /*

@@ -32,8 +32,10 @@ struct hf_http_message {
     const char *body;   /* not NUL-terminated */
     size_t body_size;
     bool is_kept; /* the connection may be reused (keep-alive) */
-    /* Lists of pairs for the functions below. Each name and each value ends
-     * with a NUL, and an empty name ends the list. */
+    /*
+     * Two lists of name-value pairs; see hf_http_next_pair. Each name and each
+     * value ends with a NUL, and an empty name ends the list.
+     */
     const char *headers;
     const char *query;
 };
@@ -110,8 +112,11 @@ enum hf_http_got hf_http_read(struct hf_http_reader *reader,
 bool hf_http_reader_must_continue(struct hf_http_reader *reader);
 /* After HF_HTTP_MORE: has no byte of the next message arrived yet? */
 bool hf_http_reader_is_empty(const struct hf_http_reader *reader);
-/* After HF_HTTP_WHOLE: free the body of the message to save memory. The other
- * pointers in the message are updated, and may change. */
+/*
+ * After HF_HTTP_WHOLE: free the body of the message to save memory. This may
+ * move the rest of the message. The pointers in the message are updated, but
+ * any copies of them become invalid.
+ */
 void hf_http_reader_drop_body(struct hf_http_reader *reader);
 
 /* ---- writing ------------------------------------------------------------ */
@@ -137,9 +142,12 @@ enum hf_err hf_http_add_request(struct hf_buf *to, const char *method,
  * "-._~/". */
 enum hf_err hf_http_add_encoded(struct hf_buf *to, const char *text);
 
-/* Append the status line and headers of a response, and the empty line after
- * them. Errors: those of the buffer, and USAGE if a header contains a byte that
- * is not allowed there. */
+/*
+ * Append the status line and headers of a response, and the empty line after
+ * them. `body_size` becomes the Content-Length, except for status 204. If
+ * `is_kept` is false, "Connection: close" is added. Errors: those of the
+ * buffer, and USAGE if a header contains a byte that is not allowed there.
+ */
 enum hf_err hf_http_add_response(struct hf_buf *to, int status,
                                  const struct hf_http_header *headers,
                                  size_t body_size, bool is_kept);

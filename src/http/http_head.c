@@ -13,9 +13,9 @@
 enum { HEADERS_MAX = 64, PARAMETERS_MAX = 16, METHOD_MAX = 16 };
 
 /*
- * Is the character allowed in that part of a message? TOKEN is "token" in RFC
- * 9110. PATH is "pchar" in RFC 3986, plus '/' and '%'. VALUE allows tabs, and
- * every byte that is not a control character.
+ * Is `c` allowed in the part of a message that `where` names? TOKEN is "token"
+ * in RFC 9110. PATH is "pchar" in RFC 3986, plus '/' and '%'. VALUE allows
+ * tabs, and every byte that is not a control character.
  */
 static bool is_in(char c, enum hf_http_in where)
 {

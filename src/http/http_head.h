@@ -14,7 +14,7 @@ enum hf_http_in {
     HF_HTTP_IN_VALUE  /* the value of a header */
 };
 
-/* Are all these bytes allowed in that part of a message? */
+/* Are all bytes of `text` allowed in the part of a message named by `where`? */
 bool hf_http_is_in(const char *text, size_t size, enum hf_http_in where);
 
 /* Parse a head of `size` bytes that ends with an empty line. `data` is

@@ -26,8 +26,10 @@ static const char *const usual_mounts[] = {"/sys/fs/cgroup",
 enum { REMOVALS_MAX = 256 };
 /* The name of a job's cgroup is this prefix, followed by the session id. */
 #define PREFIX "holdfast-"
-/* An empty job cgroup that is older than this counts as abandoned. A newer
- * cgroup may be empty only because its lockrun has not started the job yet. */
+/*
+ * An empty job cgroup that is older than this counts as abandoned. A newer one
+ * is kept, because its lockrun may be about to start the job.
+ */
 enum { ABANDONED_AFTER_S = 3600 };
 
 /* ---- lockrun's own cgroup ----------------------------------------------- */
@@ -225,8 +227,9 @@ static bool find_child_group(int fd, char name[NAME_MAX + 1])
 }
 
 /*
- * Removes one cgroup below the directory `top` that has no child cgroups
- * itself. Returns false if there is no such cgroup, or if it cannot be removed.
+ * Removes one leaf, that is, a cgroup without child cgroups, from the tree
+ * below the directory `top`. Returns false if there is no cgroup below `top`,
+ * or if the leaf cannot be removed.
  */
 static bool remove_a_leaf(int top)
 {

@@ -89,8 +89,10 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
-/* Whether the job has processes and all of them are detached. If `daemons` is
- * not NULL, they must also have closed the job's output. */
+/*
+ * Whether the job has processes and all of them are detached. If `daemons` is
+ * not NULL, the processes must also have closed the job's output.
+ */
 static bool check_all(const struct daemons *daemons, struct tree *tree)
 {
     struct pids all = {.list = NULL};

@@ -33,10 +33,11 @@ struct daemons {
 };
 
 /*
- * Creates the marker; call this before the command is started. `output_fd` has
- * the same meaning as in struct spawn. Returns the marker, which the caller
- * passes to the command and then closes. Returns -1 if the pipe cannot be
- * created; no process counts as a daemon then.
+ * Creates the marker; call this before the command is started. `output_fd` is
+ * the pipe that replaces the command's standard output and standard error, or 0
+ * if they are not replaced. Returns the marker, which the caller passes to the
+ * command and then closes. Returns -1 if the pipe cannot be created; no process
+ * counts as a daemon then.
  */
 int daemons_prepare(struct daemons *daemons, int output_fd);
 /* Closes the read end of the pipe, if it is still open. */

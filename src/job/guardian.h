@@ -70,10 +70,12 @@ int guardian_start(struct guardian *guardian,
                    const struct guardian_options *options,
                    const struct spawn *spawn, struct tree *tree, pid_t *job,
                    int *exec_errnum);
-/* Frees the shared page and whatever else lockrun keeps about the guardian. If
- * the guardian has seen the last process of the job exit, this waits for the
- * guardian to exit too. Otherwise the guardian keeps running, and ends the rest
- * of the job when lockrun has exited. */
+/*
+ * Unmaps the page that lockrun shares with the guardian. If the guardian has
+ * finished watching (see guardian_saw_all_gone), first waits for the guardian
+ * to exit. Otherwise the guardian keeps running, and ends the rest of the job
+ * when lockrun has exited.
+ */
 void guardian_clear(struct guardian *guardian);
 
 /* Puts the command's latest state change into *change. Returns false if there
@@ -99,11 +101,15 @@ bool guardian_has_intervened(const struct guardian *guardian);
  * in time. */
 bool guardian_has_killed(const struct guardian *guardian);
 
-/* Whether `sender` has also sent signal `number` to the guardian since `since`.
- * Also returns true if that signal is pending for the guardian, whoever sent
- * it. The guardian is outside of the job's process group and session, so a
- * result of true suggests that the sender has signalled each process
- * separately, as a service manager does. */
+/*
+ * Whether `sender` has sent signal `number` to the guardian since `since`. Also
+ * returns true if that signal is pending for the guardian, whoever sent it.
+ *
+ * lockrun asks this about a signal that it has received itself. The guardian is
+ * outside of the job's process group and session. So a result of true suggests
+ * that the sender has signalled each process separately, as a service manager
+ * does.
+ */
 bool guardian_received_signal(const struct guardian *guardian, int number,
                               pid_t sender, struct hf_time since);
 

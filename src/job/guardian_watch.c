@@ -41,12 +41,14 @@
 #define LATE hf_span_ms(20)
 /*
  * If the deadline passed while the guardian was stalled, the guardian delays
- * SIGKILL by one of these times, so that lockrun can try to renew the lease
- * first. The delay depends on the session file, which is read every
- * LEASE_CHECK_INTERVAL. If the file says that nobody has taken the lease, the
- * delay is KILL_DELAY_STOPPED for a stopped lockrun and KILL_DELAY_RUNNING for
- * a running one. If the file gives no answer, the delay is KILL_DELAY.
- * may_delay_kill has the cases in which there is no delay.
+ * SIGKILL, so that lockrun can try to renew the lease first. The delay depends
+ * on the state of the lease, which the guardian reads from the local store's
+ * session file every LEASE_CHECK_INTERVAL.
+ *
+ * If nobody has taken the key, the delay is KILL_DELAY_STOPPED for a stopped
+ * lockrun and KILL_DELAY_RUNNING for a running lockrun. If the state is
+ * unknown, the delay is KILL_DELAY. See may_delay_kill for the cases without a
+ * delay.
  */
 #define KILL_DELAY hf_span_ms(25)
 #define KILL_DELAY_STOPPED hf_span_ms(250)
@@ -83,9 +85,12 @@ struct guard {
      * lease. */
     bool is_delaying_kill;
     bool is_stopped; /* the command is stopped */
-    /* When the command was last resumed while its SIGTERM was already due. */
+    /*
+     * When the command was resumed while its SIGTERM was already due. See
+     * note_resumption; check_pending_stop also sets this time.
+     */
     struct hf_time resumed_at;
-    int64_t resumed_term_at; /* the value of term_at at that moment */
+    int64_t resumed_term_at; /* term_at when note_resumption last acted */
     /* The command has exited; other processes of the job may still be
      * running. */
     bool has_ended;
@@ -181,9 +186,10 @@ static void record_job_gone(const struct guard *guard)
 
 /*
  * Records in the session file that the job has started. Returns 0 or an errno.
- * With a cgroup, lockrun has already recorded this. Without a cgroup, the
- * guardian must record the start. If lockrun did so and was then killed before
- * it had forked the guardian, no process would be left to correct the record.
+ * With a cgroup, lockrun has already recorded the start. Without a cgroup,
+ * lockrun must leave this to the guardian: lockrun could be killed between
+ * recording the start and forking the guardian, and then no process would be
+ * left to correct the record.
  */
 static int record_job_started(const struct guard *guard)
 {
@@ -504,8 +510,8 @@ static bool should_leave_running(const struct guard *guard)
 
 /*
  * Notes that the command was resumed when its SIGTERM was already due, which
- * makes terminate_at delay the signal. The delay is granted only once per
- * deadline, so that repeated stops cannot postpone SIGTERM forever.
+ * makes terminate_at delay the signal. The delay is granted only once for each
+ * value of `term_at`, so that repeated stops cannot postpone SIGTERM forever.
  */
 static void note_resumption(struct guard *guard)
 {
@@ -558,9 +564,11 @@ static void wait_until(struct guard *guard, struct hf_time at)
 
     hf_sys_poll(sys, ready, 3, at);
     guard->now = sys->steady(sys);
-    /* If we woke up late, remember when, because that postpones SIGTERM and
-     * SIGKILL. Do not do so while SIGKILL is already being delayed. Repeated
-     * stalls could otherwise delay SIGKILL forever. */
+    /*
+     * If we woke up late, record the time, because SIGTERM and SIGKILL are
+     * postponed after a stall. If SIGKILL is already being delayed, keep the
+     * earlier time, so that repeated stalls cannot delay SIGKILL forever.
+     */
     if (!guard->is_delaying_kill &&
         hf_time_reached(hf_time_add(at, LATE), guard->now))
         guard->woke_late_at = guard->now;

@@ -37,8 +37,12 @@ struct sentinel {
 void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys);
 /* Kills and reaps the sentinel, if one is running. */
 void sentinel_stop(struct sentinel *sentinel);
-/* Whether `sender` has sent signal `number` to the process group since `since`.
- * Returns true only once for each signal that was sent. */
+/*
+ * Whether `sender` has sent signal `number` to the process group since `since`.
+ * A signal that the sentinel has recorded is reported only once. While the
+ * signal is still pending for the sentinel, every call returns true, whoever
+ * sent the signal.
+ */
 bool sentinel_received_signal(struct sentinel *sentinel, int number,
                               pid_t sender, struct hf_time since);
 

@@ -95,8 +95,11 @@ static bool reached_group(const struct signalfd_siginfo *info)
         return true;
     case SIGHUP:
     case SIGCONT:
-        /* The kernel sends a hangup to the foreground process group, but if
-         * lockrun is the session leader, only to lockrun. */
+        /*
+         * If lockrun is the session leader, the kernel sends the signals of a
+         * hangup to lockrun alone. Otherwise it sends them to the whole process
+         * group.
+         */
         return getsid(0) != getpid();
     default:
         /* The kernel sends other signals to lockrun alone. An example is the

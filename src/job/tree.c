@@ -295,9 +295,9 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
     pid_t group = getpgrp();
 
     /*
-     * If we are pid 1 of a pid namespace without a /proc of its own, we cannot
-     * list processes, but kill(-1) reaches all of them, and all descend from
-     * us.
+     * Without a /proc for our pid namespace, we cannot list processes. If we
+     * are pid 1 there, the other processes are our descendants, and kill(-1)
+     * reaches all of them.
      */
     if (!tree_can_walk(tree) && getpid() == 1 && whom == TREE_ALL) {
         (void)kill(-1, number);

@@ -57,8 +57,10 @@ void tree_clear(struct tree *tree);
  * watch the same job as its parent, before the job is started.
  */
 void tree_take_over(struct tree *tree);
-/* Declares that the child `pid` is not part of the job, so that it is neither
- * signalled nor waited for. */
+/*
+ * Declares that the child `pid` is not part of the job. The child is then not
+ * signalled, and tree_is_gone does not require it to have exited.
+ */
 void tree_exclude(struct tree *tree, pid_t pid);
 /* Sets the command's process. The process must not have been reaped yet,
  * because its pid could otherwise have been reused. */

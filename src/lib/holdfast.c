@@ -322,8 +322,9 @@ static void pass_commands(struct holdfast_session *session)
 
 /*
  * Copy the state of a lock into its entry, where the program sees it. An entry
- * that is marked as lost stays lost, because the program may have seen that.
- * Returns true if the program must be woken. The caller holds the mutex.
+ * that is marked as lost stays lost, because the program may already have seen
+ * the loss. Returns true if the program must be woken. The caller holds the
+ * mutex.
  */
 static bool publish_state(struct holdfast_session *session, struct entry *entry)
 {
@@ -689,7 +690,8 @@ enum holdfast_status holdfast_status(struct holdfast_session *session,
     return status;
 }
 
-/* What the program can ask about a key; all zero unless the key is held. */
+/* What the program can ask about a key. Unless the key is held, `grant` is ""
+ * and the other members are zero. */
 struct hold_info {
     int64_t left_ms;
     bool in_doubt;

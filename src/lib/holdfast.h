@@ -150,10 +150,10 @@ int64_t holdfast_left_ms(struct holdfast_session *session, const char *key);
  */
 int64_t holdfast_token(struct holdfast_session *session, const char *key);
 /*
- * Returns the id of the session in which the arbiter has granted the key, which
- * lockrun would pass as LOCK_SESSION. A fenced resource checks it together with
- * the token. The string is valid from when the key is granted until its release
- * begins; at other times the result is "".
+ * Returns the id of the arbiter's session in which the key was granted. lockrun
+ * would pass this id as LOCK_SESSION. A fenced resource checks the id together
+ * with the token. The string is valid from when the key is granted until its
+ * release begins; at other times the result is "".
  */
 const char *holdfast_session_id(struct holdfast_session *session,
                                 const char *key);

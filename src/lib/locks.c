@@ -17,10 +17,10 @@ enum {
     HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
     /*
-     * An acquisition fails when it has been delayed this many times. One delay
-     * is counted for each renewal that was answered too slowly to confirm the
-     * grant. After the lock's `wait_until`, one is also counted each time the
-     * session or the grant is lost.
+     * An acquisition fails when the lock's `delays` reaches this number.
+     * `delays` counts each renewal that was answered too slowly to confirm the
+     * grant. Once `wait_until` has passed, `delays` also counts each loss of
+     * the session or of the grant.
      */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
@@ -451,8 +451,8 @@ static void leaving_answered(struct hf_lock *lock)
         finish(lock,
                has_failed && lock->stage == RELEASING ? &request->error : NULL);
     /*
-     * Pause before the next attempt: either to repeat this request if it has
-     * failed (rule L7), or to acquire the key again.
+     * Pause before the lock sends anything else. After the pause, the lock may
+     * repeat this request if it has failed (rule L7), or acquire the key again.
      */
     lock->retry_at = hf_time_add(now_of(lock->locks), RETRY_PAUSE);
     if (!has_failed || !session_lives_on(lock))
@@ -576,8 +576,11 @@ static void dispatch_answer(struct hf_locks *locks,
 
 /* ---- what is due --------------------------------------------------------- */
 
-/* Return whether the next renewal must list the holds that are marked as lost.
- * They are listed only if the session has no other holds (rule L8). */
+/*
+ * Return whether the next renewal must list the holds that are marked as lost.
+ * A renewal leaves out such holds, unless its list would then be empty (rule
+ * L8).
+ */
 static bool lists_lost_holds(const struct hf_locks *locks,
                              const struct session *session)
 {

@@ -208,7 +208,9 @@ static enum hf_err refuse_keys(struct reader *reader,
 }
 
 /*
- * Read a list of names, or a single name, and store them separated by blanks.
+ * Read a list of names, or a single name, and store the names in `to`,
+ * separated by blanks. The field `reserves` takes key patterns instead of
+ * names.
  */
 static enum hf_err read_who(struct reader *reader,
                             const struct hf_class_field *field,
@@ -408,9 +410,10 @@ static size_t index_of(const char *path)
 }
 
 /*
- * Check that the duration `low` is not longer than `high`. The error message
- * adds "by default" to a value that the class file does not set, because the
- * user would look for that value in the file in vain.
+ * `low` and `high` are the paths of two duration fields. Check that the first
+ * duration is not longer than the second. If the class file does not set a
+ * value, the error message marks it with "by default", so that the user does
+ * not search the file for it.
  */
 static enum hf_err check_order(const struct reader *reader, const char *low,
                                const char *high)

@@ -97,11 +97,12 @@ static bool is_read_only(const char *folder)
 }
 
 /*
- * Open the target of the symlink `path`, if that is in `folder` or in a trusted
- * direct subdirectory. Kubernetes keeps the files of a ConfigMap in such a
- * subdirectory, and replaces it as a whole. Any other target is refused, since
- * other users might be able to write to a directory on the way. Returns a
- * descriptor or -errno, which is -ENOENT if the target has just been replaced.
+ * Open the target of the symlink `path`. The target must be in `folder`, or in
+ * a direct subdirectory that passes check_writers. Kubernetes keeps the files
+ * of a ConfigMap in such a subdirectory, and replaces it as a whole. Any other
+ * target is refused, since other users might be able to write to a directory on
+ * the way. Returns a descriptor or -errno. -ENOENT means that the link dangles,
+ * or that its target has just been replaced.
  */
 static int open_link(struct hf_sys *sys, const char *folder, const char *path)
 {

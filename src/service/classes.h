@@ -72,8 +72,8 @@ const struct hf_class *hf_classes_find(const struct hf_classes *classes,
 bool hf_classes_have_rules(const struct hf_classes *classes);
 
 /*
- * Read the class unless it is known already. For a built-in class without a
- * file, only the first call touches the file system. Errors as for
+ * Read the class `name` and add it to the known classes. If the class is
+ * already known, this does not touch the file system. Errors as for
  * hf_class_read; the known classes are then unchanged.
  */
 enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,

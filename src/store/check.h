@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Helpers that all stores share. Chiefly, the check that a request has the form
- * that store.h describes, which a store makes before it looks at its data. Only
- * stores use this module. It has no state and does no I/O.
+ * Helpers that all stores share. The main one checks that a request has the
+ * form that store.h describes. A store runs this check before it looks at its
+ * data. Only stores use this module. It has no state and does no I/O.
  */
 #ifndef HF_STORE_CHECK_H
 #define HF_STORE_CHECK_H

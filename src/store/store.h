@@ -315,14 +315,14 @@ struct hf_change {
  */
 
 /*
- * What the client of a lease has running. The handle that granted the lease
- * reports each step with LEASE_PHASE (another handle is REFUSED). From the
- * phase and from the kernel the store can tell that all processes of a lease
- * are dead before the lease lapses. A new lease is in the phase
- * NOTHING_STARTED, in which the death of the client is enough to end the lease.
- * So report STARTED *before* starting a job. A store whose clients run on other
- * kernels answers COMMITTED and ignores the phase; there the clock alone ends a
- * lease.
+ * The phase of a lease says which processes its client may have running. The
+ * client reports each new phase with LEASE_PHASE, on the handle that granted
+ * the lease (another handle is REFUSED). By combining the phase with what the
+ * kernel reports, the store can tell that all processes of a lease are dead
+ * before the lease lapses. A new lease is in the phase NOTHING_STARTED, in
+ * which the death of the client is enough to end the lease. So report STARTED
+ * *before* starting a job. A store whose clients run on other kernels answers
+ * COMMITTED and ignores the phase; there the clock alone ends a lease.
  */
 enum hf_lease_phase {
     HF_PHASE_NOTHING_STARTED, /* only the client itself is running */
@@ -346,8 +346,9 @@ struct hf_lease_left {
 
 /*
  * The first epoch of a new store, in an arbiter's SQLite file and on etcd. A
- * local store begins with 1. So tokens rise when a team moves from one kind of
- * store to the next.
+ * local store begins with epoch 1. The epoch is the upper part of a fencing
+ * token, so tokens rise when a team moves from a local store to an arbiter's
+ * SQLite file, and from there to etcd.
  */
 enum { HF_FIRST_EPOCH_SQLITE = 100, HF_FIRST_EPOCH_ETCD = 1000 };
 
@@ -426,9 +427,9 @@ struct hf_store_request {
     /* For LEASE_SHOW: the answer is only displayed to people, so the store may
      * give a slightly outdated one. */
     bool may_lag;
-    /* For LEASE_RENEW: an HF_IF_UNCHANGED condition that the store checks
-     * before it answers with a `lease_version`. An empty key means no
-     * condition. */
+    /* For LEASE_RENEW: an HF_IF_UNCHANGED condition. If it does not hold, the
+     * `lease_version` in the answer tells the caller to read its keys again. An
+     * empty key means no condition. */
     struct hf_condition guard;
 
     /* WATCH: report changes of keys that begin with `prefix`, of revisions
@@ -436,8 +437,8 @@ struct hf_store_request {
      * yet. */
     struct hf_bytes prefix;
     uint64_t after;
-    /* For WATCH: if this is not 0 and no matching change exists up to this
-     * revision, the store may answer without any change. */
+    /* For WATCH: a revision, or 0 for none. If no matching change exists up to
+     * this revision, the store may give an answer that has no changes. */
     uint64_t until;
     /* For WATCH: a hint that `prefix` is one whole key, which existed at the
      * revision `after`, and that the caller only wants to be woken when the key

@@ -39,8 +39,8 @@ struct scene {
     bool at_once;
     bool one_key;
     /*
-     * The scene runs the number of rounds from -r divided by this value, which
-     * lets a slow scene run fewer rounds.
+     * The number of rounds (-r) is divided by this value, so that a slow scene
+     * runs fewer rounds. Every scene runs at least three.
      */
     int rounds_share;
 };

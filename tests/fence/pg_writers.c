@@ -2,10 +2,10 @@
 /*
  * Runs many concurrent writers with different tokens for one key against the
  * PostgreSQL fence, for pg_writers.bats. Each transaction calls the guard,
- * increments a register, and adds the register's value and its own token to a
- * history table. The register's row lock orders the transactions independently
- * of the guard. This program only counts the outcomes; the test checks the
- * history in SQL.
+ * increments a register, and inserts the register's new value and the writer's
+ * token into a history table. The register's row lock orders the transactions
+ * independently of the guard. This program only counts the outcomes; the test
+ * checks the history in SQL.
  *
  * usage: pg_writers SECONDS WRITERS LEVEL
  *

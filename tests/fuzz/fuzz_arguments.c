@@ -203,8 +203,8 @@ static bool is_same(const union filled *a, const union filled *b,
 }
 
 /*
- * Return whether an earlier row sets the same member, in which case the option
- * has already been written.
+ * Return whether an earlier row is a synonym of `row`: it has the same kind,
+ * member and `value`. The caller must not pass such an option twice.
  */
 static bool is_repeated(const struct hf_opt *rows, const struct hf_opt *row)
 {

@@ -39,7 +39,10 @@ static void is_sound(const struct hf_fence_file_mark *mark)
     must(!mark->mark.key[0] || !hf_key_check(mark->mark.key, NULL));
 }
 
-/* Simulate a power cut while `next` is written. */
+/*
+ * Write `mark` again, and simulate a power cut after `at` % PLACE_SIZE bytes of
+ * that write. next->turn tells which of the two copies the write replaces.
+ */
 static void tear(struct fuzz_memory *memory,
                  const struct hf_fence_file_mark *mark,
                  const struct hf_fence_file_mark *next, size_t at)

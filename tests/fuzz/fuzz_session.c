@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Fuzzes the part of a session file that the SQLite store reads: the lease, and
- * the cache of its keys. The input is used in three ways: as the whole file, as
- * a cache with a correct checksum, and as a record. The record must be read
- * back either completely or, after damage, not at all.
+ * the cache of the lease's keys. The input is used in three ways: as the whole
+ * file, as a cache with a correct checksum, and as the value of a cached
+ * record. That record must be read back unchanged. After one bit of the cache
+ * is flipped, the record must not be found.
  */
 #include <stdlib.h>
 #include <string.h>

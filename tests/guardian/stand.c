@@ -11,8 +11,9 @@
  *
  * When everything is stopped, this program creates FILE. After MS milliseconds
  * it continues all processes and creates FILE.on. Its exit status is that of
- * COMMAND, or 128+n after a signal; 200 if the process ended before its NTH
- * call; 201 if this program failed.
+ * COMMAND, or 128+n after a signal. If the selected process never reached its
+ * NTH call, a status of 0 is replaced by 200. If this program itself fails, the
+ * status is 201.
  *
  * The stopped processes are not traced any more, so their state is a normal T.
  */

@@ -58,8 +58,8 @@ void net_lab_answer(struct net_lab *lab, struct hf_exchange *exchange,
 /*
  * net_lab_received describes what the client on `fd` has received so far:
  * "STATUS BODY" for each answer, "..." for an incomplete answer, and "end" if
- * the server has closed the connection. It writes this to `to`, and returns
- * `to`.
+ * the server has closed the connection. The answers and "end" are separated by
+ * "|". The function writes this text to `to`, and returns `to`.
  */
 enum { NET_LAB_TEXT = 512 };
 const char *net_lab_received(int fd, char to[NET_LAB_TEXT]);

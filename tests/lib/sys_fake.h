@@ -94,7 +94,7 @@ void sys_fake_pass(struct sys_fake *fake, struct hf_span span);
 /*
  * Reset the counts, and make the nth call of the kind `call` fail with
  * `errnum`. That call has no effect, except that a failing close still closes
- * its descriptor. All other calls succeed.
+ * its descriptor. Other calls are not affected.
  */
 void sys_fake_fail(struct sys_fake *fake, enum fake_call call, unsigned int nth,
                    int errnum);

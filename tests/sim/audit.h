@@ -10,7 +10,9 @@
 
 #include "tests/sim/run.h"
 
-/* Create the auditor in run->audit, and free it. */
+/*
+ * sim_audit_init creates the auditor in run->audit. sim_audit_clear frees it.
+ */
 void sim_audit_init(struct sim_run *run);
 void sim_audit_clear(struct sim_run *run);
 /* Return the world time at which sim_audit_turn must be called next. */

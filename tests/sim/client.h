@@ -98,7 +98,10 @@ struct sim_client {
     int spins;
 };
 
-/* Create the clients of the plan in run->clients, and free them. */
+/*
+ * sim_clients_init creates the clients of the plan in run->clients.
+ * sim_clients_clear frees them.
+ */
 void sim_clients_init(struct sim_run *run);
 void sim_clients_clear(struct sim_run *run);
 /* Return the world time at which the client needs its next turn. */
@@ -127,7 +130,10 @@ bool sim_process_is_paused(const struct sim_run *run,
  */
 const char *sim_process_name(const struct sim_process *process);
 
-/* Return when the next write of a job reaches its register, or NEVER. */
+/*
+ * Jobs write to registers, which stand for the resources that the keys protect.
+ * Return the time at which the next write reaches its register, or NEVER.
+ */
 struct hf_time sim_writes_wake_at(const struct sim_run *run);
 /*
  * Apply each write whose time has come to its register, unless the register's

@@ -158,9 +158,10 @@ static void lease_ended(struct sim_run *run, const struct row *row)
 }
 
 /*
- * A hold was deleted or overwritten, but not by the end of its lease. Check
- * that the hold's owner either had requested the release, or had given up
- * waiting before it learned of the grant.
+ * A hold was deleted or overwritten, but not by the end of its lease. If the
+ * hold's owner knew of the grant, check that the owner had requested the
+ * release. Otherwise check that the owner had stopped waiting for that grant,
+ * and that the key was not handed over to another process.
  */
 static void hold_ended(struct sim_run *run, const struct row *row,
                        bool handed_over)
@@ -418,8 +419,9 @@ static void check_ends(struct sim_run *run, bool advanced)
 }
 
 /*
- * Check that a minimum hold belongs to an existing hold of the same key. If
- * both are written in one revision, the hold has already been processed.
+ * Check that a minimum hold belongs to an existing hold of the same key. The
+ * two may be written in the same revision, so check_puts records all holds
+ * before it calls this function.
  */
 static void check_floor(struct sim_run *run, const struct row *row)
 {

@@ -37,8 +37,8 @@ static bool read_grant(const char *text, uint8_t grant[HF_GRANT_ID_SIZE])
 }
 
 /*
- * Return the number of the key whose name begins `rest`, and set *end to the
- * text after the name.
+ * `rest` starts with the name of a key. Return the number of that key, and set
+ * *end to the text after the name.
  */
 static int read_key(const char *rest, const char **end)
 {

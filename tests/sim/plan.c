@@ -94,9 +94,9 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->traits = (struct hf_store_traits){
         .cheap_conflict = !server, .local = !server, .keeps_epoch = !server};
     /*
-     * Give three in four server stores the traits of the etcd store. The
-     * function count_seen, which estimates the number of records, is either
-     * left out or replaced with one that often guesses wrong.
+     * Give three in four server stores the traits of the etcd store. One of
+     * those traits is count_seen, a function that estimates the number of
+     * records. Here count_seen is either NULL or guess(), which is often wrong.
      */
     if (server && store->seed % 4) {
         store->traits.shows_all_leases = true;

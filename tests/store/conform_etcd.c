@@ -260,8 +260,9 @@ static void die(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes);
 
 /*
- * `removal_max` allows for the next periodic read of the lease records, which
- * notices the expiry, and for two more round trips.
+ * The store may notice an expiry only at its next periodic read of the lease
+ * records. `removal_max` covers the wait for that read, and two more round
+ * trips.
  */
 static const struct adapter etcd = {.name = "etcd",
                                     .removal_max = {2500 * INT64_C(1000000)},

@@ -8,8 +8,8 @@
 #include <string.h>
 
 /*
- * How often to poll before a test fails for lack of an answer (ROUNDS_MAX), and
- * before kit_silent concludes that no answer is coming (SILENT_ROUNDS).
+ * A test that waits for an answer fails after ROUNDS_MAX polls. kit_silent
+ * concludes after SILENT_ROUNDS polls that no answer is coming.
  */
 enum { ROUNDS_MAX = 500, SILENT_ROUNDS = 6, POLL_MS = 10 };
 

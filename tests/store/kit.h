@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Helpers for the conformance tests, which check that a store keeps the
- * contract of store/store.h. Each kind of store supplies a struct adapter. The
- * other functions submit a request and check its answer, and fail the current
- * test if the answer is not the expected one. Where store.h leaves a choice to
- * the store, the adapter says what its store does.
+ * contract of store/store.h. Each kind of store supplies a struct adapter.
+ * Where store.h leaves a choice to the store, the adapter says what its store
+ * does. The helpers that check an answer fail the current test if the answer is
+ * not the expected one.
  */
 #ifndef HF_TESTS_STORE_KIT_H
 #define HF_TESTS_STORE_KIT_H

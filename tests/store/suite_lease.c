@@ -149,7 +149,10 @@ static void show_returns_the_remaining_time(void **state)
     hf_store_request_clear(&request);
     kit_pass_ms(kit, 5000);
     show(kit, kit->b, lease, &request);
-    /* Only the handle that times the lease knows the exact remaining time. */
+    /*
+     * Only the handle that runs the lease's timer knows the exact remaining
+     * time.
+     */
     if (request.is_upper_bound) {
         assert_int_equal(request.remaining_ms, TTL_MS);
         hf_store_request_clear(&request);
@@ -214,8 +217,8 @@ static void only_an_undisturbed_lease_has_version_1(void **state)
     struct txn txn;
 
     /*
-     * The bits of `i` choose which handle disturbs the lease, whether it sets
-     * `is_last`, and which handle then renews the lease.
+     * The bits of `i` choose which handle disturbs the lease, whether that
+     * transaction sets `is_last`, and which handle then renews the lease.
      */
     for (int i = 0; i < 8; i++) {
         hf_lease_id lease = grant(kit, kit->a, TTL_MS);

@@ -319,8 +319,8 @@ static void each_of_many_watches_is_answered(void **state)
 enum { HISTORY_MAX = 200000 };
 
 /*
- * The number of changes that a test makes to force a compaction. For a store
- * that never compacts, a smaller number is enough.
+ * Return a number of changes that is large enough to force a compaction. If the
+ * store never compacts, return only a tenth of that number.
  */
 static size_t history_max(const struct kit *kit)
 {

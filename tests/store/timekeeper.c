@@ -91,7 +91,10 @@ static bool has_key_after(struct hf_store *store)
     return !branch.held;
 }
 
-/* Create a lease with one key. `a` is its timekeeper, and `b` has read it. */
+/*
+ * Create a lease with one key. `a` is the lease's timekeeper, and `b` has read
+ * the lease's record.
+ */
 static int set_up(void **state)
 {
     static int count;

@@ -26,9 +26,9 @@
  *                             run the same job
  *   c1 on-machine N           sets the owner id of c1 to N, or with 0 to none
  *   c1 ends-min-hold [T1] -> done | not-held | failed WORD
- *                             ends a minimum hold: with T1, as the owner of
- *                             that hold; without, because c1's job has not
- *                             started
+ *                             ends a minimum hold; with T1, c1 acts as the
+ *                             owner of hold T1; without T1, c1 reports that
+ *                             its job has not started
  *   c1 acquire KEY two-slots ...  with a class that has two slots
  *   c1 acquire KEY again ...  repeats the acquire with the same grant id
  *   c1 forgets                c1's service is restarted while c1 waits

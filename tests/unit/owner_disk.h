@@ -12,13 +12,13 @@
 struct owner_disk {
     unsigned int syncs;
     unsigned int calls; /* The number of writes, truncates and syncs so far. */
-    /* The number of the call that fails, or 0 if none does. */
+    /* Call number `fails_at` fails. If this is 0, no call fails. */
     unsigned int fails_at;
     bool fails_always; /* All calls after `fails_at` fail too. */
     bool fails_sync;   /* The next sync fails. */
     bool has_failed;
     int code; /* The SQLite error code that a failing call returns. */
-    /* The number of the call before which the process is killed, or 0. */
+    /* Unless this is 0, the process is killed before call number `kills_at`. */
     unsigned int kills_at;
 };
 

@@ -73,7 +73,9 @@ void owner_empty(const char *folder);
 /* Replace the contents of the directory `to` with a `cp -a` copy of `from`. */
 void owner_copy(const char *from, const char *to);
 /*
- * Like owner_copy, but overwrite existing files in place, keeping their inodes.
+ * Copy the contents of `from` into the directory `to`, without emptying `to`
+ * first. A file that exists in both is overwritten in place and keeps its
+ * inode. A file that exists only in `to` remains.
  */
 void owner_copy_over(const char *from, const char *to);
 

@@ -106,9 +106,9 @@ enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
  */
 hf_lease_id lab_hold(struct lab *lab, struct hf_store *store, const char *key);
 /*
- * Check that the store still works after it was damaged: the key "held" is
- * still taken, another key can be put with a revision above `before`, and
- * `holder` can renew `lease` and release its key.
+ * Check that the store still works after it was damaged. The key "held" must
+ * still be taken, and a put of another key must get a revision above `before`.
+ * The handle `holder` must be able to renew `lease` and release "held".
  */
 void lab_check_goes_on(struct lab *lab, struct hf_store *holder,
                        hf_lease_id lease, uint64_t before);
@@ -137,7 +137,10 @@ unsigned int lab_count_files(const struct lab *lab, const char *part);
 
 /* ---- processes ---- */
 
-/* Run a script in a child process, which is killed when the script returns. */
+/*
+ * lab_die runs a script in a child process, and waits for that child. When the
+ * script returns, the child kills itself with SIGKILL.
+ */
 typedef void lab_script(struct lab *lab, void *argument);
 void lab_die(struct lab *lab, lab_script *script, void *argument);
 /*

@@ -356,8 +356,8 @@ static void all_files_are_read_or_none(void **state)
     hf_buf_clear(&findings);
     assert_int_equal(ttl_of(bed, "one"), 30000);
     /*
-     * A new class is read when it is first needed, and refused if it has an
-     * error.
+     * A class that is not loaded yet is read when it is first needed. The class
+     * is refused if its file has an error.
      */
     assert_int_equal(hf_classes_need(classes, "two", &bed->error),
                      HF_ERR_CONFIG);

@@ -112,8 +112,8 @@ static void a_release_wakes_only_the_next_waiter(void **state)
     }
     is_same(&counts[0], &counts[1]);
     /*
-     * The four requests are the release, the hand-over, a read by the new
-     * holder, and the watch of the next waiter.
+     * The four store requests are the release, the hand-over of the key to the
+     * first waiter, a read by that new holder, and a watch for the next waiter.
      */
     assert_int_equal(counts[0].requests, 4);
 }

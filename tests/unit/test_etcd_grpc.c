@@ -57,7 +57,10 @@ struct peer {
     unsigned int probes;
     int32_t probe_stream; /* The stream of the last probe. */
     bool is_probe;        /* The last call was a probe. */
-    /* The Raft term in the answer to a probe. With 0, probes get no answer. */
+    /*
+     * The Raft term to send in answers to probes. If it is 0, the peer does not
+     * answer probes.
+     */
     uint8_t term;
     unsigned int pings;
     bool has_token;
@@ -354,7 +357,10 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Run the client and both peers once. Returns a call that is ready, or NULL. */
+/*
+ * Run the client once, and return a call that is ready. If there is none, run
+ * both peers once and return NULL.
+ */
 static struct hf_rpc *turn(struct bench *bench)
 {
     struct pollfd ready = {.fd = hf_grpc_fd(bench->grpc), .events = POLLIN};

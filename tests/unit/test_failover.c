@@ -452,8 +452,8 @@ static void a_refusal_outweighs_a_dead_address(void **state)
             assert_int_equal(hf_session_error(world.session)->code,
                              HF_ERR_OVERLOADED);
             /*
-             * The client retries no more often than Retry-After allows, plus
-             * one last try.
+             * The client waits for Retry-After (3 s) between its tries. Only
+             * its last try may come sooner.
              */
             assert_true(world.requests[full] <= 2 + (world.now - START) / 3000);
         }

@@ -497,8 +497,8 @@ static void mark_path(struct fixture *fixture, char *to, size_t size)
 }
 
 /*
- * Damage one of the two copies in the mark file: the copy that write number
- * `turn` has used.
+ * The mark file has two copies of the mark, which are written alternately.
+ * Damage the copy that was written by write number `turn`.
  */
 static void damage_mark(struct fixture *fixture, uint64_t turn)
 {

@@ -219,10 +219,10 @@ static void what_was_written_is_read_back(void **state)
 }
 
 /*
- * Invalid UTF-8 comes from a truncated character or from another character set.
- * Each invalid byte becomes a two-byte character when it is read back, so the
- * text grows. The encoder therefore cuts the text to what will fit into the
- * struct member after decoding.
+ * A text may be invalid UTF-8, because a character was truncated or the text is
+ * in another character set. Decoding turns each invalid byte into a two-byte
+ * character, so the text grows. The encoder therefore shortens the text, so
+ * that the decoded text fits into its struct member.
  */
 static void bytes_that_are_no_utf8_are_read_back(void **state)
 {

@@ -3,8 +3,9 @@
  * Tests an arbiter's trail, the SQLite file that records who held which key.
  * The test runs random sequences of appends, trims, damage and queries on a
  * real file. It compares the answers with a model, which is simply a list of
- * all holds. No answer may be wrong, and an answer may be "not known" only if
- * the model knows of a loss that explains it. HF_HISTORY_SEEDS=N runs N seeds.
+ * all holds. No answer may be wrong. The answer "not known" is allowed only if
+ * the test has damaged, trimmed or withheld the relevant rows.
+ * HF_HISTORY_SEEDS=N runs N seeds.
  */
 #include "audit/history.h"
 
@@ -434,8 +435,8 @@ static void ask_last_run(void)
 }
 
 /*
- * Check that the trail returns each change once and in order, and that the
- * grant of every intact hold is among them.
+ * Check that the trail returns each change once and in order. The changes must
+ * include the grant of every hold that is not affected by damage or loss.
  */
 static void ask_changes(void)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests client/lease_file.h: a new lease file must end up locked and in place,
- * even if another lockrun mistakes the new file for a stale one in the moment
- * before the file is locked.
+ * Tests a race in client/lease_file.h. A lockrun creates its lease file, and
+ * then locks it. In between, another lockrun may mistake the file for a stale
+ * one and remove it. The first lockrun must still end up with a lease file that
+ * exists and is locked.
  */
 #include "client/lease_file.h"
 

@@ -166,9 +166,9 @@ static int64_t age_ms(struct bed *bed, struct hf_transport *transport)
 }
 
 /*
- * With a local store, all clients share one steady clock, so the age of a hold
- * is measured on that clock. With any other store, the age is measured on the
- * wall clock.
+ * With a local store, all clients share one monotonic clock, so the age of a
+ * hold is measured on that clock. With any other store, the age is measured on
+ * the wall clock.
  */
 static void an_age_needs_no_clock_of_another_host(void **state)
 {

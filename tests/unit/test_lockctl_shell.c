@@ -10,7 +10,9 @@
 
 /* ---- words --------------------------------------------------------------- */
 
-/* Check that `line` is split into the words of `wanted`, separated by '|'. */
+/*
+ * Check how `line` is split. `wanted` is the expected words, joined with '|'.
+ */
 static void is_split(const char *line, const char *wanted)
 {
     struct shell_words words;
@@ -93,9 +95,10 @@ static void too_many_words_are_refused(void **state)
 
 /*
  * Check the completion of the word `text` after `line`. `wanted` lists the
- * offered words, each followed by a blank. `due` says which further candidates
- * the shell must look up: keys, classes, files or none. Unless `rest` is NULL,
- * it is the expected prefix of those candidates.
+ * offered words, each followed by a blank. `due` is the expected kind of
+ * further candidates, which the shell has to look up: keys, classes, files or
+ * none. `rest` is the expected prefix for that lookup, or NULL to skip this
+ * check.
  */
 static void offers(const char *line, const char *text, const char *wanted,
                    enum hf_opt_offer due, const char *rest)

@@ -136,8 +136,9 @@ static void lives(pid_t pid)
 }
 
 /*
- * Initialize the tree, and create a process that /proc lists as our child but
- * whose parent is reported as `its_parent`.
+ * Initialize the tree, and create a process. The simulated /proc includes the
+ * process in the list of our children, but the process's own entry names
+ * `its_parent` as its parent.
  */
 static pid_t plant(struct tree *tree, pid_t its_parent)
 {

@@ -362,8 +362,8 @@ static void variables_with_lockruns_pid_get_that_of_the_command(void **state)
     assert_string_equal(list[4], "XLISTEN_PID=4711");
     assert_null(list[5]);
     /*
-     * Do it again with a shorter pid, as for a second attempt to start the
-     * command.
+     * Set the pid again, this time to a shorter one. This simulates a second
+     * attempt to start the command.
      */
     activation_set_pid(&activation, 8);
     assert_string_equal(list[1], "LISTEN_PID=8");

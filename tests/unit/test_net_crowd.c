@@ -53,9 +53,9 @@ static void the_least_important_connection_is_closed_first(void **state)
 
     net_lab_start(lab);
     /*
-     * Fill all 8 connections. Clients 0 to 3 have a request pending, and those
-     * of 2 and 3 are long polls. Clients 4 to 7 get their answers, and are then
-     * idle.
+     * Fill all 8 connections. Clients 0 to 3 each wait for an answer. The
+     * requests of clients 2 and 3 are long polls. Clients 4 to 7 get their
+     * answers, and are then idle.
      */
     for (int i = 0; i < 8; i++) {
         struct hf_exchange *exchange;
@@ -80,9 +80,9 @@ static void the_least_important_connection_is_closed_first(void **state)
         assert_true(i == 11 || is_open(fds[i - 3]));
     }
     /*
-     * The new clients have sent nothing yet, but they get one second before the
-     * server may close them to make room. So the server closes the oldest long
-     * poll instead.
+     * Another client connects, so the server must close a connection. Clients 8
+     * to 11 have sent nothing yet, but a new connection is protected for its
+     * first second. So the server closes the oldest long poll.
      */
     fds[12] = net_lab_connect(lab);
     assert_ptr_equal(net_lab_next(lab), waiting[0]);

@@ -388,8 +388,9 @@ static void a_slow_reader_is_noticed(void **state)
                            sizeof(body), lab->now);
     }
     /*
-     * One connection was closed at once, because the two answers exceed
-     * unsent_bytes_max. The other is closed when its time limit has passed.
+     * Together the two answers exceed unsent_bytes_max, so the server has
+     * closed one connection at once. It closes the other connection after 5 s,
+     * because the client does not read the answer.
      */
     net_lab_pass(lab, 4999);
     hf_server_count(lab->server, &count);

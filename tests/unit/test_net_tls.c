@@ -584,9 +584,10 @@ static void idle_connections_cost_little(void **state)
     each = (mallinfo2().uordblks - before) / (size_t)count;
     print_message("%d idle TLS connections, %zu bytes each\n", count, each);
     /*
-     * OpenSSL 3.5 has a larger state and keeps ML-KEM keys, so a connection
-     * takes 39 KiB there and gets a higher limit. Both limits are tight enough
-     * to detect a record buffer (16 KiB) that is not released.
+     * With OpenSSL 3.5 a connection takes 39 KiB, because that version has a
+     * larger state and keeps ML-KEM keys. So the limit is higher from 3.5 on.
+     * Both limits are tight enough to detect a record buffer (16 KiB) that is
+     * not released.
      */
     assert_true(each < (OPENSSL_VERSION_PREREQ(3, 5) ? 44 : 30) * 1024);
     for (int i = 0; i < count; i++)

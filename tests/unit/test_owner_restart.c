@@ -242,8 +242,8 @@ static void a_kill_loses_nothing_and_raises_no_alarm(void **state)
             assert_true(owner_has(lab, key));
         }
         /*
-         * Skip one number: that key may have been committed without being
-         * reported.
+         * Skip one key number. The child may have committed that key, and been
+         * killed before it could report the commit.
          */
         next++;
         owner_close(lab);
@@ -319,10 +319,10 @@ static void a_kill_before_any_write_is_harmless(void **state)
 /* ---- older copies ---- */
 
 /*
- * Check that the store has noticed a loss and pauses: it grants no lock until
- * the longest lease has expired, since a running job may hold a lock that was
- * lost. `before` is the highest revision ever issued. Returns the highest
- * revision afterwards.
+ * Check that the store has noticed a loss and pauses. A running job may hold a
+ * lock that was lost, so the store must grant no lock until the longest lease
+ * has expired. `before` is the highest revision issued so far. Returns the
+ * store's revision after this check, which itself writes to the store.
  */
 static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
 {
@@ -610,10 +610,11 @@ static void chown_chmod_and_backups_cause_no_pause(void **state)
 }
 
 /*
- * The operator ends the pause by creating the file arbiter.db.resume. The test
- * also shows that a lease does not lengthen the pause if the classes never
- * allowed its TTL, here one day. A minimum hold, which keeps a key locked after
- * its job has ended, can have such a long lease.
+ * The operator ends the pause by creating the file arbiter.db.resume.
+ *
+ * The test also has a lease of one day, which is longer than any class allows.
+ * Such a lease must not lengthen the pause. In practice it would belong to a
+ * minimum hold, which keeps a key locked after its job has ended.
  */
 static void an_operator_sees_the_pause_and_can_end_it(void **state)
 {

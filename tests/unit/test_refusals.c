@@ -13,8 +13,9 @@ static struct hf_wall at(int64_t minutes)
 }
 
 /*
- * Return the number of refusals of keys with this prefix in the last `back`
- * minutes before the minute `now`.
+ * Return the number of refusals of keys with this prefix, from `back` minutes
+ * before the minute `now` onwards. The counts are hourly, so the whole hour in
+ * which that period begins is included.
  */
 static uint64_t count(const struct hf_refusals_set *set, const char *prefix,
                       int64_t now, uint64_t back)

@@ -18,7 +18,10 @@ struct script {
     enum hf_request_kind asked[ASKED_MAX];
     size_t asked_count;
     bool local;
-    /* The answer to RENEW, and whether it says that the hold still exists. */
+    /*
+     * `renewal` is the answer to RENEW. `stands` is whether that answer says
+     * that the hold still exists.
+     */
     enum hf_answer renewal;
     bool stands;
     bool silent; /* Renewals are never answered. */
@@ -404,8 +407,8 @@ static void doubt_is_over_when_a_renewal_succeeds(void **state)
     script.renewal = HF_ANSWER_DONE;
     assert_int_equal(at(&script, session, 3000), HF_SESSION_RENEWED);
     /*
-     * The renewal was late, but succeeded before SIGTERM was due, so no stall
-     * is reported.
+     * hf_session_stall reports the delay of a renewal only if SIGTERM was
+     * already due. This renewal was late, but succeeded before that time.
      */
     assert_int_equal(hf_session_stall(session).ns, 0);
     assert_false(hf_session_in_doubt(session));

@@ -63,8 +63,9 @@ static bool fill_container(void)
 }
 
 /*
- * The parent process of a container. It is killed when the test ends, and so is
- * the container's process 1.
+ * Create a container, run `what` as its process 1, and return that process's
+ * exit status. The container's monotonic clock is `seconds` ahead. If the test
+ * program dies, this process and process 1 are both killed.
  */
 static int be_container(struct lab *lab, inside *what, int64_t seconds)
 {
@@ -170,7 +171,7 @@ static void a_hold_counts_in_every_container(void **state)
 }
 
 /*
- * The steady clocks of the container and of the host differ by far more than
+ * The monotonic clocks of the container and of the host differ by far more than
  * the TTL.
  */
 static void a_clock_with_an_offset_ends_no_lease(void **state)

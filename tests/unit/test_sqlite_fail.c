@@ -424,9 +424,9 @@ static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
 }
 
 /*
- * Simulates an outage: all system calls fail from the nth one on. The outage
- * ends when the store lock, the file lock that guards each transaction, is
- * released.
+ * Simulates an outage, in which all system calls fail from the nth one on. The
+ * outage ends when the handle releases the store lock. That is the file lock
+ * that guards each transaction.
  */
 static struct {
     struct lab *lab;
@@ -559,10 +559,12 @@ static void a_copy_does_not_bring_back_a_revoked_key(void **state)
 }
 
 /*
- * The state of the hook open_for_repair. When a repair first lists the session
- * files, the hook lets a new client open the store and get a lease. The hook
- * deletes that client's session file, which is still empty, as if the repair
- * had done so. At the next listing, the repairing process dies.
+ * The state of the hook open_for_repair, which simulates a client that arrives
+ * during a repair. When the repair first lists the session files, the hook
+ * opens the store as that client and gets a lease. The hook then deletes the
+ * client's session file, which is still empty, as if the repair had deleted it.
+ * When the repair lists the files again, the hook makes the repairing process
+ * die.
  */
 static struct {
     struct lab *lab;
@@ -598,10 +600,11 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
     hf_lease_id lease;
 
     /*
-     * Let a process die in the middle of a commit. The process has released the
-     * store lock, which guards each transaction. But it still holds its
-     * liveness lock, a kernel lock that shows which revision the process relies
-     * on. This state makes the next process repair the store.
+     * Simulate a process that is dying in the middle of a commit. The process
+     * has released the store lock, which guards each transaction. But it still
+     * holds its liveness lock, a kernel lock whose offset encodes the revision
+     * that the process relies on. This state makes the next process repair the
+     * store.
      */
     make_first(lab);
     dying = lab_open(lab);

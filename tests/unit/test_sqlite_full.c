@@ -201,8 +201,9 @@ static int take_from_the_dead(struct lab *lab)
 }
 
 /*
- * Start with no free space, and free more until the key can be taken. Each
- * failure must be reported as a lack of space, and must not damage the store.
+ * Try to take a key on a full disk, and try again with more and more free space
+ * until that succeeds. Each failure must be reported as a lack of space, and
+ * must not damage the store.
  */
 static int begin_on_a_full_disk(struct lab *lab)
 {

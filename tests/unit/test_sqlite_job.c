@@ -175,8 +175,8 @@ the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
 }
 
 /*
- * A lock hook that lets the holder renew just before the second attempt of
- * `other`.
+ * A lock hook that renews the holder's lease just before the handle `other`
+ * makes its second attempt to take the key.
  */
 static int lock_and_renew(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                           struct hf_span limit)
@@ -239,7 +239,8 @@ static void a_minimum_hold_has_no_guardian_to_wait_for(void **state)
 /* ---- which cgroup is killed ---- */
 
 /*
- * A directory that imitates a cgroup, and the record of it in a session file.
+ * `path` is a directory that imitates a cgroup. `job` describes that cgroup as
+ * a session file would.
  */
 struct group {
     struct hf_sqlite sq;

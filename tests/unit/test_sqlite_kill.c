@@ -178,9 +178,9 @@ static void copy_at_once(struct lab *lab)
 }
 
 /*
- * Take a consistent copy of the database: hold the store lock, the file lock
- * that guards each transaction, and copy only if no killed worker has left a
- * hot journal.
+ * Take a consistent copy of the database while holding the store lock, the file
+ * lock that guards each transaction. If a killed worker has left a hot journal,
+ * take no copy.
  */
 static void copy_between_commits(struct lab *lab)
 {
@@ -244,8 +244,9 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     if (!make_trouble)
         assert_int_equal(board->indefinite, 0);
     /*
-     * A holder whose session file was deleted cannot be proved dead. So wait
-     * for its TTL, which begins when another client first asks for its key.
+     * If a holder's session file was deleted, the store cannot prove that the
+     * holder is dead. Its key then stays taken for one more TTL after another
+     * client first asks for the key. So the test may have to wait twice.
      */
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
     store = lab_open(lab);

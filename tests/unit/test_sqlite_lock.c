@@ -313,8 +313,9 @@ static int64_t real_ms(void)
 }
 
 /*
- * The request's time limit also applies to SQLite's own lock. A later request
- * without a limit waits for that lock for the usual 2 s again.
+ * The request's time limit also applies to the wait for SQLite's own lock. The
+ * limit must not affect later requests: a request without a limit waits for the
+ * usual 2 s.
  */
 static void
 another_program_is_waited_for_as_long_as_the_store_lock(void **state)
@@ -447,8 +448,8 @@ a_commit_record_of_another_file_system_is_another_commit_record(void **state)
              "%s/head", lab_file(lab, ".run"));
     assert_true(lab_take(lab, store, "key", 0));
     /*
-     * The store lock, which is two locks, is taken twice: with the old commit
-     * record, and then with the new one.
+     * The store lock is taken twice: first with the old commit record, and then
+     * with the new one. Each time that takes two file locks, which makes four.
      */
     assert_int_equal(store_lock_takings, 4);
     lab_close(store);

@@ -269,8 +269,9 @@ static void the_holder_puts_its_session_file_back(void **state)
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     /*
      * The holder has created a new session file under the old descriptor
-     * number. The new file has the client's data, is locked, and has the
-     * complete cache of the lease's keys.
+     * number. The new file must be locked, and must contain the text "client"
+     * from above. It must also list the lease's keys, so that the store can
+     * restore them after the database is deleted.
      */
     assert_int_equal(pread(fd, text, 6, 0), 6);
     assert_string_equal(text, "client");
@@ -321,8 +322,9 @@ static void put_long(struct lab *lab, struct hf_store *store, const char *key,
 }
 
 /*
- * However many keys a session has taken and released, the cache in its session
- * file must stay small and contain exactly the current keys.
+ * A session file contains a cache of the session's keys. However many keys the
+ * session has taken and released, that cache must stay small and contain
+ * exactly the current keys.
  */
 static void a_long_session_is_put_back_whole(void **state)
 {
@@ -535,9 +537,10 @@ static void nobody_reclaims_after_the_end_of_the_lease(void **state)
 }
 
 /*
- * A renewal is recorded only in the session file. The first iteration
- * overwrites that file with an older copy, the second replaces it with a new
- * file that has the older contents, and the third deletes it.
+ * A renewal is recorded only in the session file, but must remain valid if that
+ * file is lost. The test loses the file in three ways: it overwrites the file
+ * with an older copy, replaces the file with an older copy, or deletes the
+ * file.
  */
 static void a_renewal_outlasts_its_session_file(void **state)
 {

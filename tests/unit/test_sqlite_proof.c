@@ -413,8 +413,8 @@ static void a_boot_id_of_a_containers_own_ends_nothing_that_lives(void **state)
 /* ---- prefixes ---- */
 
 /*
- * Test whether the prefix "q/" is empty, and set *held if it is. Returns the
- * number of system calls that the request has made.
+ * Ask the store whether any key has the prefix "q/", and set *held to true if
+ * none has. Returns the number of system calls that the request has made.
  */
 static unsigned int ask_for_none(struct lab *lab, struct hf_store *store,
                                  bool *held)
@@ -437,8 +437,9 @@ static unsigned int ask_for_none(struct lab *lab, struct hf_store *store,
 }
 
 /*
- * The store stops at the first key with a live holder. Otherwise each new
- * waiter in a queue of a thousand would check a thousand leases.
+ * To find out whether a prefix is in use, the store checks its keys only until
+ * it finds one with a live holder. Otherwise each new waiter in a queue of a
+ * thousand would check a thousand leases.
  */
 static void one_live_key_is_enough_to_know_that_a_prefix_is_used(void **state)
 {

@@ -57,7 +57,10 @@ static void add_row(struct maker *maker)
                                .value.data = (char *)bytes};
 
     scribble(maker, bytes, sizeof(bytes));
-    /* With this prefix, the row is read whenever the key "one" is changed. */
+    /*
+     * With this prefix, a key of 3 bytes is "one", which the test later tries
+     * to take. A longer key belongs to the queue "one//".
+     */
     if (below(maker, 2))
         memcpy(bytes, "one//", 5);
     record.key.size = sizes[below(maker, sizeof(sizes) / sizeof(sizes[0]))];

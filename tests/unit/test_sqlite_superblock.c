@@ -165,8 +165,9 @@ static void a_clock_centuries_ahead_is_refused(void **state)
 
     (void)job_alone(lab);
     /*
-     * No clock can exhaust the revisions, because 64 bits of nanoseconds end in
-     * the year 2262. So write a superblock whose bound is already at the end.
+     * No clock value can exhaust the revisions, because a 64-bit time in
+     * nanoseconds ends in the year 2262. To exhaust them anyway, write a
+     * superblock whose bound is HF_DB_REVISION_END.
      */
     store = lab_open(lab);
     (void)job(lab, store);
@@ -237,9 +238,9 @@ static void many_reboots_do_not_use_revisions_up(void **state)
         last = job_alone(lab);
     }
     /*
-     * Revisions follow the clock, at 2^14 revisions a second. The revisions
-     * that the test has used up must be worth less than one hour plus 70 s for
-     * each reboot.
+     * Revisions follow the clock, at 2^14 revisions a second. Converted to time
+     * at that rate, the revision must have advanced by less than one hour, plus
+     * 70 s for each of the 200 reboots.
      */
     assert_true(last - first < (UINT64_C(3600) + 200 * 70) << 14);
 }

@@ -309,8 +309,9 @@ static void a_folder_made_by_a_third_is_not_used(void **state)
     assert_true(does(lab, FIRST, 022, is_denied));
     assert_true(does(lab, 0, 022, is_denied));
     /*
-     * Having the right group proves nothing here, because the setgid parent
-     * gives that group to anybody's directory.
+     * The directory now belongs to the right group, but must still be refused.
+     * Its parent is setgid and world-writable, so anybody can create a
+     * directory with that group.
      */
     assert_int_equal(chown(lab->folder, 0, GROUP), 0);
     assert_int_equal(chmod(lab->folder, 03777), 0);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests that a write to the embedded store wakes the watchers of its keys, and
- * nobody else. A watcher also polls the store about once a second. That poll
- * could hide a lost wake-up, so the clock advances only when a test advances
- * it.
+ * Tests that a write to the embedded store wakes the watchers of the written
+ * keys, and nobody else. A watcher also polls the store about once a second,
+ * which could hide a lost wake-up. To prevent such polls, the clock stands
+ * still unless a test advances it.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -79,8 +79,8 @@ static void the_steady_clock_is_monotonic_and_goes_on(void **state)
 }
 
 /*
- * Write this process's steady clock to the descriptor `to`, and exit. This runs
- * inside a new time namespace.
+ * Write the time on this process's steady (monotonic) clock to the descriptor
+ * `to`, and exit. This runs inside a new time namespace.
  */
 static _Noreturn void write_steady_and_exit(int to)
 {
@@ -588,7 +588,10 @@ static void gets_it_once_it_is_free(struct place *place, struct hf_span limit,
     answer_to = answer;
     if (signal)
         sigaction(signal, &action, NULL);
-    /* Lock `other`, because `file` shares its lock with the child. */
+    /*
+     * The child holds its lock through the inherited descriptor `file`, so a
+     * lock on `file` would succeed at once. Lock `other` instead.
+     */
     assert_int_equal(
         place->sys.lock(&place->sys, place->other, HF_LOCK_EXCLUSIVE, limit),
         0);

@@ -306,9 +306,10 @@ static void an_answer_of_something_else_is_a_failure(void **state)
 }
 
 /*
- * A failed allocation has one of two effects. Either the request stays as it
- * was (packed or unpacked), or it loses only `blockers`, the list of the
- * records that keep it from getting the key.
+ * Packing compresses a request, and unpacking restores it. If an allocation
+ * fails, either the request stays in its current form, or it is unpacked
+ * without `blockers`. That member lists the records that keep the request from
+ * getting its key.
  */
 static void a_packed_request_comes_back_the_same(void **state)
 {

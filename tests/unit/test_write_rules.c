@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests that every kind of request that writes is subject to the access rules
- * of its lock class, unless its row in request.def exempts that kind. The rules
- * that need a store are tested in tests/arbiter/identity.bats.
+ * Tests that the access rules of a lock class are applied to every kind of
+ * request that writes. A kind is exempt only if its row in request.def says so.
+ * The rules that need a store are tested in tests/arbiter/identity.bats.
  */
 #include <stdio.h>
 #include <string.h>

@@ -220,8 +220,10 @@ static enum hf_err read_entry(struct cluster_config *config,
     };
 
     config->name = map->name;
-    /* The default must not block, because a member becomes ready only after a
-     * majority of the members has started. */
+    /*
+     * The default start command must not wait for the member, because a member
+     * becomes ready only after a majority of the members has started.
+     */
     config->start = "systemctl start --no-block etcd";
     config->prefix = "/holdfast/";
     if (read_settings(&config->yaml, map, settings, error) ||

@@ -65,9 +65,10 @@ int64_t cluster_config_lease_wait_ms(const struct cluster_config *config);
 void cluster_config_clear(struct cluster_config *config);
 
 /*
- * Runs etcdctl with up to 6 arguments, `words`, against `member`, or against
- * any member if that is NULL. The output is in `child`, as for child_run.
- * Errors: UNAVAILABLE; CONFIG if etcd answers but refuses the user.
+ * Runs etcdctl against `member`. If `member` is NULL, etcdctl may use any
+ * member. `words` has up to 6 arguments for etcdctl, and ends with NULL. The
+ * output is in `child`, as for child_run. Errors: UNAVAILABLE; CONFIG if etcd
+ * answers but refuses the user.
  */
 enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
                                    const struct cluster_config_member *member,

@@ -334,10 +334,10 @@ static enum hf_err call_advance(struct advancing *advancing, struct hf_time end,
 }
 
 /*
- * Waits, unless --now was given, for leases that the arbiters may not know.
- * Then reserves the next epoch at the witnesses, and sets up our EPOCH_ADVANCE
- * request to ask the arbiter for that epoch. Does nothing if there are no
- * witnesses, or if the last epoch is unknown.
+ * Unless --now was given, waits until the leases that the arbiters may not know
+ * about have expired. Then reserves the next epoch at the witnesses, and sets
+ * up our EPOCH_ADVANCE request to ask the arbiter for that epoch. Does nothing
+ * if there are no witnesses, or if the last epoch is unknown.
  */
 static enum hf_err reserve_next_epoch(struct advancing *advancing,
                                       struct hf_time end,
@@ -413,8 +413,8 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     witnesses->must_remember = checks->failed[0] != '\0';
     /*
      * After a loss of data, wait for the longest TTL unless --now was given.
-     * Even an arbiter that knows the last epoch may have missed its last
-     * leases.
+     * Even an arbiter that knows the last epoch may not know the last leases
+     * that were granted in that epoch.
      */
     if (checks->failed[0] || (advancing->name && witnesses->highest))
         advancing->own_wait_ms =

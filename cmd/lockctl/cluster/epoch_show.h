@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Describes the epoch of a store, which is the high part of every fencing
+ * Describes the epoch of a store. The epoch is the high part of every fencing
  * token.
  */
 #ifndef LOCKCTL_CLUSTER_EPOCH_SHOW_H

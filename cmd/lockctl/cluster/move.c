@@ -7,10 +7,11 @@
  * can be killed at any moment and run again.
  *
  * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
- * records the new map, and so refuses new requests for the keys that move away.
- * *Drain* waits until those keys are free. *Finish* makes the new map the
- * current one. If a cluster gains keys, it must advance its epoch, which ends
- * all holds. So in such a cluster, Begin and Drain apply to all keys.
+ * records the new map in the cluster. From then on, new requests for the keys
+ * that move away are refused. *Drain* waits until those keys are free. *Finish*
+ * makes the new map the current one. If a cluster gains keys, it must advance
+ * its epoch, which ends all holds. So in such a cluster, Begin and Drain apply
+ * to all keys.
  */
 #include "cmd/lockctl/cluster/move.h"
 
@@ -111,8 +112,8 @@ static bool is_moving(const struct cluster *cluster)
 
 /*
  * Computes a digest of the store ids of the clusters that either of the two
- * maps uses. The digest reveals if a cluster's name later points to a different
- * store.
+ * maps uses. If one of those cluster names later points to a different store,
+ * the digest changes.
  */
 static void digest_ids(const struct move *move, const struct hf_map *a,
                        const struct hf_map *b, uint8_t to[8])
@@ -236,8 +237,9 @@ static bool gains_keys(const struct move *move, const struct cluster *cluster)
 /* ---- draining ------------------------------------------------------------ */
 
 /*
- * Reads the records of one key (SHOW) or of a prefix (LIST). If one of them
- * must end before the cluster is drained, puts its key into cluster->blocker.
+ * Reads the records of one key (SHOW) or of a prefix (LIST). If one of those
+ * records keeps the cluster from being drained, puts the record's key into
+ * cluster->blocker. Sets *has_more if the answer was truncated.
  */
 static enum hf_err search_records(struct move *move, struct cluster *cluster,
                                   enum hf_request_kind kind, const char *key,
@@ -359,9 +361,12 @@ static uint32_t epoch_of_others(const struct move *move,
     return most;
 }
 
-/* If the cluster has witnesses (records of the used epochs, kept outside etcd),
- * reserves an unused epoch greater than *above at the witnesses. Sets *above to
- * the reserved epoch minus 1. */
+/*
+ * If the cluster has witnesses (records of the used epochs, kept outside etcd),
+ * reserves an unused epoch greater than *above at the witnesses. In that case,
+ * also sets *above to the reserved epoch minus 1, so that the caller's advance
+ * asks for the reserved epoch.
+ */
 static enum hf_err reserve_epoch(struct move *move,
                                  const struct cluster *cluster, uint32_t *above)
 {

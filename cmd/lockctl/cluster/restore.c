@@ -310,11 +310,11 @@ static enum hf_err inspect_members(struct command *command,
         if (command->is_running[i])
             running = config->members[i].name;
         /*
-         * A mark file names the restore that produced a member's data. We can
-         * resume a restore only if all members have the same mark file. The
-         * last step of a restore renames these files member by member, and may
-         * have been interrupted. So members at the start of the list may lack
-         * the file, provided that they are running.
+         * A mark file names the restore that produced a member's data. To
+         * resume a restore, all members must have the same mark file, with one
+         * exception: running members at the start of the list may lack the
+         * file. The reason is that the last step of a restore renames the files
+         * member by member, and may have been interrupted.
          */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])

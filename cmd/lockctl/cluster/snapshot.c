@@ -151,7 +151,8 @@ static int is_snapshot_file(const struct dirent *entry)
  * before it, and removes the older ones. Snapshots with a later date are
  * neither counted nor removed, so that wrong dates cannot displace the new
  * snapshot. The files are visited in descending order, so each NAME.json is
- * removed before its NAME.db.
+ * removed before its NAME.db. An interrupted run therefore leaves no
+ * description whose data is missing.
  */
 static enum hf_err prune(const struct cluster_config *config,
                          const char *newest, struct hf_error *error)
@@ -238,8 +239,8 @@ static enum hf_err check_and_describe(struct lockctl *ctl,
 
 /*
  * Saves a snapshot from one member to `path`. A member that is cut off from the
- * quorum would send stale data, so we first make a linearizable read through
- * it.
+ * quorum would send stale data. So we first send the member a linearizable
+ * read, which fails without a quorum.
  */
 static enum hf_err save_from(const struct cluster_config *config,
                              const struct cluster_config_member *member,

@@ -53,7 +53,10 @@ void witnesses_read(struct witnesses *witnesses,
  */
 enum hf_err witnesses_read_config(struct cluster_config *config,
                                   const char *cluster, struct hf_error *error);
-/* Checks that a majority of the witnesses has answered. Errors: UNAVAILABLE. */
+/*
+ * Checks that a majority of the witnesses has answered. If `takes_minority` is
+ * set, the check always passes. Errors: UNAVAILABLE.
+ */
 enum hf_err witnesses_check(const struct witnesses *witnesses,
                             struct hf_error *error);
 /*

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl acquire KEY --pid PID`, and the watcher process that it leaves
- * behind. The command runs lockrun with a placeholder job, the keeper, to hold
- * the key for the process PID, the owner. See acquire.h.
+ * behind. The command holds the key on behalf of the process PID, which is
+ * called the owner. To do so, it runs lockrun with a placeholder job, which is
+ * called the keeper. See acquire.h.
  */
 #include "cmd/lockctl/locks/acquire.h"
 
@@ -130,7 +131,7 @@ static pid_t await_keeper(int from_keeper, pid_t lockrun)
     struct pollfd ready[] = {
         {.fd = from_keeper, .events = POLLIN},
         {.fd = KEEPER_OWNER_FD, .events = POLLIN},
-        /* Reports an error if `lockctl acquire` has exited. */
+        /* This pipe gets POLLERR if `lockctl acquire` has exited. */
         {.fd = STDOUT_FILENO},
     };
     pid_t keeper;
@@ -247,8 +248,10 @@ int lockctl_acquire(struct lockctl *ctl)
     if (ctl->options.cluster)
         return lockctl_failf(
             HF_ERR_USAGE, "acquire takes no --cluster: the key decides that");
-    /* --pid has no default, because our parent is often a short-lived
-     * subshell. */
+    /*
+     * --pid does not default to our parent process, because the parent is often
+     * a short-lived subshell.
+     */
     if (!ctl->options.pid.is_given)
         return lockctl_failf(HF_ERR_USAGE,
                              "acquire needs --pid, the process that the hold "

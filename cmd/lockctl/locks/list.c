@@ -207,9 +207,10 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     begin_list(prefix, list);
     /*
-     * `lockctl ls` needs all pages. It calls this function if --sort is given,
-     * and to read the store of another user. `ls --live` and the other commands
-     * read one page, because they must be quick or only suggest names.
+     * For `lockctl ls` without --live, read all pages. That command calls this
+     * function to apply --sort or to read another user's store, for example.
+     * For `ls --live` and the other commands, read one page, because they
+     * either must be quick or use the list only to suggest or complete names.
      */
     list->request.in.list.all = ctl->opts.command &&
                                 ctl->opts.command->id == LOCKCTL_LS &&
@@ -434,8 +435,11 @@ static int64_t weight_of(const struct list_line *line, enum list_order order)
     return INT64_MAX;
 }
 
-/* Compares two lines by weight. Lines of equal weight are ordered by the
- * addresses of their records, which keeps those lines sorted by key. */
+/*
+ * Compares two lines by weight. If the weights are equal, compares the
+ * addresses of the lines' records. The records are in an array that is sorted
+ * by key, so such lines stay sorted by key.
+ */
 static int by_weight(const void *a, const void *b, void *order)
 {
     const struct list_line *left = a, *right = b;

@@ -50,16 +50,16 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
  * Reads all keys that start with `prefix`, however many there are. If root uses
  * its default store, the default stores of all other users are read too
  * (other_users.h). The callback `take` gets the list in parts of a few thousand
- * lines, and returns false to stop. The lines of one key are never split
- * between two parts. Errors: as for list_read.
+ * lines, and returns false to stop. The lines that one store has for a key are
+ * never split between two parts. Errors: as for list_read.
  */
 enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
                             bool (*take)(void *context,
                                          const struct list *part),
                             void *context, struct hf_error *error);
 /*
- * Like list_read, but also reads the stores of other users, on the same
- * condition as list_read_parts.
+ * Like list_read. If root uses its default store, the default stores of all
+ * other users are read too.
  */
 enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
                           struct list *list, struct hf_error *error);

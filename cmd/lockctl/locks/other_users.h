@@ -20,10 +20,10 @@ typedef enum hf_err others_read_fn(struct lockctl *ctl, struct history *history,
  * root, no store was named, and root's default store is open. */
 bool others_are_included(const struct lockctl *ctl);
 /*
- * Calls `reader` for the store of each other user, and adds the resulting runs
- * to `history`. Does nothing unless others_are_included. If a store cannot be
- * read, prints a note on standard error, unless ctl->is_quiet is set. Blocks
- * for up to 10 s for each store.
+ * Calls `reader` for the store of each other user, and adds the records that
+ * `reader` finds to `history`. Does nothing unless others_are_included. If a
+ * store cannot be read, prints a note on standard error, unless ctl->is_quiet
+ * is set. Blocks for up to 10 s for each store.
  */
 void others_read(struct lockctl *ctl, others_read_fn *reader,
                  struct history *history);

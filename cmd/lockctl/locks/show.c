@@ -39,8 +39,10 @@ struct shown {
     struct list list;
     struct list below;      /* the keys below this one, among them its slots */
     struct history history; /* the past holds of this key */
-    /* For root: the keys that begin with the requested key, in the stores of
-     * all users. */
+    /*
+     * Read only if root runs lockctl: the keys that begin with the requested
+     * key, in the stores of all users.
+     */
     struct list all;
     struct history refused;
     struct hf_wall wall;
@@ -195,8 +197,11 @@ static void add_queue(const struct shown *shown)
                             shown->show.out.records.waiting - position);
 }
 
-/* Whether `path` is the holder's program or its script. The record has both, as
- * in "/usr/bin/python3 /srv/job.py". */
+/*
+ * Whether `path` is the holder's program, or the script that this program runs.
+ * For a script, who.program has both paths, as in "/usr/bin/python3
+ * /srv/job.py".
+ */
 static bool runs_program(const struct hf_hold_info *info, const char *path)
 {
     const char *program = info->who.program;
@@ -222,11 +227,11 @@ static bool has_name(const char *key, const char *asked)
 }
 
 /*
- * Whether line `i` of shown->list has a key that the user may have meant. Such
- * a key ends with the same name as the requested key, or lies below the
- * requested key, or is held by the program whose path the user gave. For
- * example, the key of a command with arguments lies below the key of the bare
- * command.
+ * Whether the key in line `i` of shown->list is one that the user may have
+ * meant. There are three cases. The key may end with the same name as the
+ * requested key. It may lie below the requested key, as the key of a command
+ * with arguments lies below the key of the bare command. Or its holder may run
+ * the program whose path the user gave.
  */
 static bool is_alike(const struct shown *shown, size_t i)
 {
@@ -290,8 +295,11 @@ static void slots_json(const struct shown *shown, struct hf_json *json)
         hf_json_array_end(json);
 }
 
-/* Writes the "why" sentence for a key that has slots (--slots), which let
- * several jobs hold the key at once. Returns false if no slot is taken. */
+/*
+ * Writes the "why" sentence for a key that has slots. Slots (--slots) let
+ * several jobs hold one key at once. If no slot is taken, writes nothing and
+ * returns false.
+ */
 static bool explain_slots(struct shown *shown)
 {
     size_t size = strlen(shown->show.key);
@@ -586,8 +594,10 @@ static void explain_key(struct shown *shown)
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }
 
-/* Reads the epoch of the cluster that serves the key, to learn whether that
- * cluster is sealed, which means that it grants and renews nothing. */
+/*
+ * Reads the epoch of the cluster that serves the key, to learn whether that
+ * cluster is sealed. A sealed cluster grants and renews nothing.
+ */
 static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {
     memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));

@@ -17,8 +17,9 @@ struct sum {
     size_t shared;
     size_t shared_live;
     /*
-     * The longest remaining lease among the shared holders of which we know
-     * only that their lease is valid (HOLD_LEASE).
+     * The longest remaining lease of any shared holder in the state HOLD_LEASE.
+     * Such a holder has a valid lease, but we do not know whether its job is
+     * alive.
      */
     int64_t longest_ms;
 };

@@ -30,8 +30,9 @@ void history_add(struct history *history, const struct history_run *run)
 }
 
 /*
- * Sets the run's result. etcd does not record when a change was made, so if the
- * time of the end is unknown, it is computed from the run's start and duration.
+ * Sets the run's result. The time of the run's end may be unknown, because etcd
+ * does not record when a change was made. If so, and the result is known, we
+ * compute that time from the run's start and duration.
  */
 static void set_result(struct history_run *run, struct hf_result result)
 {
@@ -140,8 +141,8 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
     /*
      * If the run has not ended, assume that its lease is valid. add_current
-     * later replaces this assumption with the real state, unless the run began
-     * after history_read had listed the current holds.
+     * later replaces this assumption with the real state. The assumption
+     * remains for a run that began after history_read listed the current holds.
      */
     run.info.lease_known = !run.has_ended;
     if (run.has_ended)
@@ -257,9 +258,9 @@ static bool is_loss_unexplained(const struct history_run *run)
 }
 
 /*
- * Finds out which of the runs that have lost their lock were revoked. The
- * record of a run says only that the lock was lost. The arbiter's trail of past
- * runs normally has the revocation, but the trail may have been lost or have a
+ * Marks the runs that lost their lock through a force-release. A run's own
+ * record says only that the lock was lost. The arbiter's trail of past runs
+ * normally shows the force-release, but the trail may have been lost or have a
  * gap. So we also read the approved force-releases from the store.
  */
 static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,

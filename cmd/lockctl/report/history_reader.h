@@ -15,9 +15,9 @@
 #include "cmd/lockctl/lockctl.h"
 
 /*
- * `queued_ms` has this value if the run is missing from the store's list of
- * changes or the trail. Such a run is known only from the record that the store
- * keeps of each key's last run.
+ * The value of `queued_ms` for a run that is known only from the store's record
+ * of each key's last run. The list of changes or the trail does not have such a
+ * run.
  */
 enum { HISTORY_FORGOTTEN = -1 };
 
@@ -33,8 +33,11 @@ struct history_run {
     /* When the run ended, in ms since 1970; 0 if it has not ended or the time
      * is unknown. */
     int64_t ended_ms;
-    /* A time by which the run had certainly ended, or 0 if none is known. It is
-     * later than `ended_ms` if the arbiter could not confirm `ended_ms`. */
+    /*
+     * A time by which the run had certainly ended, or 0 if none is known. If
+     * the arbiter is unsure of the exact time, this can be later than
+     * `ended_ms`.
+     */
     int64_t latest_ms;
     /*
      * The time by which runs are sorted. Normally this is the run's start. If a
@@ -129,8 +132,8 @@ int history_compare_jobs(const struct history_run *a,
                          const struct history_run *b);
 /*
  * Returns the token by which a run is ordered; unlike times, tokens do not
- * depend on clocks. A run that could not start has no token, so we use the one
- * that it would have got.
+ * depend on clocks. A run whose command could not start has no token, so we
+ * compute one from the epoch and revision of its record.
  */
 uint64_t history_token(const struct history_run *run);
 /* Sorts the runs by their job, and the runs of a job by history_token. */

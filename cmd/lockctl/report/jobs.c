@@ -47,9 +47,11 @@ struct job {
     struct hf_due due;       /* all zero without --expect-every */
     struct hf_due forgotten; /* all zero unless `lockctl forget` was used */
     /*
-     * Set if the last known run succeeded, but a later run may be missing
-     * because the arbiter's trail (its file of past runs) has a gap. Also set
-     * if the clocks disagree about whether the job is overdue.
+     * Whether the job's state is uncertain. This is set in two cases. In the
+     * first, the last known run succeeded, but a later run may be missing
+     * because the arbiter's trail (its file of past runs) has a gap. In the
+     * second, the job may be overdue although the arbiter says that it is not
+     * (may_be_overdue).
      */
     bool is_unknown;
     /* Why the job is overdue or fails --check, or "". The text is not
@@ -86,10 +88,9 @@ static bool is_outlasted(const struct history_run *run,
 }
 
 /*
- * Whether `run` is a failed attempt to start the command, and `holder` is a
- * failed run that still had the key at the time of that attempt. In that case
- * `holder` ended later, so it counts as the job's last run, although its token
- * is lower.
+ * Whether `run` is an attempt that could not start its command, and was made
+ * while the failed run `holder` still had the key. If so, `holder` ended after
+ * `run`. `holder` then remains the job's last run, although its token is lower.
  */
 static bool precedes_failure(const struct history_run *run,
                              const struct history_run *holder)
@@ -99,10 +100,10 @@ static bool precedes_failure(const struct history_run *run,
 }
 
 /*
- * Makes `run` the job's last run. If `run` has no recorded outcome and the
- * previous run failed, the previous run is saved in `earlier_failure`, so that
- * its failure is not hidden. The failure is not saved if it ended before
- * `from_ms`, or if `lockctl forget` has dismissed it.
+ * Makes `run` the job's last run. A run without a recorded outcome must not
+ * hide the failure of the run before it, so that failed run is saved in
+ * `earlier_failure`. The failed run is not saved if it ended before `from_ms`,
+ * or if `lockctl forget` has dismissed it.
  */
 static void set_last(struct job *job, const struct history_run *run,
                      int64_t from_ms)
@@ -259,13 +260,14 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 
 /*
  * Returns the time since the job's last success, measured with our own clock.
- * If the job has never succeeded, we count from when it was first expected. If
- * the trail (the arbiter's file of past runs) shows that the last run ended
- * before the recorded time of the success, we count from the end of that run.
- *
- * The caller uses the result to check the arbiter's claim that the job is not
+ * The caller uses the result to check an arbiter's claim that the job is not
  * overdue. That claim depends on the clock of the arbiter that recorded the
- * success and on the clock of the arbiter that answers. Either may be wrong.
+ * success, and on the clock of the arbiter that answers. Either may be wrong.
+ *
+ * If the job has never succeeded, we count from when it was first expected. The
+ * recorded time of the success may also be too late: the trail (the arbiter's
+ * file of past runs) may show that the last run had ended before then. In that
+ * case, we count from the end of that run.
  */
 static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 {
@@ -301,10 +303,10 @@ static bool may_be_overdue(const struct job *job, int64_t asked_ms,
 }
 
 /*
- * Sets job->why if the job is overdue, or if --check must report its failed
- * last run. For a job without --expect-every, a failure before the time of
- * --since is not reported, so that a job that ran once does not fail --check
- * forever.
+ * Sets job->why if the job is or may be overdue, or if --check must report a
+ * failed run. If the job has no --expect-every, a failure from before the time
+ * of --since is not reported. Otherwise a job that failed once and never ran
+ * again would fail --check forever.
  */
 static void explain_job(struct lockctl *ctl, const struct history *history,
                         struct job *job)
@@ -445,8 +447,10 @@ static int fail_no_job(struct lockctl *ctl, const struct history *history)
     return 1;
 }
 
-/* Prints the jobs that the options ask for, out of the `all` jobs in `jobs`.
- * Returns the exit status. */
+/*
+ * Prints the jobs that the options ask for. `all` is the number of entries in
+ * `jobs`. Returns the exit status.
+ */
 static int print_jobs(struct lockctl *ctl, struct history *history,
                       struct job *jobs, size_t all)
 {

@@ -12,9 +12,10 @@
 #include "cmd/lockctl/main.h"
 
 /*
- * Adds the count that one store or arbiter has for a key. The entries of `to`
- * from index `first` on came from other arbiters. If one of those entries has
- * the same key, the count is added to that entry. Otherwise a new entry is
+ * Adds one key's count of refusals, from one store or arbiter, to `to`. The
+ * entries of `to` from index `first` on are the counts read so far for the same
+ * store, for example from its other arbiters. If one of those entries has the
+ * same key, the count is added to that entry. Otherwise a new entry is
  * appended.
  */
 static void add_count(struct history *to, size_t first,
@@ -34,9 +35,8 @@ static void add_count(struct history *to, size_t first,
 }
 
 /*
- * Reads the counts from one store or arbiter. The entries of `to` before index
- * `first` come from other users' stores, so the new counts are not added to
- * them.
+ * Reads the counts from one store or arbiter into `to`. The entries of `to`
+ * before index `first` come from other users' stores, and stay unchanged.
  */
 static enum hf_err read_counts(struct lockctl *ctl,
                                struct hf_transport *transport,

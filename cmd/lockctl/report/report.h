@@ -36,8 +36,11 @@ struct report_sum {
 struct report_row {
     struct report_sum sum;
     const struct history_run *first;
-    /* Only for a key: the job with the longest wait, and the holder that
-     * blocked it the longest. `holder` is NULL if none is known. */
+    /*
+     * These are set only in the row of a key. `waiter` is the job that waited
+     * longest. `holder` is the job that held the key for the largest part of
+     * that wait, or NULL if none is known.
+     */
     const struct hf_holder *waiter;
     const struct hf_holder *holder;
 };

@@ -27,8 +27,8 @@ static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
 }
 
 /*
- * Reads the risks from the class files. An invalid file is an error and is not
- * skipped, because the report would otherwise look complete although a class is
+ * Reads the risks from the class files. An invalid file is an error. If we
+ * skipped that file, the report would look complete although a class is
  * missing.
  */
 static enum hf_err read_files(struct lockctl *ctl, struct report *report,

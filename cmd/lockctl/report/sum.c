@@ -174,8 +174,11 @@ static struct report_sum sum_of(const struct report *report,
         struct times times = times_of(report, run);
 
         sum.keys += i == 0 || by_key(run - 1, run) != 0;
-        /* A run costs one commit to begin and one to end. A waiter's grant
-         * costs none, because it is part of the previous holder's release. */
+        /*
+         * A run costs the store one commit (a write) to begin and one to end.
+         * Granting the key to a waiter costs no further commit, because the
+         * grant is part of the previous holder's release.
+         */
         sum.commits += run->has_ended ? 2 : 1;
         sum.held_ms = hf_sum_ns(sum.held_ms, times.ended - times.granted);
         sum.waited_ms = hf_sum_ns(sum.waited_ms, times.granted - times.asked);

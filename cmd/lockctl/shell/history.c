@@ -20,10 +20,13 @@ static bool is_ours(const struct stat *about)
 }
 
 /*
- * Replaces the open directory *at with its subdirectory `name`. Returns 0 or an
- * errno. A missing subdirectory is created only if *at belongs to us and nobody
- * else can write to *at. Under sudo, HOME may still be the calling user's home,
- * and we must not leave files owned by root there.
+ * Opens the subdirectory `name` of the directory *at, closes *at, and stores
+ * the new descriptor in *at. With `is_last`, `name` must not be a symbolic
+ * link. Returns 0 or an errno.
+ *
+ * A missing subdirectory is created only if its parent belongs to us and nobody
+ * else can write to the parent. The reason is that under sudo, HOME may still
+ * be the calling user's home, and we must not leave files owned by root there.
  */
 static int enter_folder(int *at, const char *name, bool is_last)
 {

@@ -78,8 +78,11 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
     hf_buf_clear(&due);
     hf_buf_clear(&found.list);
     shell_words_clear(&words);
-    /* Let the editor complete a file name, but only as a whole word: it cannot
-     * do so after a prefix such as "--store=". */
+    /*
+     * Return false to let the editor complete a file name. The editor can do
+     * that only if the name is the whole word, and not after a prefix such as
+     * "--store=".
+     */
     return found.due != HF_OFFER_FILE || found.before > 0;
 }
 

@@ -82,9 +82,9 @@ enum hf_err command_pg_plan(const struct lockfence_run *run)
 }
 
 /*
- * Append notes on how the guard affects dumps and other tables. A failure of
- * this query is ignored, because the guard is already installed, and pg check
- * prints the same advice.
+ * Append notes on how the guard affects dumps and other tables. If the query
+ * for the notes fails, we ignore the error: the guard is already installed, and
+ * pg check prints the same advice.
  */
 static void add_notes(struct hf_pg *pg, struct hf_buf *text)
 {

@@ -39,7 +39,10 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
     if (err)
         return err;
     memcpy(show.key, key, strlen(key) + 1);
-    /* Each etcd cluster has its own epoch, so ask for that of the key. */
+    /*
+     * Each etcd cluster has its own epoch, so ask the cluster that serves the
+     * key.
+     */
     memcpy(epoch.key, show.key, sizeof(epoch.key));
     err = hf_call(sys, transport, &show, error);
     if (!err)

@@ -58,8 +58,8 @@ static enum hf_err set_options(const struct hf_fence_holder *holder,
 }
 
 /*
- * Return the name that the command's sessions would have without us: PGAPPNAME,
- * or else the name of the program.
+ * Return the name by which the user would recognize the command's database
+ * sessions: PGAPPNAME, or else the name of the program.
  */
 static const char *given_name(const struct lockfence_run *run)
 {
@@ -292,8 +292,8 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
  *
  * The guard remembers only the last eight tokens that it has refused. If it has
  * refused more than eight since the command started, our token may have dropped
- * out of that list. So in that case, we return UNSETTLED if our token is not in
- * the list and there is a newer holder.
+ * out of that list. If there is also a newer holder and our token is not in the
+ * list, we cannot tell whether the command was refused, and return UNSETTLED.
  */
 static enum hf_err check_refusals(const struct lockfence_run *run,
                                   struct hf_pg *pg,

@@ -48,8 +48,8 @@ static enum hf_err close_target(const struct lockfence_run *run,
 }
 
 /*
- * Download exactly the version of the object that was checked. Sets *again if
- * this has failed but a retry may succeed.
+ * Download the object, but only if it still has the ETag that check_object
+ * read. Sets *again if the download has failed but a retry may succeed.
  */
 static enum hf_err fetch_once(const struct lockfence_run *run,
                               struct s3_session *session,

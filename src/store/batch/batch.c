@@ -34,8 +34,8 @@ enum {
  */
 #define TURN_MAX hf_span_ms(20)
 /*
- * If a group has had no answer for this long, the answer may be lost, so other
- * requests no longer wait for it.
+ * If a group has had no answer for this long, the answer may be lost. Other
+ * requests then stop waiting for that group.
  */
 #define STALL hf_span_ms(1000)
 /*
@@ -216,10 +216,11 @@ static bool has_at_least(const struct members *queue, size_t count)
 }
 
 /*
- * Move requests from the queue into the group, as far as they fit and do not
- * conflict with each other. If at least 1.5 * HALF but fewer than 3 * HALF
- * writes are queued, a group of writes takes at most HALF of them. A dry run
- * takes only one request.
+ * Move requests from the queue into the group, skipping those that do not fit
+ * or that conflict with the group. A group for a dry run takes only one
+ * request. A group of writes is limited to HALF requests while the queue holds
+ * at least 1.5 * HALF but fewer than 3 * HALF. That splits the clients into two
+ * halves, which take turns (see turn_at).
  */
 static void fill_group(struct group *group, struct members *queue)
 {

@@ -2,9 +2,9 @@
 /*
  * Group commit. This module is a store that wraps another store. It combines
  * the transactions that arrive together into one transaction, so that they
- * share a commit. It keeps the contract of store.h, so its user notices only
- * that unrelated changes may have the same revision. The arbiter puts it in
- * front of etcd. See docs/internals/group-commit.md.
+ * share a commit. The contract of store.h still holds. The only visible
+ * difference is that unrelated changes may have the same revision. The arbiter
+ * puts this store in front of etcd. See docs/internals/group-commit.md.
  */
 #ifndef HF_STORE_BATCH_BATCH_H
 #define HF_STORE_BATCH_BATCH_H

@@ -38,9 +38,11 @@ struct hf_etcd_options {
     struct hf_span compact_every;
     /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;
-    /* The name of this machine, or NULL. If a new state file has the same host
-     * and path as an earlier state file, the arbiter with the new file counts
-     * as the replacement of the earlier arbiter (seal/roster.h). */
+    /*
+     * The name of this machine, or NULL. It is used to recognise an arbiter
+     * that replaces an earlier one: the new arbiter has a new state file, but
+     * with the same host and path (seal/roster.h).
+     */
     const char *host;
 
     /* The remaining members are used only by hf_etcd_open. */

@@ -118,10 +118,10 @@ void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Start a compaction if one is due, and return when the next one is due. Only
- * the arbiters compact etcd. Each compaction goes up to the revision that was
- * current at the previous one, so the changes of the last minutes are kept. A
- * compaction is skipped while this handle's watches are interrupted, because
- * they still need the history.
+ * the arbiters compact etcd. A compaction discards only the history that is
+ * older than one compaction period, so recent changes are kept. A compaction is
+ * skipped while this handle's watches are interrupted, because they still need
+ * the history.
  */
 static struct hf_time compact_if_due(struct hf_etcd *etcd)
 {

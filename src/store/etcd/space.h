@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps etcd from filling up: compacts its history, and refuses new keys when
- * the quota is nearly used. Only for src/store/etcd.
+ * Keeps etcd from filling up: compacts its history, and refuses puts when the
+ * quota is nearly used. Only for src/store/etcd.
  */
 #ifndef HF_STORE_ETCD_SPACE_H
 #define HF_STORE_ETCD_SPACE_H

@@ -159,16 +159,17 @@ struct hf_etcd {
     size_t sample_count;
 
     /* ---- the state of cache.c ---- */
-    /* The lease of each key, by the hash of the key. Both the watch and the
-     * answers to transactions update it. */
+    /* The lease of each key, by the hash of the key. All keys of a queue share
+     * one entry. Both the watch and the answers to transactions update it. */
     struct hf_table seen;
-    /* The lease of each key again, but not updated from answers to
-     * transactions. Only the watch reports changes in the order of their
-     * commits, which the counts below rely on. */
+    /* The lease of each key, by the hash of the key. Unlike `seen`, this table
+     * is not updated from answers to transactions. The counts below need the
+     * changes in the order of their commits, and those answers may arrive in
+     * another order. */
     struct hf_table attached;
     struct hf_table key_counts; /* the number of `attached` keys by lease */
-    /* The number of `attached` keys in each queue, by the hash of the queue's
-     * prefix, which ends with "//". */
+    /* The number of `attached` keys in each queue. The index is the hash of the
+     * queue's key prefix, which ends with "//". */
     struct hf_table row_counts;
 
     /* ---- the state of lease.c ---- */

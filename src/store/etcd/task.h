@@ -63,8 +63,9 @@ struct hf_task {
      * the time when the renewal was queued. */
     uint64_t own_revision;
     /* For a renewal: the index of its operation in the shared transaction. For
-     * HF_TASK_LOOKUP: the position of its first change in the watch's buffer
-     * (feed.h). */
+     * HF_TASK_LOOKUP: the index of its first change in the feed (feed.h), plus
+     * the number of changes that the feed had dropped when the lookup was
+     * sent. */
     size_t index;
     bool is_reading; /* The call changes nothing, so it is safe to repeat. */
     bool is_flat;    /* the transaction has no nested transactions */
@@ -85,7 +86,8 @@ struct hf_task {
     /* The first answer was not sufficient. So the next try reads longer lists
      * and does not shorten any range. */
     bool is_wide;
-    /* This revocation bypasses the queues, and is counted in etcd->revokes. */
+    /* This revocation bypasses etcd->revoke_queues, and is counted in
+     * etcd->revokes. */
     bool is_unqueued;
     /* For a queued revocation: the estimated work for etcd, in keys. */
     size_t cost;

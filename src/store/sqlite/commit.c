@@ -98,11 +98,11 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
             own->has_keys |= own->cache.size != 0;
         return false;
     }
-    /* If the commit record cannot be written, the next process can still see
-     * that the commit is complete. But a copy of the database from before the
-     * commit would then pass that process's checks too. Such a copy still has
-     * the leases that have just ended. So if the write fails, keep their
-     * session files as proof that they have ended. */
+    /* If the commit record cannot be written, the commit still counts. But the
+     * next process would then also accept a copy of the database from before
+     * the commit, which still has the leases that have just ended. So in that
+     * case keep the session files of those leases, as proof that the leases
+     * have ended. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

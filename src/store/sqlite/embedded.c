@@ -92,11 +92,11 @@ static void try_request(struct hf_sqlite *sq, struct hf_store_request *request,
 }
 
 /*
- * Execute the request. It may need the keys of an expired lease whose job is
- * still running, because the job's guardian (the process that should kill it)
- * is late. In that case retry for about two seconds, without holding the store
- * lock in between. The limit is a number of tries rather than a deadline,
- * because whatever has stalled the guardian may stall this process too.
+ * Execute the request. When a lease expires, a guardian process should kill the
+ * job of that lease. If the request needs the keys of an expired lease whose
+ * guardian is late, retry for about two seconds, without holding the store lock
+ * in between. The limit is a number of tries rather than a deadline, because
+ * whatever has stalled the guardian may stall this process too.
  */
 static void try_request_and_wait(struct hf_sqlite *sq,
                                  struct hf_store_request *request, bool is_full)

@@ -90,7 +90,8 @@ struct hf_sqlite_lease {
     hf_lease_id id;
     int64_t ttl_ms;
     struct hf_time expires;
-    /* The locked descriptor of its session file. The number never changes. */
+    /* The locked descriptor of the session file. The descriptor keeps its
+     * number even if the file is created again. */
     int fd;
     ino_t ino;  /* the inode number of the session file */
     char *path; /* the path of the session file */

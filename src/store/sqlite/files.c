@@ -63,10 +63,11 @@ static bool is_for_group(const struct stat *about)
 }
 
 /*
- * Returns whether the directory was created by a member of a group that we are
- * in. Normally only members can create a directory with that group. But anybody
- * can do so inside a world-writable parent that passes that group on (setgid),
- * so the result is false in that case.
+ * Returns whether the directory is shared with a group that we are in, and was
+ * created by a member of that group. Root counts as being in every group.
+ * Normally only a member can give a directory that group. But anybody can do so
+ * if the parent is world-writable, is setgid and has the same group, so the
+ * result is false in that case.
  */
 static bool is_of_member(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)

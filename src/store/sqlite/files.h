@@ -46,8 +46,9 @@ int hf_sqlite_set_mode(struct hf_sqlite *sq, int fd, struct stat *about);
 
 /*
  * Move the contents of the database aside, to PATH.WHY-DATE, so that a new
- * database can be created. `what` describes the problem in the notice for the
- * user. This may close all files of the handle, as hf_sqlite_detach does.
+ * database can be created. `why` is the word for WHY in that name. `what`
+ * describes the problem in the notice for the user. This may close all files of
+ * the handle, as hf_sqlite_detach does.
  */
 void hf_sqlite_quarantine(struct hf_sqlite *sq, const char *why,
                           const char *what);

@@ -99,8 +99,8 @@ static bool belongs_to_database(struct hf_sqlite *sq, int fd,
     uint32_t before = 0;
     uint32_t present;
 
-    /* The transaction created the database, so rolling it back just empties the
-     * file again. */
+    /* If the transaction created the database, accept the journal. The rollback
+     * just empties the file again. */
     if (header->pages == 0)
         return true;
     if (!find_counter(sq, fd, header, &before) ||

@@ -115,10 +115,11 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
 {
     uint64_t before = sq->liveness;
 
-    /* Nothing has to be refreshed if the caches are current. The same is true
-     * if our leases have no keys, because other processes do not know of such
-     * leases. The exception is that after a failed commit (`cached` is 0) the
-     * caches may be empty although the keys still exist. */
+    /* Skip the update if the caches are current. Also skip it if our leases
+     * have no keys (we have no liveness lock), because other processes do not
+     * know of such leases. But after a failed commit (`cached` is 0), our
+     * leases may have keys even though the caches are empty, so the update is
+     * needed. */
     if ((!before && (sq->cached || !sq->leases)) ||
         sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);

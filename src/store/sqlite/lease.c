@@ -220,8 +220,8 @@ bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
         if (!own || own->has_keys || !sq->is_attached ||
             !hf_db_is_expected(&sq->db, request))
             return false;
-        /* A lease without keys needs no lock, because no other process knows
-         * it. */
+        /* Revoking a lease without keys does not need the store lock, because
+         * no other process knows the lease. */
         hf_sqlite_session_unlink(sq, own->id);
         hf_sqlite_forget_lease(sq, own);
     } else if (!sq->is_attached || hf_db_is_expected(&sq->db, request)) {

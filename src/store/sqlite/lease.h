@@ -32,9 +32,10 @@ void hf_sqlite_lease_locked(struct hf_sqlite *sq,
                             struct hf_store_request *request);
 
 /*
- * Remove the expired or dead leases of other handles that have a key which
- * `condition` names. Returns 0, or the id of an expired lease that must stay
- * for now because its job is still being stopped (see hf_sqlite_session_stop).
+ * Go through the keys that `condition` names. If a key is on an expired or dead
+ * lease of another handle, remove that lease. Stop at the first key that stays.
+ * Returns 0, or the id of an expired lease that must stay for now because its
+ * job is still being stopped (see hf_sqlite_session_stop).
  */
 hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
                                    const struct hf_condition *condition);

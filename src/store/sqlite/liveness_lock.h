@@ -30,8 +30,9 @@ uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above,
                                  uint64_t end);
 
 /*
- * Like hf_sqlite_live_revision without an end, but ignore the locks that are
- * known to belong to other users. This may have to search /proc.
+ * Return the highest revision in any liveness lock, or 0, ignoring the locks
+ * that are known to belong to other users. With `above`, the locks on the
+ * parent directory are searched too. This may have to search /proc.
  */
 uint64_t hf_sqlite_trusted_revision(struct hf_sqlite *sq, bool above);
 

@@ -145,9 +145,10 @@ static void write_record(struct hf_owner *owner)
 /* ---- commits ---- */
 
 /*
- * The reserved space lets locks be released on a full disk. The write-ahead log
- * keeps its first megabyte, and the database file has spare pages, so the log
- * can always be checkpointed.
+ * The reserved space lets locks be released on a full disk. The first megabyte
+ * of the write-ahead log stays allocated, so a commit can reuse that space
+ * after a checkpoint. The database file has spare pages, so the checkpoint
+ * itself needs no new space.
  */
 void hf_owner_reserve(struct hf_owner *owner, bool checkpoint)
 {

@@ -263,11 +263,11 @@ static int cached_stat(const char *path, struct stat *about)
 }
 
 /*
- * Check a path component whose parent is writable by everybody. Fail if the
- * component is another user's symbolic link. If the parent is not sticky (as
- * with an emptyDir of Kubernetes), anybody may rename the component. The
- * component must then be a directory of ours with mode 0700, because no other
- * user can create such a directory in its place.
+ * Check a path component whose parent is writable by everybody. `above` is the
+ * mode of that parent. Fail if the component is another user's symbolic link.
+ * If the parent is not sticky (as with an emptyDir of Kubernetes), anybody may
+ * rename the component. The component must then be a directory of ours with
+ * mode 0700, because no other user can create such a directory in its place.
  */
 static void check_component(struct hf_db *db, const char *path,
                             const struct stat *about, mode_t above)

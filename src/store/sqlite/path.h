@@ -49,9 +49,9 @@ bool hf_sqlite_check_fs(struct hf_db *db, int fd, const char *path);
  */
 bool hf_sqlite_is_ours(uid_t uid);
 /*
- * Fail with DENIED, and a message that gives `why` and the owner and mode of
- * the file. With a NULL `remedy` the message advises fixing or removing the
- * file.
+ * Fail with DENIED because the file `path` is not trusted. The message gives
+ * the reason `why`, the owner and mode from `about`, and the advice `remedy`.
+ * If `remedy` is NULL, the advice is to fix or remove the file.
  */
 bool hf_sqlite_distrust(struct hf_db *db, const char *path,
                         const struct stat *about, const char *why,

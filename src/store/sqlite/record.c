@@ -29,7 +29,9 @@ static bool is_queue(struct hf_bytes prefix)
 
 /*
  * Return the checksum of a row. It detects a flipped bit in the data even if
- * SQLite's own structures are intact.
+ * SQLite's own structures are intact. In the table `record`, `ms` is the TTL
+ * and `seed` is 0. In the table `history`, `ms` is the time of the change, and
+ * `seed` encodes the change's revision and kind.
  */
 static uint64_t checksum(const struct hf_record *record, int64_t ms,
                          uint64_t seed)

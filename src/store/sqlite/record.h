@@ -63,7 +63,8 @@ int64_t hf_db_stored_ttl_ms(struct hf_db *db, hf_lease_id lease);
 
 /*
  * Write a record. `ttl_ms` is the TTL of its lease, or 0. If record.changed is
- * 0, both revisions of the record are filled in; otherwise they are kept.
+ * 0, this function chooses the revisions `created` and `changed`. Otherwise it
+ * stores the revisions given in `record`.
  */
 void hf_db_put(struct hf_db *db, struct hf_record record, int64_t ttl_ms);
 

@@ -56,8 +56,8 @@ struct plan {
     uint64_t floor; /* new revisions must be above this one */
     uint64_t epoch_min;
     uint64_t live; /* the highest revision in any liveness lock */
-    /* The store's directory and its parent were both replaced, so running
-     * holders may have liveness locks that we cannot see. */
+    /* The store's directory was replaced, and its parent may have been replaced
+     * too. So running holders may have liveness locks that we cannot see. */
     bool has_hidden_holders;
     /* The commit record was last used with a database in another directory, as
      * happens with a systemd unit that has PrivateTmp. */
@@ -65,7 +65,7 @@ struct plan {
     /* The sum of the lease ids of all session files that list keys. */
     uint64_t files;
     uint64_t living; /* the same sum without leases that are proved dead */
-    /* how many of those leases have got their keys back */
+    /* the number of leases whose keys were restored from session files */
     unsigned int reclaimed;
 };
 
@@ -190,9 +190,9 @@ static void find_live(struct hf_sqlite *sq, struct plan *plan)
         !(plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
           plan->live <= sq->db.meta.revision))
         plan->live = hf_sqlite_trusted_revision(sq, has_moved);
-    /* The highest lock may be our own, left by a commit that failed. This
-     * handle relies only on the revision `seen`, so in that case look at the
-     * locks below ours. */
+    /* A failed commit may have left our own liveness lock above `seen`, the
+     * highest revision that this handle relies on. If that lock is the highest,
+     * use the highest lock below it instead. */
     if (!sq->cached && plan->live == sq->liveness && sq->liveness > sq->seen)
         plan->live = hf_sqlite_live_revision(sq, has_moved, sq->liveness);
     plan->has_hidden_holders =
@@ -243,10 +243,10 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
  * in the superblock, which no issued revision exceeds. If both are missing, the
  * epoch is raised unless the clock is certainly ahead of all issued revisions.
  *
- * A jump to the bound puts revisions ahead of the clock. If a copy from before
- * the jump were restored later, that copy would continue below the revisions
- * that were issued after the jump. So that jump is made only if the clock is in
- * doubt.
+ * A jump to the bound puts revisions ahead of the clock. If a copy of the store
+ * from before the jump were restored later, the copy would continue below the
+ * revisions that were issued after the jump. So revisions jump to the bound
+ * only if the clock may be behind the revisions already issued.
  *
  * The epoch is also raised if the database is a copy from before the epoch was
  * last raised, because one revision could otherwise name two different changes.
@@ -359,9 +359,9 @@ static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
 
 /*
  * Write the keys of another holder back to the database from its session file,
- * as the holder would itself. A systemd unit with PrivateTmp needs this: the
- * unit shares the session files with other jobs, but those jobs cannot reach
- * its database.
+ * as the holder would itself. This is needed for a holder in a systemd unit
+ * with PrivateTmp. Such a holder shares the session files with other jobs but
+ * has a separate database, so it cannot write its keys to ours.
  */
 static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
                                void *argument)
@@ -387,9 +387,10 @@ static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->reclaimed++;
         else
-            /* Mark the file as ended. Otherwise the next recovery would find
-             * that the lease ids of the files do not add up, and conclude that
-             * a file is missing. */
+            /* Mark the file as ended. Otherwise the next recovery would include
+             * this lease in its sum of lease ids. That sum could then differ
+             * from the sum in the commit record, as if a session file were
+             * missing. */
             hf_sqlite_session_end(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
         hf_sqlite_session_end(sq, id);
@@ -573,9 +574,9 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     update_commit_record(sq, plan);
     /* A new store gets its superblock last. So a partly created store has none,
      * and is not mistaken for a store that has lost data. The inode number of a
-     * replaced directory is also recorded last. Once that number is recorded,
-     * the liveness locks on the parent directory are ignored, but a repair that
-     * is interrupted and repeated still needs those locks. */
+     * replaced directory is also recorded last. Recording that number makes
+     * later repairs ignore the liveness locks on the parent directory. If this
+     * repair is interrupted, the next one still needs those locks. */
     super = sq->super;
     if (plan->is_first) {
         update_superblock(sq, plan);

@@ -108,14 +108,14 @@ static int64_t booted_wall_ns(struct hf_sys *sys)
 
 /*
  * A container may have a boot id of its own, but it shares the kernel's clocks.
- * So a different boot id means a reboot only if the steady clock has restarted
- * too.
+ * So a different boot id counts as a reboot only if the clocks also suggest
+ * that the steady clock has restarted.
  */
 bool hf_sqlite_session_is_of_this_boot(struct hf_sqlite *sq,
                                        const struct hf_sqlite_session *session)
 {
-    /* This is shorter than any reboot, and longer than the delay between
-     * reading the two clocks. */
+    /* This tolerance is shorter than any reboot, and longer than the delay
+     * between reading the two clocks. */
     const int64_t tolerance_ns = hf_span_ms(5000).ns;
     struct hf_time renewed_at =
         hf_time_sub((struct hf_time){session->term.expires},

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Session files. In embedded mode each lease has one, named RUN/s-LEASE. The
- * file contains the client's bytes (LOCK_STATE), a struct hf_sqlite_session,
- * and a copy of the lease's key cache. The processes of the lease share a
- * locked descriptor of the file. So while the file is locked, one of them is
- * alive. embedded.h explains the other terms, and how errors are reported.
+ * file contains the client's bytes (see HF_STORE_STATE_BYTES in store.h), a
+ * struct hf_sqlite_session, and a copy of the lease's key cache. The processes
+ * of the lease share a locked descriptor of the file. So while the file is
+ * locked, one of them is alive. embedded.h explains the other terms, and how
+ * errors are reported.
  */
 #ifndef HF_STORE_SQLITE_SESSION_H
 #define HF_STORE_SQLITE_SESSION_H
@@ -58,8 +59,8 @@ struct hf_sqlite_session {
     struct hf_sqlite_term {
         int64_t ttl_ms;
         int64_t expires; /* on the steady clock */
-        /* The inode number of this file. It reveals a copy of the file, which
-         * proves nothing about the lease. */
+        /* The inode number of this file. If the actual inode number differs,
+         * the file is a copy, and a copy proves nothing about the lease. */
         uint64_t ino;
         /* Another process has created this file, as a stand-in for the holder's
          * lost file. */
@@ -96,8 +97,8 @@ struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number);
  * Create the session file of `lease`, replacing any existing file. If the lease
  * had a file open, the descriptor keeps its number and the client's bytes are
  * kept. If lease->path is NULL, the new file is a placeholder for the lost file
- * of another process. If that process is still alive, it replaces the
- * placeholder.
+ * of another process. If that other process is still alive, it later replaces
+ * the placeholder with a file of its own.
  */
 bool hf_sqlite_session_create(struct hf_sqlite *sq,
                               struct hf_sqlite_lease *lease);
@@ -154,9 +155,9 @@ bool hf_sqlite_session_write_cache(struct hf_sqlite *sq, int fd,
 struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd);
 /*
  * Kill the cgroup of the job, because the keys of its lease are about to be
- * taken. Returns false, which is not an error, if the keys must be left for
- * now. That happens if the job's guardian, the process that should have killed
- * the job, may just be a moment late.
+ * taken. Returns false, which is not an error, if the caller must not take the
+ * keys yet. The caller should then try again, to give the job's guardian (the
+ * process that should kill the job) more time.
  */
 bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found);

@@ -225,9 +225,9 @@ static bool read_records(struct hf_sqlite *sq)
  * Protect unrelated files in case --store names the wrong path. If the file
  * does not begin like our database, and neither a superblock nor a session
  * directory exists for it, the file is refused rather than moved aside as a
- * damaged database. If the file is empty and has no session directory, an
- * unrelated PATH.mark is refused, so that no superblock is written over
- * PATH.mark.
+ * damaged database. If the file is empty, no session directory exists, and
+ * PATH.mark is an unrelated file, the path is refused too. Otherwise a new
+ * superblock would overwrite PATH.mark.
  */
 static bool check_header(struct hf_sqlite *sq)
 {

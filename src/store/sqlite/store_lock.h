@@ -40,8 +40,8 @@ void hf_sqlite_unlock(struct hf_sqlite *sq);
 bool hf_sqlite_is_in_place(struct hf_sqlite *sq);
 
 /*
- * Like hf_sqlite_is_in_place, but fail if the file was replaced. With
- * `has_written`, the outcome of the request is then UNKNOWN.
+ * Like hf_sqlite_is_in_place, but fail if the file was replaced. If it was
+ * replaced and `has_written` is set, the outcome of the request is UNKNOWN.
  */
 bool hf_sqlite_check_in_place(struct hf_sqlite *sq, bool has_written);
 

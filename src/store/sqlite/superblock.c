@@ -143,11 +143,11 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     uint64_t since_ns = (uint64_t)db->now.ns - (uint64_t)super.jumped_at;
     bool raises = db->epoch > super.epoch_min;
 
-    /* A recovery may have made revisions jump ahead of the clock. They must
-     * still rise with time, so that an older copy of the store, if it is
-     * restored later, continues above the revisions that were issued in the
-     * meantime. They rise at about half the clock's speed, one revision in 2^17
-     * ns, so that the clock catches up. */
+    /* A recovery may have made revisions jump ahead of the clock. Revisions
+     * must still rise with time after the jump. Then, if an older copy of the
+     * store is restored, the copy continues above the revisions issued since it
+     * was made. Revisions rise at about half the clock's speed, one in 2^17 ns,
+     * so that the clock catches up. */
     if (super.jumped_to && db->now.ns >= super.jumped_at)
         revision = MAX(revision, super.jumped_to + (since_ns >> 17));
     if (revision <= super.bound && !raises)

@@ -103,10 +103,10 @@ static void visit_watcher(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
 
 /*
  * Wake the processes that watch a prefix of `key`, provided that the prefix has
- * at least `least` bytes. All prefixes sort at or before the key, so the rows
- * are read backwards from there. If a row is not a prefix of the key, the
- * search continues at the longest prefix that the row and the key have in
- * common.
+ * at least `least` bytes. Every prefix of the key sorts at or before the key,
+ * so the table `watcher` is read backwards from the key. If a row's `prefix`
+ * does not match the key, the search skips to the longest prefix that the two
+ * have in common.
  */
 static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
 {

@@ -9,7 +9,11 @@
 
 #include "store/sqlite/embedded.h"
 
-/* Wake the processes that watch a key which the open transaction changes. */
+/*
+ * Wake the processes that watch a key which the open transaction changes. If a
+ * key is deleted from a queue, also wake those that watch the oldest remaining
+ * key of that queue.
+ */
 void hf_sqlite_wake(struct hf_sqlite *sq);
 
 /*

@@ -67,9 +67,9 @@ static void report(struct holdfast_session *session, struct lock *lock,
 }
 
 /*
- * Present the key's token to the PostgreSQL fence: as a claim, or with `writes`
- * as a guard followed by an INSERT. PostgreSQL runs all statements of one query
- * string in a single transaction.
+ * Present the key's token to the PostgreSQL fence. If `writes` is true, call
+ * holdfast.guard and then insert a row. Otherwise call holdfast.claim.
+ * PostgreSQL runs all statements of one query string in a single transaction.
  */
 static void run_sql(struct holdfast_session *session, const char *key,
                     bool writes)

@@ -4,7 +4,7 @@
  * versions, transactions, leases, compaction and watches. Requests and answers
  * are the messages of src/store/etcd/etcd.proto. Members and the passing of
  * time are simulated in tests/sim/fleet/cluster.c. Leases never expire in the
- * model, because the etcd leases that Holdfast uses last for an hour or more.
+ * model, because Holdfast gives its etcd leases a TTL of an hour or more.
  */
 #ifndef TESTS_SIM_ETCD_DATA_H
 #define TESTS_SIM_ETCD_DATA_H

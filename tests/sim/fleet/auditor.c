@@ -42,7 +42,10 @@ static struct {
     struct job_record *job_records;
     size_t count;
     size_t room;
-    /* This many of the oldest jobs left no trace; see auditor_all_is_lost. */
+    /*
+     * The number of jobs that had started when auditor_all_is_lost was last
+     * called. `lockctl jobs` need not count them.
+     */
     size_t lost;
 } auditor;
 
@@ -81,8 +84,9 @@ void auditor_job_ends(const struct run *run)
     job_record->has_failed =
         task_is_killed() || hf_result_has_failed(&run->result);
     /*
-     * The job held the key until now or until its deadline, unless an operator
-     * may have ended the hold without the client noticing.
+     * The job held the key until now or until its deadline, whichever is
+     * earlier. This is not certain if the job ran without a lock, or if an
+     * operator may have ended the hold without the client noticing.
      */
     if (!run->is_unlocked && run->asked_at > run->line->may_stop_until &&
         run->asked_at > run->line->may_overlap_until)

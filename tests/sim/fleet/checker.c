@@ -362,9 +362,9 @@ void checker_advanced(const struct cluster *cluster, uint32_t epoch,
 
 /*
  * Fail if the job starts within the minimum hold or duplicate window of the
- * previous run, and record the period that this run begins. The previous period
- * is measured from when the previous client requested the key, which is the
- * earliest time at which that period can have begun.
+ * previous run, and record the new hold or window. A window does not apply to
+ * the host that owns it. The previous hold or window is measured from when its
+ * client requested the key, because it cannot have begun earlier.
  */
 static void check_min_hold(const struct run *run)
 {

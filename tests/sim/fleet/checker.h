@@ -76,9 +76,9 @@ struct line {
     TAILQ_HEAD(, run) runs;
 
     /*
-     * The next three times record what operators have done to the line. Each is
-     * NEVER while the operator's action is in progress or its outcome is
-     * unknown, and afterwards the time at which the action ended.
+     * The next three members are times that record operators' actions on the
+     * line. Each is NEVER while the operator's action is in progress or its
+     * outcome is unknown, and afterwards the time at which the action ended.
      */
     int64_t frozen_until;
     /* Runs that began before this time may be stopped. */
@@ -104,7 +104,10 @@ struct line {
     int64_t min_hold_until;
     /* When the run that set this minimum hold or window requested the key. */
     int64_t min_hold_since;
-    /* The host that owns the duplicate window. */
+    /*
+     * The host whose run set the duplicate window. During the window, only this
+     * host may start the job again.
+     */
     const struct host *window_owner;
     /* The latest epoch seen so far, in an epoch advance or in a job's token. */
     uint32_t epoch;

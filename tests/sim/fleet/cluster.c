@@ -328,7 +328,8 @@ static void run_election(struct event *event)
         return;
     cluster->term++;
     /*
-     * A new leader restarts all leases, and adds the election timeout to them.
+     * A new leader restarts the TTL of every lease, and extends it by the
+     * election timeout.
      */
     etcd_data_restart_leases(cluster->data, (world.now + SECOND) / MS);
     cluster->applied_index++;

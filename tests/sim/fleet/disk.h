@@ -32,9 +32,9 @@ struct hf_durable_file *disk_open(struct disk *disk, size_t index);
 /* Delete all files of the disk. */
 void disk_wipe(struct disk *disk);
 /*
- * Start a worker thread of the current task, which runs `function`. When the
- * worker is resumed, it sometimes sleeps for the duration of a write, so a slow
- * disk slows the worker down.
+ * Start a worker thread for the current task. The worker runs `function`. When
+ * the worker is resumed, it sometimes sleeps for the duration of a write, so a
+ * slow disk slows the worker down.
  */
 struct arbiter_worker *disk_start_worker(struct disk *disk,
                                          arbiter_worker_function *function,

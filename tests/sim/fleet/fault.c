@@ -97,8 +97,8 @@ static void change_links(const struct link_fault *links, int sign)
 }
 
 /*
- * Impair the links for the duration of the fault. `whom` names the machines at
- * their other ends in the log.
+ * Impair the links for the duration of the fault. `whom` is the name that log
+ * messages use for the machines in links->to.
  */
 static void impair_links(const struct fault *fault,
                          const struct link_fault *links, const char *whom)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Injects the faults of the plan. Each fault is a task that sleeps until its
- * start time, injects the fault, sleeps for its duration, and then removes it.
- * The task also reports to the checker (checker.h, paths.h) which guarantees do
- * not apply meanwhile.
+ * Injects the faults of the plan. Each fault has a task, which injects the
+ * fault at its start time. If the fault has a duration, the task removes the
+ * fault afterwards. The task also reports to the checker (checker.h, paths.h)
+ * which guarantees do not apply meanwhile.
  */
 #ifndef TESTS_SIM_FLEET_FAULT_H
 #define TESTS_SIM_FLEET_FAULT_H

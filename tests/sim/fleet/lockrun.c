@@ -56,7 +56,10 @@ static enum hf_session_event next_event(struct process *process, int64_t until)
         task_wait(
             MIN(until, machine_when(process->machine,
                                     hf_session_wake_at(process->session))));
-        /* After a suspension, the job may write before lockrun can kill it. */
+        /*
+         * If the machine was paused until after the deadline, the job may write
+         * before lockrun can kill it.
+         */
         if (process->run->stage == RUN_WORKING &&
             world.now > process->run->deadline && !task_is_killed())
             checker_job_writes(process->run);

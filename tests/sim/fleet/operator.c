@@ -555,8 +555,9 @@ void operator_revoke(struct fault *fault)
 /* ---- freezes and forced releases ----------------------------------------- */
 
 /*
- * Record that `line` is frozen until the time `until`. The lines of CLASS_NAMED
- * are frozen by their common prefix, so one freeze covers them all.
+ * Record that `line` is frozen until the time `until`. For a line of
+ * CLASS_NAMED, the operator freezes the prefix that all keys of that class
+ * share, so all lines of the class are frozen.
  */
 static void note_freeze(const struct line *line, int64_t until)
 {

@@ -2,9 +2,9 @@
 /*
  * Tracks which hosts have a healthy path to the store, and since when. A path
  * is healthy if the host can reach an arbiter that can reach a quorum of etcd.
- * Holdfast promises progress to such a host, even if all other faults last
- * forever. This module knows the true state of all links and processes, and
- * tells the checker when that promise applies.
+ * Holdfast promises progress to such a host, even if faults elsewhere in the
+ * fleet last forever. This module knows the true state of all links and
+ * processes, and tells the checker when that promise applies.
  *
  * After a change, a path counts as healthy only when some seconds have passed,
  * because its arbiter may need that time to switch to another member of etcd.

@@ -52,11 +52,11 @@ static void await_answer(struct socket *socket)
 }
 
 /*
- * Can the arbiters recognize this duplicate as stale? The client does not know
- * of the duplicate, and so cannot withdraw it. But the arbiters remember the
- * jobs that they have seen end. They are sure to have seen this job end if its
- * result was reported more than RESULT_DELAY_MAX ago, and there has been no
- * fault since the run requested its key.
+ * Can the arbiters recognize this duplicate as stale? They can if they have
+ * seen the job of the original request end, because they remember such jobs.
+ * They are sure to have seen the end if the job's result was reported more than
+ * RESULT_DELAY_MAX ago, and there has been no fault since the run requested its
+ * key.
  */
 static bool is_known_to_be_late(const struct copy *copy)
 {

@@ -284,8 +284,8 @@ static int64_t turn(struct server *server, struct hf_store *const *stores)
 }
 
 /*
- * An arbiter that was down while its cluster was rebuilt refuses the new store,
- * and its message tells the operator to remove a state file. Detect that case,
+ * If an arbiter was down while its cluster was rebuilt, the arbiter refuses the
+ * new store and tells the operator to remove a state file. Detect that case,
  * schedule the removal, and return true so that the arbiter is restarted.
  */
 static bool needs_operator(struct server *server,

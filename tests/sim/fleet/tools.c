@@ -106,8 +106,9 @@ enum hf_err hf_arbiters_open(struct hf_sys *sys,
 /* ---- replacements for the rest of lockctl -------------------------------- */
 
 /*
- * The machine on which lockctl runs. struct lockctl holds its struct hf_sys by
- * value, so the clock functions cannot find the machine by a cast.
+ * The machine on which lockctl runs. The clock functions below need this
+ * variable, because their `sys` argument points into struct lockctl, and so
+ * cannot be cast to a struct machine.
  */
 static struct machine *lockctl_machine;
 static bool has_said_incomplete;

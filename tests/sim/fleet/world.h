@@ -60,8 +60,8 @@ struct machine {
     struct hf_sim_random random;
     int64_t paused_until; /* No task of this machine runs before this time. */
     /*
-     * If this is not 0, the machine is paused for this long right after one of
-     * its tasks next reads the steady clock.
+     * The length of a pending pause, or 0 for none. The pause begins as soon as
+     * a task of this machine has read the steady clock.
      */
     int64_t stall;
     /* Called for each new connection. NULL while nothing listens. */

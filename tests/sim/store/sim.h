@@ -18,9 +18,9 @@
 #include "tests/sim/store/clock.h"
 
 /*
- * The faults of the store. The numbers are probabilities per request, in units
- * of 1/65536. The contract in store/store.h allows the faults up to and
- * including `expiry_max`.
+ * The faults of the store. The uint32_t members are probabilities in units of
+ * 1/65536, per request unless stated otherwise. The contract in store/store.h
+ * allows the faults from `unknown_done` to `expiry_max`.
  */
 struct hf_sim_faults {
     /* The request is executed, but answered with UNKNOWN. */
@@ -128,8 +128,9 @@ void hf_sim_set_clock(struct hf_store *handle, struct hf_sim_clock clock);
  * still be closed. `tree_dead` says that any job which the process has started
  * has died too.
  *
- * If traits.local is set, the store then reports a proof for the process's
- * leases, as the SQLite store does with the kernel's help:
+ * If traits.local is set, the store can tell whether the holder of a lease is
+ * dead, as the SQLite store does with the kernel's help. For each lease of this
+ * process, the store then reports one of these values of enum hf_lease_proof:
  *   DEAD if no job was started, if the job was reported as GONE, or if the job
  *     has died and had a cgroup;
  *   LIVES if the job is still alive;

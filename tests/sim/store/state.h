@@ -56,7 +56,7 @@ struct sim_process {
 };
 
 struct sim_entry {
-    /* Its key and its value point into the two blobs. */
+    /* The key and the value in `change` point into the two blobs below. */
     struct hf_change change;
     struct sim_blob *key;
     struct sim_blob *value;

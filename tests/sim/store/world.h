@@ -14,7 +14,8 @@ struct hf_sim_world {
     struct sim_op *watching;
     struct sim_op *spare;
     /*
-     * The number of the first log entry that the watches have not been offered.
+     * The number of the first log entry that has not yet been checked against
+     * the waiting watches.
      */
     uint64_t watched;
     size_t handle_count;

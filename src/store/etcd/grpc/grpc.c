@@ -202,8 +202,8 @@ static struct hf_time ping_at(const struct hf_grpc *grpc)
 }
 
 /*
- * limit_of sets a short time limit for a call that started before the leader
- * changed. etcd may have forwarded that call to the old leader, and would then
+ * If this returns true, limit_of gives the call a short time limit. The reason
+ * is that etcd may have forwarded the call to the old leader, and would then
  * take 7 s to report the failure.
  */
 bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,

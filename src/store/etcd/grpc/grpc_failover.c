@@ -16,16 +16,19 @@
 /* An election takes up to this long, so we stay with a silent member for at
  * least this long, even if another member answers. */
 #define PATIENCE hf_span_ms(2000)
-/* The duration of the slowest call in the last SLOWEST_FOR is added to
- * PATIENCE, but no more than SLOWEST_MAX is added. */
+/*
+ * After a slow call, we wait longer than PATIENCE. The extra time is the
+ * duration of the slowest recent call, up to SLOWEST_MAX. A call counts as
+ * recent for SLOWEST_FOR.
+ */
 #define SLOWEST_FOR hf_span_ms(10000)
 #define SLOWEST_MAX hf_span_ms(6000)
 /*
  * A member lags while its probes take at least LAGGING_PROBE. After it has
  * lagged for LAGGING_LIMIT, we switch to a member whose probe takes at most
- * QUICKER_PERCENT of the time of the lagging member's probe. If the leader is
- * far from its followers, the leader qualifies: it needs one round trip for an
- * answer, and they need two.
+ * QUICKER_PERCENT of the time of the lagging member's probe. This percentage
+ * lets us switch from a follower to a leader that is far from its followers.
+ * The leader needs one round trip for an answer, and a follower needs two.
  */
 enum { QUICKER_PERCENT = 60 };
 #define LAGGING_PROBE hf_span_ms(1000)
@@ -50,9 +53,12 @@ static uint64_t term_of(const struct hf_rpc *call)
     return term;
 }
 
-/* Does this answer show that the member has a quorum? Only reads and writes of
+/*
+ * Does this answer show that the member has a quorum? Only reads and writes of
  * keys can show that, because a member that is cut off still reports its
- * status. A member that asks for a login first is assumed to have a quorum. */
+ * status. A member that rejects such a call as unauthenticated or invalid is
+ * assumed to have a quorum.
+ */
 static bool shows_progress(const struct hf_rpc *call)
 {
     return call->end == HF_RPC_ANSWERED && strstr(call->path, ".KV/") &&

@@ -81,8 +81,9 @@ static bool mark_broken(struct hf_rpc *call, const char *why)
 }
 
 /*
- * Drop the consumed bytes from the receive buffer, but only if that frees at
- * least as many bytes as have to be moved.
+ * Drop the consumed bytes from the receive buffer, by moving the unread bytes
+ * to the front. To limit the copying, do nothing if there are more unread bytes
+ * than consumed bytes.
  */
 static void make_room(struct hf_rpc *call)
 {

@@ -53,8 +53,8 @@ enum hf_rpc_status {
 struct hf_rpc {
     /* These members are for the bookkeeping of grpc.c. */
     struct hf_rpc *next;
-    /* The pointer to this call in the handle's list. NULL if the call has not
-     * started or is finished. */
+    /* The address of the pointer that links this call into the handle's list.
+     * NULL if the call has not started or is finished. */
     struct hf_rpc **link;
     struct hf_rpc *next_ready;
     struct hf_time started;

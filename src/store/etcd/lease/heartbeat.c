@@ -214,9 +214,9 @@ struct hf_time hf_etcd_beat_tick(struct hf_etcd *etcd)
     if (!hf_time_reached(etcd->beat_at, etcd->now))
         return etcd->beat_at;
     etcd->beat_at = hf_time_add(etcd->now, BEAT_EVERY);
-    /* While this handle cannot expire its leases, send no heartbeat, so that
-     * the other handles adopt the leases. A heartbeat could succeed even though
-     * writes fail. */
+    /* If this handle cannot expire its leases because its writes fail or hang,
+     * send no heartbeat. The other handles then take this handle for dead, and
+     * adopt the leases. */
     if (etcd->beats < BEATS_MAX && !hf_etcd_timers_are_stuck(etcd))
         send_heartbeat(etcd);
     check_peers(etcd);

@@ -270,12 +270,12 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 }
 
 /*
- * The key ended/ID proves that the lease record was deleted by an expiry (rule
- * 4 of the leases in etcd-store.md), and the backing lease of an expired lease
- * is never reused. So any handle may revoke that backing lease. Normally the
- * timekeeper does so at once, which also deletes ended/ID. This handle revokes
- * the backing lease if ended/ID is still there at its next check, about a
- * second later at most.
+ * The key ended/ID proves that the lease has expired and its record is deleted
+ * (lease rule 4 in etcd-store.md). The backing lease of an expired lease is
+ * never reused, so any handle may revoke it. Normally the timekeeper does so at
+ * once, which also deletes ended/ID. In case the timekeeper has died, this
+ * handle checks again within about a second. If ended/ID still exists then,
+ * this handle revokes the backing lease.
  */
 void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
 {

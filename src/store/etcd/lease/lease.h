@@ -109,9 +109,9 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Revoke the backing lease of `lease`, which deletes its keys. Call this only
- * for a lease that is never renewed (`is_fixed`), or whose lease record is
- * already deleted. `task` is the task of the request to answer afterwards, or
+ * Revoke the backing lease of `lease`, which deletes its keys. If the lease is
+ * renewable (not `is_fixed`) and has a lease record, the caller must delete
+ * that record first. `task` is the task of the request to answer afterwards, or
  * NULL for a revocation in the background.
  */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,

@@ -100,8 +100,9 @@ static void answer_show(struct hf_etcd *etcd, struct hf_task *task,
 }
 
 /*
- * Another handle may just have renewed any of the leases. So report the longest
- * TTL as the remaining time, plus 1 % for clock drift.
+ * The answer is the time until all renewable leases would have expired. Another
+ * handle may just have renewed any of them, so report the longest TTL, plus 1 %
+ * for clock drift.
  */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -114,10 +115,10 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
  * Make a request for HF_LEASE_ALL wait until a sweep (sweep.h) has read all
  * lease records.
  *
- * A request with `may_lag` accepts an outdated answer. It is answered at once
- * if the handle already knows the leases, and otherwise by the running sweep or
- * the next one. It never restarts a sweep, because frequent requests could then
- * keep every sweep from reaching its second step, which reads the keys.
+ * A request with `may_lag` accepts an outdated answer. If the handle already
+ * knows the leases, the request is answered at once. Otherwise the running
+ * sweep or the next sweep answers it. Such a request never restarts a sweep,
+ * because frequent restarts could keep every sweep from finishing.
  */
 static void await_sweep(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -166,11 +167,13 @@ static Hf__Op *write_record(struct hf_build *build,
 
 /*
  * Add the request `member` to the page `task`. If this handle is the
- * timekeeper, a renewal only has to check that the lease record is unchanged,
- * and uses a compare for that check if possible. A compare costs etcd half as
- * much as a read, but if the page fails, etcd does not say which compare was
- * the cause. Requests for the same lease share one operation, because etcd
- * allows only one put of a key in a transaction.
+ * timekeeper, a renewal only has to check that the lease record is unchanged.
+ * That check is normally a compare, which costs etcd half as much as a read.
+ * But one failed compare fails the whole page, and etcd does not say which
+ * compare it was. So for a while after such a failure, the check is a read.
+ *
+ * Requests for the same lease share one read or write, because etcd allows only
+ * one put of a key in a transaction.
  */
 static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
                        struct hf_task *task, struct hf_task *member,
@@ -235,10 +238,10 @@ static bool send_page(struct hf_etcd *etcd, int which)
         hf_task_free(task);
         return true;
     }
-    /* Read the key that the renewals' `guard` condition (store.h) names. Add
-     * this read even if there is no such condition: etcd would answer a
-     * transaction that has only compares from the member's local copy, which
-     * may be stale. */
+    /* Read the key that the renewals' `guard` condition (store.h) names. Add a
+     * read even if there is no such condition. If the transaction had only
+     * compares, the member would evaluate them on its local data, which may be
+     * stale. */
     if (which == READS)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
@@ -368,9 +371,10 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_task *next;
 
     etcd->renewals[task->is_reading ? READS : WRITES].in_flight--;
-    /* A compare has failed. Use reads for a while, because otherwise one client
-     * whose compares keep failing could force all other renewals to be sent
-     * twice. */
+    /* hf_task_guarded_answer reports a failed compare as HF_RPC_UNSENT. After
+     * such a failure, check the lease records with reads instead of compares
+     * for a while. Otherwise one client whose compares keep failing could force
+     * all other renewals to be sent twice. */
     if (task->is_compared && task->call.end == HF_RPC_UNSENT)
         etcd->compare_at = hf_time_add(etcd->now, hf_span_ms(5000));
     if (answer && task->is_reading && took.ns > SLOW.ns)

@@ -21,8 +21,8 @@ struct hf_etcd_sweep {
     uint64_t revision;
     char after[HF_STORE_KEY_BYTES_MAX]; /* the last key that was read */
     size_t after_size;
-    /* The backing leases that have a lease record, or that this sweep has
-     * already revoked. */
+    /* The backing leases that this sweep must not revoke, because they have a
+     * lease record or because the sweep has revoked them already. */
     struct hf_table backings;
     /* If this sweep fills the cache of keys (watch/cache.h), the hashes of the
      * keys that the watch has reported since the sweep began. The sweep must

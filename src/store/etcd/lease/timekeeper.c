@@ -117,8 +117,8 @@ void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
 }
 
 /*
- * Return the end of a span that begins at `start`. The span is lengthened by 1
- * %, because the client's clock may run slower than ours.
+ * Return the end of a span that begins at `start`. The span is lengthened by
+ * 1 %, because the client's clock may run slower than ours.
  */
 static struct hf_time end_of(struct hf_time start, int64_t span_ms)
 {
@@ -188,7 +188,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     if (!lease)
         return NULL;
     /* A fixed-term lease is never renewed. So if its timer is already running,
-     * a remaining time in the record must not make the lease end later. */
+     * the `left_ms` of the record may move the timer to an earlier time, but
+     * not to a later time. */
     ends_by =
         lease->is_fixed && lease->timer.place ? lease->timer.at : HF_TIME_NEVER;
     lease->ttl_ms = record.ttl_ms;
@@ -434,8 +435,9 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
  * restarting in turn, a dead holder could then keep its key for ever.
  *
  * A lease that was renewed recently is skipped, which saves a write for each
- * live lease. Either its client renews it at another arbiter, or its next
- * timekeeper hands it over.
+ * live lease. If its client is alive, the client renews the lease at another
+ * arbiter. If not, another handle adopts the lease, and writes the remaining
+ * time if that handle closes too.
  */
 static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)

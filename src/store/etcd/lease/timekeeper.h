@@ -48,8 +48,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
 void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
                           uint64_t revision);
 /*
- * Return the longest TTL among the known leases that may have keys and can be
- * renewed (no `is_fixed`), or 0 if there is no such lease.
+ * Return the longest TTL of the known renewable leases, or 0 if there are none.
+ * Leases that certainly have no keys are not counted.
  */
 int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd);
 /*

@@ -11,8 +11,8 @@
 /*
  * Load the TLS files. `ca`, `certificate` and `key` are paths or NULL. Each new
  * connection reads the files again if they have changed. The caller frees *tls
- * with hf_connection_tls_free. Errors: CONFIG, DENIED,
- * NOMEM, and USAGE if only one of `certificate` and `key` is given.
+ * with hf_connection_tls_free. Errors: CONFIG, DENIED, NOMEM, USAGE (only one
+ * of `certificate` and `key` is given).
  */
 enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
                                   const char *key,

@@ -23,15 +23,16 @@
 
 #define ROUND_EVERY hf_span_ms(5000)
 /*
- * After an alarm of etcd has aborted a round of checks, requests fail with the
- * error for that alarm for at most this long. This is longer than it takes to
- * try each member.
+ * If etcd's NOSPACE or CORRUPT alarm aborts a round of checks, requests fail
+ * with an error that names the alarm. They do so until a round passes or this
+ * time is over. The time is long enough to try each member.
  */
 #define REFUSAL_LASTS hf_span_ms(10000)
 /*
- * How long a quorum is assumed to exist after an answer. This is shorter than
- * the time that a request waits for a connection. So when a request times out
- * during an outage, the assumption has ended, and the error names the outage.
+ * How long etcd is assumed to have a quorum after it has answered a transaction
+ * of a round. This is shorter than the time that a request waits for a
+ * connection. So if a request times out during an outage, a quorum is no longer
+ * assumed, and the error can name the outage.
  */
 #define QUORUM_LASTS hf_span_ms(4000)
 /*
@@ -161,10 +162,11 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 /*
  * Send the first read of a round. A member reports its status and the member
  * list from its local state, however far it lags. So this linearizable read
- * comes first, and makes the member catch up. Such a read is only guaranteed to
- * show the writes that were acknowledged before it was sent. The round will
- * check that etcd still has the newest known revision and our last put, so this
- * function notes both before it sends the read.
+ * comes first, and makes the member catch up.
+ *
+ * The round will check that etcd still has the newest known revision and our
+ * last put. This function notes both before it sends the read, because the read
+ * need not show writes that are acknowledged later.
  */
 static void ask_first(struct hf_etcd *etcd)
 {
@@ -414,11 +416,12 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     uint64_t revision = (uint64_t)answer->header->revision;
     struct hf_error error;
 
-    /* Compute how far etcd's applied Raft index is ahead of its revision. A
-     * restore makes that difference fall. The index was read between two reads
-     * of the revision, so the difference is not known exactly. We record its
-     * lower bound, from the later revision, and seal.c checks its upper bound,
-     * from the earlier one. So the inexactness cannot cause a false alarm. */
+    /* Compute how far etcd's applied Raft index is ahead of its revision. If
+     * that difference falls below the value in the store record, seal.c reports
+     * a restore. The index was read between two reads of the revision, so only
+     * bounds for the difference are known. To avoid false alarms, the value for
+     * the store record is the lower bound, which is computed here. seal.c
+     * compares the stored value with the upper bound. */
     etcd->log_ahead = round->applied - answer->header->revision;
     switch (hf_etcd_evaluate_round(etcd, hf_etcd_last_read(answer), &error)) {
     case HF_VERDICT_ERROR:

@@ -40,8 +40,8 @@ struct hf_etcd_round {
      * recently answered one of the transactions of a round. */
     struct hf_time quorum_until;
     bool needs_login;
-    /* The next round must write the store record again, so that older
-     * transactions can no longer be executed. */
+    /* The next round must write the store record again, so that transactions
+     * that are still in flight fail; see hf_etcd_bar_late_writes. */
     bool needs_barrier;
     /* The error that requests get because an alarm of etcd has stopped the last
      * round, and the time until which it applies. The code is HF_ERR_OK if
@@ -77,8 +77,8 @@ void hf_etcd_round_start(struct hf_etcd *etcd);
 /* Handle the answer to a call of a round, and free the task. */
 void hf_etcd_round_answer(struct hf_etcd *etcd, struct hf_task *answered);
 /*
- * Compare the store record from an answer with the revision that the handle
- * knows. `kv` is NULL if the answer had no record. If they differ, this returns
+ * Returns whether the store record `kv` from an answer still has the revision
+ * that the handle knows. If the revision differs or `kv` is NULL, this returns
  * false, and requests wait for a new round of checks.
  */
 bool hf_etcd_check_identity(struct hf_etcd *etcd, const Hf__KeyValue *kv);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Compares the data of the etcd members, which can differ even though all of
- * them report that they are healthy. Each address gets a short connection of
- * its own and two linearizable reads. The member must have reached a revision
- * that another member has shown, and must have the same keys at that revision.
- * A member that is down or lags does not answer, and that is not treated as a
+ * them report that they are healthy. The handle connects briefly to each
+ * address, and sends two linearizable reads. The first checks that the member
+ * has reached the newest revision that the handle knows. The second reads a
+ * page of keys at that revision, which must be the same on all members. A
+ * member that is down or lags does not answer, and that is not treated as a
  * failed check.
  */
 #include "store/etcd/seal/compare_members.h"

@@ -178,9 +178,9 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 }
 
 /*
- * Start a new minute for the longest TTL and the number of arbiters. The
- * remembered values drop to the maximum of the minute that has just ended, so
- * older peaks are forgotten.
+ * The longest TTL and the largest number of arbiters are tracked per minute.
+ * Set both remembered values to their maximum in the minute that has just
+ * ended, so that older peaks are forgotten. Then begin the next minute.
  */
 static void begin_minute(struct hf_etcd *etcd)
 {
@@ -249,9 +249,10 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
                            const struct hf_store_request *request,
                            uint64_t revision)
 {
-    /* While the cluster is being checked, keep the older put. The checks detect
-     * lost data by finding that this put is missing, so a newer put, made on
-     * data that may have been restored, must not replace it. */
+    /* Until the cluster has passed its checks, keep the put that is remembered
+     * already. If that put is missing, the checks know that data was lost. A
+     * newer put could hide the loss, because it may have been made after a
+     * restore. */
     if (!etcd->is_ready)
         return;
     for (size_t i = 0; i < request->branch_count; i++) {

@@ -33,8 +33,8 @@ struct hf_etcd_memory {
     /* The identity of the store. Its epoch_min is 0 if no store is known
      * yet. */
     struct hf_store_identity identity;
-    /* When this handle last saw that store, the store had never had an epoch or
-     * a seal. */
+    /* When this handle last saw the store, no epoch had been started in it, and
+     * it had never been sealed. */
     bool is_unused;
     uint32_t open_epoch; /* the last epoch that was seen without a seal */
     uint64_t revision;   /* the newest revision that was seen */
@@ -112,9 +112,10 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
 void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
                                uint64_t revision);
 /*
- * Call this before granting a renewable lease. If `ttl_ms` is longer than any
- * TTL so far, it is saved in the state file, which blocks. Errors: SUSPENDED if
- * the state file cannot be written; the lease must not be granted then.
+ * Call this before granting a renewable lease. If `ttl_ms` exceeds the
+ * remembered `ttl_max_ms`, this function saves the new maximum in the state
+ * file and waits for the disk. Errors: SUSPENDED if the state file cannot be
+ * written; the lease must not be granted then.
  */
 enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
                                         struct hf_error *error);

@@ -23,11 +23,10 @@ struct hf_roster_entry {
     /* The arbiter has reported its longest TTL since the store was sealed. */
     bool has_reported;
     /* Another arbiter has joined with the same `place`, so the state file of
-     * this arbiter is gone. This arbiter cannot grant another lease without
-     * joining again, which clears this flag. So all its leases were granted
-     * before the flag was set. If restored data contains the flag, it therefore
-     * contains those leases too, and nobody needs to wait for this arbiter's
-     * report. */
+     * this arbiter is gone. Nobody needs to wait for this arbiter's report,
+     * because any restored data that contains this flag also contains the
+     * arbiter's leases. They were all granted before the flag was set: to grant
+     * another lease, the arbiter must join again, which clears the flag. */
     bool is_replaced;
 };
 
@@ -57,8 +56,9 @@ bool hf_roster_report(struct hf_roster *roster, uint64_t name,
 /* Clear all marks `has_reported`, because a new seal needs new reports. */
 void hf_roster_forget_reports(struct hf_roster *roster);
 /*
- * Return a lower bound for the number of arbiters that have not reported yet.
- * The result is never 0 for a full roster, which may have turned arbiters away.
+ * Return how many reports are known to be missing. An arbiter that is marked as
+ * replaced need not report. If the roster is full, 1 is added, because some
+ * arbiter may have been unable to join.
  */
 uint32_t hf_roster_unheard(const struct hf_roster *roster);
 

@@ -38,11 +38,11 @@ struct record {
     bool is_unused;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     uint64_t cluster;
-    /* etcd's applied Raft index minus its revision when this record was
-     * written. The difference only grows, because the log also has entries that
-     * create no revision, such as grants of leases. A restored snapshot keeps
-     * its revision but gets a new log, so a smaller difference reveals a
-     * restore. */
+    /* The difference between etcd's applied Raft index and etcd's revision, at
+     * the time when this record was written. The difference only grows, because
+     * the log also has entries that create no revision, such as grants of
+     * leases. A restored snapshot keeps its revision but gets a new log, so a
+     * smaller difference reveals a restore. */
     int64_t log_ahead;
     struct hf_etcd_member *members;
     size_t member_count;
@@ -228,11 +228,12 @@ static const char *check_memory(const struct hf_etcd *etcd,
 }
 
 /*
- * Fail if the cluster has a different store than this handle remembers, and
- * that other store is unsealed and has a later epoch than the remembered store.
- * The cluster may have been rebuilt while the handle was away, but the former
- * store may just as well still be in use, and only an operator can know. If the
- * epoch of the other store is not later, check_memory seals that store instead.
+ * Handle a cluster whose store is not the store that this handle remembers.
+ * Fail if the new store has a later epoch, unless that store is sealed or this
+ * handle has a seal to write. The cluster may have been rebuilt while the
+ * handle was away. But the remembered store may also still be in use elsewhere,
+ * and only an operator can know. If the epoch of the new store is not later,
+ * check_memory detects the mismatch, and the new store is sealed.
  */
 static enum hf_err check_other_store(const struct hf_etcd *etcd,
                                      const struct record *record,
@@ -417,9 +418,9 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
-        /* An unused store has no epoch yet. With open_epoch 0, this arbiter
-         * neither claims to know the last epoch after a loss, nor reports its
-         * longest TTL. */
+        /* An unused store has no epoch yet. So open_epoch is 0. If data is lost
+         * later, this arbiter then names no last epoch, and does not count as
+         * having reported in the roster. */
         uint32_t epoch = record->is_unused ? 0 : record->identity.epoch_min;
 
         is_new |= memory->open_epoch != epoch;

@@ -42,9 +42,9 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
 void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /*
- * Returns whether a transaction that puts `epoch` into use must write the store
- * record, because it raises epoch_min, lifts a seal, or starts the store's
- * first epoch.
+ * Returns whether a transaction that starts `epoch` must also write the store
+ * record. That is so if the transaction raises epoch_min, lifts a seal, or
+ * starts the store's first epoch.
  */
 bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch);
 /*

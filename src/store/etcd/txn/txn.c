@@ -21,10 +21,10 @@
  * etcd then rejects the whole transaction, which is what store.h requires for a
  * missing lease.
  *
- * Every grant of a lock has the condition that the epoch is unchanged. If
- * several branches begin with the same condition, it is moved to the outermost
- * transaction and checked only once. If it fails there, nothing is executed,
- * and the next try leaves the condition in the branches.
+ * Every grant of a lock has the condition that the epoch is unchanged. So
+ * several branches often begin with the same condition. One shared condition
+ * is moved to the outermost transaction and checked only once. If it fails
+ * there, nothing is executed, and the next try leaves it in the branches.
  *
  * etcd commits every transaction that has children, even if it only reads. So a
  * transaction that only reads is sent without children if its form allows that
@@ -253,8 +253,9 @@ static void require_lease_record(struct plan *plan, Hf__TxnRequest *txn,
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
     char name[32];
 
-    /* The lease has no record yet, and needs no condition: no other handle can
-     * create the record, and no request is sent twice. */
+    /* If this handle has yet to create the lease record, no condition is
+     * needed. No other handle can create the record, and no request is sent
+     * twice. */
     if (hf_etcd_is_private(lease))
         return;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
@@ -357,11 +358,13 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 }
 
 /*
- * Build the operation that deletes the lease record, provided that no other
- * handle has put a key on the lease (there is no marker under more/). store.h
- * allows a branch with `is_weak` to fail although its own conditions hold. So
- * for such a branch, the condition that there is no marker is added to the
- * branch itself, which saves etcd two nested transactions.
+ * Build the operation that deletes the lease record. The record must stay if
+ * another handle has put a key on the lease, so the delete has the condition
+ * that there is no marker under more/. Normally that condition needs a child of
+ * its own. But store.h allows a branch with `is_weak` to fail although its own
+ * conditions hold. So for such a branch, unless its reads and writes are split,
+ * the condition is added to the branch itself (`parent`). That saves etcd two
+ * nested transactions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

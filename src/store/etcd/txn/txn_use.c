@@ -340,9 +340,10 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
              * find out whether this record exists. */
             etcd->sweep.leases_at = etcd->now;
         }
-        /* Make sure that etcd cannot execute the transaction later. Otherwise
-         * the lease could first be reported as absent and then appear, with a
-         * key that nobody will release. */
+        /* If the transaction would create the lease record and its outcome is
+         * unknown, make sure that etcd cannot execute it later. Otherwise the
+         * lease could first be reported as absent and then appear, with a key
+         * that nobody will release. */
         if (is_unknown && use->kind == HF_USE_OPEN)
             hf_etcd_bar_late_writes(etcd);
         /* If the outcome is unknown or the request was cancelled, the keys on

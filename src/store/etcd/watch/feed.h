@@ -36,7 +36,7 @@ struct hf_feed {
     size_t known;       /* the changes before the first that lacks its record */
     size_t complete;    /* the changes up to the revision `received_up_to` */
     size_t count;
-    size_t asked;         /* how many changes need no further lookup */
+    size_t asked;         /* the next lookup begins at or after this index */
     size_t forgotten;     /* how many changes were dropped before changes[0] */
     unsigned int lookups; /* lookups in flight */
     /* The last buffered put of each key, by the hash of the key. */

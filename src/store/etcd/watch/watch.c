@@ -61,8 +61,9 @@ struct hf_feeds {
     int64_t last_id;
     /* When to request a progress notification, or 0 if no feed lags. */
     struct hf_time ask_at;
-    /* The first watch id that was created after a progress notification had
-     * been requested on this stream, or 0. */
+    /* Watches with this id or a higher one were created after the first request
+     * for a progress notification on this stream. 0 if there has been no such
+     * request. */
     int64_t asked_id;
     struct hf_time maintain_at;
     /* The revisions at which lease records were deleted, by lease id. `ended`
@@ -89,10 +90,10 @@ static void feed_free(struct hf_feed *feed)
 }
 
 /*
- * Remove all waiting requests from the feed. A request that needs changes up to
- * the revision `compacted` is refused, so its caller reads the keys again. The
- * other requests start again, and get another feed. If `compacted` is 0, no
- * change can be trusted, and all requests are refused.
+ * Remove all waiting requests from the feed. If a request needs a change at or
+ * below the revision `compacted`, it is refused, so its caller reads the keys
+ * again. The other requests start again, and get another feed. If `compacted`
+ * is 0, no change can be trusted, and all requests are refused.
  */
 static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
                         uint64_t compacted)
@@ -403,9 +404,10 @@ static void trim_feed(struct hf_etcd *etcd, struct hf_feed *feed)
         while (half < feed->ready_count &&
                feed->changes[half]->of.revision == last)
             half++;
-        /* A reader of the history still needs these changes, so pause the feed
-         * instead. If they were dropped, each request of that reader would make
-         * etcd send all the later changes again. */
+        /* If a reader of the history still needs these changes and no request
+         * is waiting, pause the feed instead. If the changes were dropped, each
+         * request of that reader would make etcd send all the later changes
+         * again. */
         if (feed->needed && !feed->waiting.first && last >= feed->needed) {
             feed_cancel(etcd, feed);
             feed->is_paused = true;
@@ -537,8 +539,8 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     } else if (revision) {
         /* The watch has been created. A progress notification that was
          * requested earlier may still arrive, and does not cover this watch. So
-         * if any was requested, accept only notifications whose revision is
-         * later than that of this answer. */
+         * if one was requested before this watch was opened, accept only
+         * notifications with a higher revision than this answer has. */
         feed->reported_from =
             revision + (feeds->asked_id && feed->id >= feeds->asked_id);
     }
@@ -582,9 +584,9 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Create a feed for the changes above the revision `after`, without opening its
- * watch. To see which leases have ended, the feed begins earlier: at the
- * revision `known`, but no more than LOOK_BACK revisions early. Returns NULL if
- * memory ran out.
+ * watch. The caller needs to learn which leases have ended after the revision
+ * `known`. So if `known` is below `after`, the feed begins earlier, by at most
+ * LOOK_BACK revisions. Returns NULL if memory ran out.
  */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
                                 uint64_t known)
@@ -720,11 +722,11 @@ static void maintain_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 
 /*
  * Request a progress notification if a feed with waiting requests lags behind
- * the newest revision, and return when to check again. Writes of other programs
- * outside our prefix raise the revision without any event for our watches. With
- * `allow_unsafe`, no notification is requested, because the unsafe versions of
- * etcd that this option admits may report progress before they have sent the
- * changes.
+ * the newest revision, and return when to check again. A feed can lag without
+ * missing a change, because writes outside our prefix raise the revision but
+ * cause no event for our watches. With `allow_unsafe`, no notification is
+ * requested, because the unsafe versions of etcd that this option admits may
+ * report progress before they have sent the changes.
  */
 static struct hf_time ask_for_progress(struct hf_etcd *etcd)
 {
