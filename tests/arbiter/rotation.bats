@@ -117,7 +117,8 @@ authority() {
     touch end
     for host in web1 web2; do
         wait "${job[$host]}"
-        lacks $host.events '"lost"|401|not authenticated'
+        # Session ids, times and pids can contain 401 too, but not after a space.
+        lacks $host.events '"lost"|[ (]401|not authenticated'
     done
     lacks log 'expire|kept the old|enroll'
 }
