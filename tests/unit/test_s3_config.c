@@ -140,6 +140,7 @@ static void the_environment_goes_before_the_files(void **state)
     home.environment[5] = profile;
     finds(&home, NULL, &config);
     assert_string_equal(config.access_key, "env");
+    assert_null(config.session_token);
     assert_string_equal(config.region, "eu-north-1");
     assert_string_equal(config.endpoint, "http://four.example");
     hf_s3_config_clear(&config);
@@ -149,17 +150,17 @@ static void the_environment_goes_before_the_files(void **state)
     assert_null(config.endpoint);
     hf_s3_config_clear(&config);
 
+    /* A profile that is named on the command line overrides the environment. */
+    finds(&home, "spaced", &config);
+    assert_string_equal(config.access_key, "second");
+    hf_s3_config_clear(&config);
+
     /* The default profile has a session token. It belongs to the keys in the
      * file, so it must not be used with the keys from the environment. */
     home.environment[5] = NULL;
     finds(&home, NULL, &config);
     assert_string_equal(config.access_key, "env");
     assert_null(config.session_token);
-    hf_s3_config_clear(&config);
-
-    /* A profile that is named on the command line overrides the environment. */
-    finds(&home, "spaced", &config);
-    assert_string_equal(config.access_key, "second");
     hf_s3_config_clear(&config);
     folder_free(home.folder);
 }
