@@ -138,7 +138,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
 }
 
 @test "an arbiter that was down shows the times of other arbiters, but does not vouch for them" {
-    local during steady
+    local during later steady
     begin
     take t/n/steady
     steady=$token
@@ -150,11 +150,12 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     during=$(now)
     socket=$D/second release t/n/k
     socket=$D/second take t/n/later
+    later=$(date -d '4 seconds' +@%s.%3N) # by the clock of the other arbiter
     sleep 5 # until the times in those records have passed, and so look possible
     serve
     settle
     exits 2 'could not check the times' lockaudit who t/n/k --at "$during"
-    exits 2 'perhaps held by' lockaudit who t/n/later --at "@$((${during:1:10} + 4))"
+    exits 2 'perhaps held by' lockaudit who t/n/later --at "$later"
     # Keys that did not change in that time are still known, and so is the present.
     exits 0 "token  $steady" lockaudit who t/n/steady --at "$during"
     exits 1 nobody lockaudit who t/n/unused --at "$during"
