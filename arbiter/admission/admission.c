@@ -440,6 +440,7 @@ static void measure_renewal(struct admission *admission,
 
 void admission_answered(struct admission *admission,
                         const struct admission_ticket *ticket,
+                        const struct shard *shard,
                         const struct hf_request *request)
 {
     /* Measure only small renewals. A renewal that lists many holds can be slow
@@ -455,7 +456,8 @@ void admission_answered(struct admission *admission,
         ticket->account->counts_until =
             hf_time_add(admission->context->now, FORGET_EVERY);
     if (!ticket->account->is_exempt)
-        usage_update(&admission->usage, &ticket->account->usage, request);
+        usage_update(&admission->usage, &ticket->account->usage, shard,
+                     request);
 }
 
 /* ---- queues -------------------------------------------------------------- */

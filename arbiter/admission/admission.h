@@ -79,10 +79,11 @@ enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,
                             size_t operations, struct hf_request *request,
                             struct hf_error *error);
-/* Report that the lock service has answered the request of this ticket. This
- * updates the overload detection and the usage of the identity. */
+/* Report that the lock service of `shard` has answered the request of this
+ * ticket. This updates the overload detection and the usage of the identity. */
 void admission_answered(struct admission *admission,
                         const struct admission_ticket *ticket,
+                        const struct shard *shard,
                         const struct hf_request *request);
 /* Free a ticket, and give up its seats or its place in the queue. `ticket` may
  * be NULL. */

@@ -26,6 +26,9 @@ struct charge {
     struct hf_timer timer;
     uint64_t id;
     struct usage_account *account;
+    /* The shard whose store has the item's lease, or NULL if the item is
+     * counted only for a fixed time. */
+    const struct shard *shard;
     uint64_t amounts[USAGES];
     /* The time from which the store's count of keys is reliable. This is LAG_MS
      * after this arbiter last changed the session's holds. */
@@ -72,22 +75,38 @@ static int64_t count_keys(const struct usage *usage, hf_lease_id lease)
     return least;
 }
 
-/* Correct the number of holds of a session with the store's count. Returns true
- * if the store still has keys attached to the charge's lease. */
-static bool recount_holds(const struct usage *usage, struct charge *charge)
+/*
+ * May the item's lease still exist in its store? An etcd store has no counts
+ * while it reads all keys, which it does at the start and after its watch has
+ * missed events. The item stays charged during that time. Only the item's own
+ * shard is asked, so that an unreachable cluster does not keep the items of
+ * other clusters charged.
+ */
+static bool may_exist(const struct charge *charge)
+{
+    const struct hf_store_traits *traits;
+
+    if (!charge->shard)
+        return false;
+    traits = shard_traits(charge->shard);
+    return traits->count_keys &&
+           traits->count_keys(traits->context,
+                              charge->id - charge->account->id) != 0;
+}
+
+/* If `charge` is a session, correct its number of holds with the store's
+ * count. */
+static void recount_holds(const struct usage *usage, struct charge *charge)
 {
     int64_t keys, holds;
 
-    if (!charge)
-        return false;
+    if (!charge || !charge->amounts[USAGE_SESSIONS])
+        return;
     keys = count_keys(usage, charge->id - charge->account->id);
-    if (!charge->amounts[USAGE_SESSIONS])
-        return keys > 0;
     holds = (int64_t)charge->amounts[USAGE_RECORDS];
     if (keys >= 0 && hf_time_reached(charge->settled_at, usage->context->now))
         holds = MAX(keys - 1, MIN(holds, keys));
     set_amount(charge, USAGE_RECORDS, (uint64_t)MAX(holds, keys - LAG_HOLDS));
-    return keys > 0;
 }
 
 void usage_expire(struct usage *usage)
@@ -96,11 +115,15 @@ void usage_expire(struct usage *usage)
 
     while ((timer = hf_timers_pop_due(&usage->timers, usage->context->now,
                                       UINT64_MAX))) {
-        if (recount_holds(usage, (struct charge *)timer))
-            hf_timers_set(&usage->timers, timer,
-                          hf_time_add(usage->context->now, hf_span_ms(LAG_MS)));
-        else
-            drop_charge(usage, (struct charge *)timer);
+        struct charge *charge = (struct charge *)timer;
+
+        if (!may_exist(charge)) {
+            drop_charge(usage, charge);
+            continue;
+        }
+        recount_holds(usage, charge);
+        hf_timers_set(&usage->timers, timer,
+                      hf_time_add(usage->context->now, hf_span_ms(LAG_MS)));
     }
 }
 
@@ -166,7 +189,7 @@ bool usage_session_is_full(const struct usage *usage,
     struct charge *session =
         hf_table_find(&usage->charges, account->id + lease);
 
-    (void)recount_holds(usage, session);
+    recount_holds(usage, session);
     return count_keys(usage, lease) > HF_SESSION_HOLDS_MAX ||
            (session && session->amounts[USAGE_RECORDS] >= HF_SESSION_HOLDS_MAX);
 }
@@ -210,16 +233,23 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
  * the store still has the record then.
  */
 static void add_fixed_lease(struct usage *usage, struct usage_account *account,
-                            hf_lease_id lease, int64_t ms)
+                            const struct shard *shard, hf_lease_id lease,
+                            int64_t ms)
 {
-    if (lease)
-        set_amount(extend_charge(usage, account, account->id + lease,
-                                 usage->context->now, ms),
-                   USAGE_RECORDS, 1);
+    struct charge *charge;
+
+    if (!lease)
+        return;
+    charge = extend_charge(usage, account, account->id + lease,
+                           usage->context->now, ms);
+    if (!charge)
+        return;
+    charge->shard = shard;
+    set_amount(charge, USAGE_RECORDS, 1);
 }
 
 void usage_update(struct usage *usage, struct usage_account *account,
-                  const struct hf_request *request)
+                  const struct shard *shard, const struct hf_request *request)
 {
     struct hf_time now = usage->context->now;
     uint64_t id = account->id + request->session.lease;
@@ -246,7 +276,7 @@ void usage_update(struct usage *usage, struct usage_account *account,
         if (!session)
             session = extend_charge(usage, account, id, now, UNKNOWN_TTL_MS);
         add_holds(session, !request->out.acquire.is_repeat, now);
-        add_fixed_lease(usage, account, request->fixed_lease,
+        add_fixed_lease(usage, account, shard, request->fixed_lease,
                         request->out.acquire.hold_min_ms);
         break;
     case HF_REQUEST_RELEASE:
@@ -256,7 +286,8 @@ void usage_update(struct usage *usage, struct usage_account *account,
         drop_charge(usage, session);
         return;
     case HF_REQUEST_WITHDRAW:
-        add_fixed_lease(usage, account, request->fixed_lease, HF_WITHDRAWN_MS);
+        add_fixed_lease(usage, account, shard, request->fixed_lease,
+                        HF_WITHDRAWN_MS);
         return;
     case HF_REQUEST_FORCE:
         set_amount(extend_charge(usage, account, ~usage->timers.turns, now,
@@ -266,6 +297,9 @@ void usage_update(struct usage *usage, struct usage_account *account,
     default:
         return;
     }
+    if (!session)
+        return;
+    session->shard = shard;
     set_amount(session, USAGE_SESSIONS, 1);
-    (void)recount_holds(usage, session);
+    recount_holds(usage, session);
 }

@@ -49,10 +49,10 @@ const struct identity_limit *usage_check(const struct usage *usage,
 bool usage_session_is_full(const struct usage *usage,
                            const struct usage_account *account,
                            hf_lease_id lease);
-/* Update the counts with what an answered request has added to the store or
- * removed from it. */
+/* Update the counts with what an answered request has added to the store of
+ * `shard` or removed from it. */
 void usage_update(struct usage *usage, struct usage_account *account,
-                  const struct hf_request *request);
+                  const struct shard *shard, const struct hf_request *request);
 /* Stop counting the sessions and records that have expired by now. */
 void usage_expire(struct usage *usage);
 /* Free all memory, and set the counts of all accounts to zero. */

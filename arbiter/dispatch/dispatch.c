@@ -301,7 +301,8 @@ static void handle_answer(struct dispatcher *dispatcher,
     struct shard *next;
 
     if (pending->ticket)
-        admission_answered(dispatcher->admission, pending->ticket, request);
+        admission_answered(dispatcher->admission, pending->ticket,
+                           pending->shard, request);
     if (request->answer == HF_ANSWER_FAILED &&
         request->error.code == HF_ERR_QUOTA)
         dispatcher->replier->counters.over_quota[request->over]++;

@@ -293,7 +293,8 @@ renew_for() {
     lacks "$D/body" t/n/4
 }
 
-@test "a minimum hold counts until etcd has ended it" {
+# Stop etcd until a minimum hold has run out. The identity must still be at its limit.
+overdue_minimum_hold_counts() {
     serve --identity-records=2
     bad 201 POST locks/t/n/1 '{"ttl_ms":600000,"hold_min_ms":2000}'
     kill -STOP "${etcd_pid[one/0]}"
@@ -301,7 +302,27 @@ renew_for() {
     bad 503 POST locks/t/n/2
     kill -CONT "${etcd_pid[one/0]}"
     others_are_served records
+}
+
+@test "a minimum hold counts until etcd has ended it" {
+    overdue_minimum_hold_counts
     within 30 bad 201 POST locks/t/n/2
+}
+
+@test "a minimum hold counts while a new arbiter is still reading the keys of etcd" {
+    # The arbiter needs seconds to read this many keys, and has no counts until it is done.
+    python3 - "$etcd_urls" <<'END'
+import base64, json, sys, urllib.request
+
+for batch in range(200):
+    keys = (f"/holdfast/kv/other/{batch}/{number}" for number in range(128))
+    puts = [{"request_put": {"key": base64.b64encode(key.encode()).decode()}} for key in keys]
+    body = json.dumps({"success": puts}).encode()
+    urllib.request.urlopen(sys.argv[1] + "/v3/kv/txn", body).close()
+END
+    overdue_minimum_hold_counts
+    # The keys fill 52 pages, and the arbiter pauses for up to a second after each page.
+    within 120 bad 201 POST locks/t/n/2
 }
 
 @test "slow lists of one identity do not pile up in etcd" {
