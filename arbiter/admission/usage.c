@@ -13,7 +13,9 @@ enum {
     /* The store's count of keys lags behind a change by at most this time. */
     LAG_MS = 1000,
     /* During that lag, the store's count may be too high by this many holds. */
-    LAG_HOLDS = 16
+    LAG_HOLDS = 16,
+    /* How long an overdue item stays charged while its store has no counts. */
+    NO_COUNTS_MS = 30000
 };
 /* How long the outcome of a job stays in the store; see core/last_run.h. */
 #define RESULT_MS (INT64_C(64) * 86400000)
@@ -29,6 +31,9 @@ struct charge {
     /* The shard whose store has the item's lease, or NULL if the item is
      * counted only for a fixed time. */
     const struct shard *shard;
+    /* The item is known to exist until this time, either from its TTL or
+     * because the store has counted its keys. */
+    struct hf_time exists_until;
     uint64_t amounts[USAGES];
     /* The time from which the store's count of keys is reliable. This is LAG_MS
      * after this arbiter last changed the session's holds. */
@@ -76,22 +81,32 @@ static int64_t count_keys(const struct usage *usage, hf_lease_id lease)
 }
 
 /*
- * May the item's lease still exist in its store? An etcd store has no counts
- * while it reads all keys, which it does at the start and after its watch has
- * missed events. The item stays charged during that time. Only the item's own
- * shard is asked, so that an unreachable cluster does not keep the items of
- * other clusters charged.
+ * Ask the item's store about an item that should have expired by `now`. Returns
+ * true if the item stays charged.
+ *
+ * An etcd store has no counts while it cannot reach its cluster, and while it
+ * reads all keys afterwards. etcd is often late with ending leases just then,
+ * so the item stays charged. But it does so only for NO_COUNTS_MS, because a
+ * limit covers all clusters together: the items of a dead cluster would keep
+ * their identity out of the healthy clusters for the whole outage.
  */
-static bool may_exist(const struct charge *charge)
+static bool recheck_overdue(struct charge *charge, struct hf_time now)
 {
-    const struct hf_store_traits *traits;
+    const struct hf_store_traits *traits =
+        charge->shard ? shard_traits(charge->shard) : NULL;
+    int64_t keys;
 
-    if (!charge->shard)
+    if (!traits || !traits->count_keys)
         return false;
-    traits = shard_traits(charge->shard);
-    return traits->count_keys &&
-           traits->count_keys(traits->context,
-                              charge->id - charge->account->id) != 0;
+    keys =
+        traits->count_keys(traits->context, charge->id - charge->account->id);
+    if (keys < 0)
+        return !hf_time_reached(
+            hf_time_add(charge->exists_until, hf_span_ms(NO_COUNTS_MS)), now);
+    if (keys == 0)
+        return false;
+    charge->exists_until = now;
+    return true;
 }
 
 /* If `charge` is a session, correct its number of holds with the store's
@@ -117,7 +132,7 @@ void usage_expire(struct usage *usage)
                                       UINT64_MAX))) {
         struct charge *charge = (struct charge *)timer;
 
-        if (!may_exist(charge)) {
+        if (!recheck_overdue(charge, usage->context->now)) {
             drop_charge(usage, charge);
             continue;
         }
@@ -156,8 +171,8 @@ static struct charge *extend_charge(struct usage *usage,
         charge->id = id;
         charge->account = account;
     }
-    hf_timers_set(&usage->timers, &charge->timer,
-                  hf_time_add(now, hf_span_ms(ms)));
+    charge->exists_until = hf_time_add(now, hf_span_ms(ms));
+    hf_timers_set(&usage->timers, &charge->timer, charge->exists_until);
     return charge;
 }
 

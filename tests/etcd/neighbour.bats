@@ -16,14 +16,17 @@ teardown() {
     etcd_end
 }
 
-# Starts another arbiter, on $socket and a new $port.
-serve_again() {
+# Starts an arbiter on $socket and a new $port. The options must name its store.
+listen() {
     port=$(free_port)
     STATE_DIRECTORY=$(mktemp -d -p "$D") \
-        arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
+        arbiter_run --classes="$D/classes" \
         --listen="unix:$socket,https:127.0.0.1:$port" --tls-client-ca="$D/ca.pem" \
         --tls-certificate="$D/server.pem" --tls-key="$D/key.pem" "$@"
 }
+
+# Starts another arbiter on the cluster $etcd_urls.
+serve_again() { listen --store="etcd:$etcd_urls" "$@"; }
 
 # Starts the first arbiter, and configures the tools to act as the well-behaved host.
 serve() {
@@ -297,10 +300,10 @@ renew_for() {
 overdue_minimum_hold_counts() {
     serve --identity-records=2
     bad 201 POST locks/t/n/1 '{"ttl_ms":600000,"hold_min_ms":2000}'
-    kill -STOP "${etcd_pid[one/0]}"
+    etcd_kill one 0 STOP
     sleep 2.5
     bad 503 POST locks/t/n/2
-    kill -CONT "${etcd_pid[one/0]}"
+    etcd_kill one 0 CONT
     others_are_served records
 }
 
@@ -321,8 +324,42 @@ for batch in range(200):
     urllib.request.urlopen(sys.argv[1] + "/v3/kv/txn", body).close()
 END
     overdue_minimum_hold_counts
-    # The keys fill 52 pages, and the arbiter pauses for up to a second after each page.
-    within 120 bad 201 POST locks/t/n/2
+    within 60 bad 201 POST locks/t/n/2
+}
+
+# overdue_session_stops_counting SIGNAL: open the identity's only session in a second
+# cluster, and send SIGNAL to that cluster. The session must count beyond its TTL, but
+# must not keep the identity out of the first cluster for the whole outage.
+overdue_session_stops_counting() {
+    local first_urls=$etcd_urls
+    etcd_cluster two 1 --unsafe-no-fsync
+    cat >"$D/shards.yaml" <<END
+tiers: {coord: [one], entity: [two], entity_keys: [e/]}
+clusters:
+  one: etcd:$first_urls
+  two: etcd:$etcd_urls
+END
+    listen --config="$D/shards.yaml" --identity-sessions=1
+    export HOLDFAST_STORE=unix:$socket
+    first_epoch one
+    first_epoch two
+    lockctl cluster move --yes
+    within 30 answers 200 GET /readyz
+
+    bad 201 POST locks/e/n/1 '{"ttl_ms":5000}'
+    etcd_kill two 0 "$1"
+    sleep 7
+    bad 503 POST locks/t/n/1
+    grep -F 'has reached its limit of sessions' "$D/body"
+    within 90 bad 201 POST locks/t/n/1
+}
+
+@test "a session in a dead cluster does not keep its identity out of other clusters" {
+    overdue_session_stops_counting KILL
+}
+
+@test "a session in a silent cluster does not keep its identity out of other clusters" {
+    overdue_session_stops_counting STOP
 }
 
 @test "slow lists of one identity do not pile up in etcd" {
