@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/proc.h"
+
 int daemons_prepare(struct daemons *daemons, int output_fd)
 {
     struct stat output = {.st_ino = 0};
@@ -89,9 +91,34 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
+/* Whether the process has exited, or is exiting. */
+static bool is_exiting(pid_t pid)
+{
+    struct hf_proc_about about;
+
+    /* /proc may hide the processes of other users (hidepid), so ask the kernel
+     * whether the process exists. */
+    if (!hf_proc_about(pid, &about))
+        return getsid(pid) < 0;
+    /* If the first thread has exited, other threads may go on running. */
+    if (about.state == 'Z')
+        return about.is_over;
+    return about.is_ending;
+}
+
+static bool are_all_exiting(const struct pids *pids)
+{
+    for (size_t i = 0; i < pids->count; i++) {
+        if (!is_exiting(pids->list[i]))
+            return false;
+    }
+    return true;
+}
+
 /*
  * Whether the job has processes and all of them are detached. If `daemons` is
- * not NULL, the processes must also have closed the job's output.
+ * not NULL, the processes must also have closed the job's output, and must not
+ * all be exiting.
  */
 static bool check_all(const struct daemons *daemons, struct tree *tree)
 {
@@ -106,6 +133,10 @@ static bool check_all(const struct daemons *daemons, struct tree *tree)
         is_match = is_detached(all.list[i]) &&
                    !(daemons && has_output_of_job(daemons, all.list[i]));
     }
+    /* An exiting process has closed its descriptors, as a daemon has. Wait for
+     * such processes, or the job's cgroup could not be removed. */
+    if (is_match && daemons)
+        is_match = !are_all_exiting(&all);
     pids_clear(&all);
     return is_match;
 }

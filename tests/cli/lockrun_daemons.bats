@@ -96,6 +96,34 @@ leaves_a_daemon() {
     ! gone "$(cat up)" || false
 }
 
+@test "a process that has closed its descriptors because it is exiting is not a daemon" {
+    local try
+    # lockrun sees the process during its exit only in some runs.
+    for try in {1..100}; do
+        runs "${L[@]}" --verbose -- sh -c 'setsid sleep 0.02 & echo "session $LOCK_SESSION"'
+        [[ $status == 0 && $output != *'processes running'* ]] || { echo "$output"; false; }
+        no_cgroup_is_left "$(sed -n 's/^session //p' <<<"$output")"
+    done
+}
+
+@test "a daemon whose first thread has exited does not keep the key" {
+    cat >threads.py <<'END'
+import ctypes, os, threading, time
+with open("up", "w") as file:
+    print(os.getpid(), file=file)
+def become_daemon():
+    while ") Z " not in open("/proc/self/stat").read():
+        time.sleep(0.01)
+    os.setsid()
+    os.closerange(0, 4096)
+    time.sleep(300)
+threading.Thread(target=become_daemon).start()
+ctypes.CDLL(None).pthread_exit(None)
+END
+    timeout 60 "${L[@]}" -c 'python3 threads.py &' 3>&-
+    kill -0 "$(cat up)"
+}
+
 @test "--leftover=kill and --max-run end daemons too" {
     runs "${L[@]}" --leftover=kill -- ./leave session descriptors output
     [ "$status" = 3 ]
