@@ -2,9 +2,7 @@
 /* Inspects and describes the holder of a key; see busy.h. */
 #include "cmd/lockrun/busy.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -16,6 +14,7 @@
 #include "cli/date.h"
 #include "cli/user.h"
 #include "client/call.h"
+#include "job/proc.h"
 
 static const char *const relations[] = {
     [HF_HOLD] = "is held by",
@@ -146,15 +145,8 @@ bool busy_is_stale(const struct hf_hold_info *info)
 
 bool busy_is_dying(const struct hf_hold_info *info)
 {
-    struct hf_proc_about about;
-
-    if (!hf_is_hold(info) || !hf_proc_is_ours() || !busy_is_here(info))
-        return false;
-    if (hf_proc_about((pid_t)info->who.pid, &about))
-        return about.is_ending;
-    /* /proc may hide the processes of other users (hidepid), so ask the kernel
-     * whether the process exists. */
-    return kill((pid_t)info->who.pid, 0) && errno == ESRCH;
+    return hf_is_hold(info) && hf_proc_is_ours() && busy_is_here(info) &&
+           proc_is_ending((pid_t)info->who.pid);
 }
 
 void busy_show(const struct hf_open_options *store, const char *key,

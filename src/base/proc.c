@@ -127,9 +127,9 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
      * may still run. */
     about->is_over = about->state == 'X' ||
                      (about->state == 'Z' && number(close + 2, THREADS) <= 1);
-    about->is_ending = about->is_over ||
-                       (number(close + 2, FLAGS) & FLAG_EXITING) ||
-                       (number(close + 2, PENDING) & PENDING_KILL);
+    about->is_thread_ending = about->is_over ||
+                              (number(close + 2, FLAGS) & FLAG_EXITING) ||
+                              (number(close + 2, PENDING) & PENDING_KILL);
     return true;
 }
 

@@ -30,16 +30,20 @@ struct hf_proc_about {
     char state;
     bool is_over; /* all threads have exited */
     /*
-     * The process has exited, is exiting, or has a SIGKILL pending, so it runs
-     * no more of its own code.
+     * The first thread has exited, is exiting, or has a SIGKILL pending, so it
+     * runs no more of the program's code. Other threads may go on running.
      */
-    bool is_ending;
+    bool is_thread_ending;
     pid_t parent;
     uint64_t start; /* the start time, in clock ticks since boot */
     char name[64];  /* the program's name, as truncated by the kernel */
 };
 
-/* Read the state of a process. Returns false if there is no such process. */
+/*
+ * Read the state of a process. `pid` may also be the id of any thread; `state`
+ * and `is_thread_ending` then describe that thread instead of the first one.
+ * Returns false if there is no such process, or if /proc hides it.
+ */
 bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
 
 /*

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/proc.h"
+#include "job/proc.h"
 
 int daemons_prepare(struct daemons *daemons, int output_fd)
 {
@@ -61,21 +61,43 @@ static bool is_output_of_job(const struct daemons *daemons,
     return false;
 }
 
-/* Whether the process has the job's standard output or standard error as its
- * descriptor 1 or 2. Returns false if /proc does not reveal that, as for a
- * process of another user; the process is then treated as a daemon as soon as
- * it has left the job's session and closed the marker pipe (see daemons.h). */
-static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
+/* Whether the thread has the job's standard output or standard error as its
+ * descriptor 1 or 2. */
+static bool thread_has_output(const struct daemons *daemons, pid_t pid,
+                              pid_t thread)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
         struct stat file;
         char path[64];
 
-        snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
+        snprintf(path, sizeof(path), "/proc/%d/task/%d/fd/%d", (int)pid,
+                 (int)thread, fd);
         if (!stat(path, &file) && is_output_of_job(daemons, &file))
             return true;
     }
     return false;
+}
+
+/*
+ * Whether any thread of the process has the job's output. We ask each thread,
+ * because /proc/PID/fd is empty once the first thread has exited.
+ *
+ * Returns false if /proc does not reveal the descriptors, as for a process of
+ * another user. Such a process is treated as a daemon as soon as it has left
+ * the job's session and closed the marker pipe (see daemons.h).
+ */
+static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
+{
+    struct pids threads = {.list = NULL};
+    bool has_output;
+
+    proc_threads(pid, &threads);
+    /* If memory ran out, assume that a missing thread has the output. */
+    has_output = threads.is_incomplete;
+    for (size_t i = 0; !has_output && i < threads.count; i++)
+        has_output = thread_has_output(daemons, pid, threads.list[i]);
+    pids_clear(&threads);
+    return has_output;
 }
 
 /*
@@ -91,25 +113,10 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
-/* Whether the process has exited, or is exiting. */
-static bool is_exiting(pid_t pid)
-{
-    struct hf_proc_about about;
-
-    /* /proc may hide the processes of other users (hidepid), so ask the kernel
-     * whether the process exists. */
-    if (!hf_proc_about(pid, &about))
-        return getsid(pid) < 0;
-    /* If the first thread has exited, other threads may go on running. */
-    if (about.state == 'Z')
-        return about.is_over;
-    return about.is_ending;
-}
-
 static bool are_all_exiting(const struct pids *pids)
 {
     for (size_t i = 0; i < pids->count; i++) {
-        if (!is_exiting(pids->list[i]))
+        if (!proc_is_ending(pids->list[i]))
             return false;
     }
     return true;

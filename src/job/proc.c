@@ -84,6 +84,40 @@ static DIR *open_threads(pid_t pid)
     return opendir(path);
 }
 
+void proc_threads(pid_t pid, struct pids *to)
+{
+    DIR *dir = open_threads(pid);
+    pid_t thread;
+
+    if (!dir)
+        return;
+    while ((thread = next_number(dir)))
+        pids_add(to, thread);
+    closedir(dir);
+}
+
+bool proc_is_ending(pid_t pid)
+{
+    struct pids threads = {.list = NULL};
+    struct hf_proc_about about;
+    bool is_ending;
+
+    /* /proc may hide the processes of other users (hidepid), so ask the kernel
+     * whether the process exists. */
+    if (!hf_proc_about(pid, &about))
+        return kill(pid, 0) && errno == ESRCH;
+    if (!about.is_thread_ending)
+        return false;
+    proc_threads(pid, &threads);
+    is_ending = !threads.is_incomplete;
+    for (size_t i = 0; is_ending && i < threads.count; i++) {
+        is_ending =
+            !hf_proc_about(threads.list[i], &about) || about.is_thread_ending;
+    }
+    pids_clear(&threads);
+    return is_ending;
+}
+
 /* Adds the children of one thread to `to`, in the kernel's order, which has the
  * youngest child last. */
 static bool add_children(pid_t pid, pid_t thread, struct pids *to)

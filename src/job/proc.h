@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the pending signals, wait channels and children of processes from
- * /proc. Only lockrun needs these facts; base/proc.h reads the more general
- * ones.
+ * Reads the pending signals, wait channels, threads and children of processes
+ * from /proc. Only lockrun needs these facts; base/proc.h reads the more
+ * general ones.
  */
 #ifndef HF_JOB_PROC_H
 #define HF_JOB_PROC_H
@@ -22,6 +22,15 @@ bool proc_is_pending(pid_t pid, int number);
  * /proc cannot tell.
  */
 bool proc_is_stopping(pid_t pid);
+/*
+ * Whether the process runs no more of its program's code, because each of its
+ * threads has exited, is exiting, or has a SIGKILL pending. Returns true if
+ * there is no such process, and false for a process that /proc hides.
+ */
+bool proc_is_ending(pid_t pid);
+/* Adds the ids of the threads of a process to `to`. Adds nothing if the process
+ * has exited or /proc hides it. */
+void proc_threads(pid_t pid, struct pids *to);
 /* Puts the name of the kernel function in which the process sleeps into `to`,
  * or "" if that is unknown. */
 void proc_wait_channel(pid_t pid, char to[64]);

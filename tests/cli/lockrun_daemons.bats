@@ -106,21 +106,90 @@ leaves_a_daemon() {
     done
 }
 
-@test "a daemon whose first thread has exited does not keep the key" {
+@test "a process with several threads is not a daemon while the last of them exits" {
+    local try
+    # The first thread exits at once. The exit of the second thread takes long enough for
+    # lockrun to see it, because the kernel has to free a large file in memory.
     cat >threads.py <<'END'
+import ctypes, os, threading, time
+def finish():
+    while ") Z " not in open("/proc/self/stat").read():
+        time.sleep(0.01)
+    os.posix_fallocate(os.memfd_create("large"), 0, 1 << 27)
+    os._exit(0)
+os.setsid()
+threading.Thread(target=finish).start()
+ctypes.CDLL(None).pthread_exit(None)
+END
+    for try in {1..5}; do
+        runs "${L[@]}" --verbose -- sh -c 'python3 threads.py & echo "session $LOCK_SESSION"'
+        [[ $status == 0 && $output != *'processes running'* ]] || { echo "$output"; false; }
+        no_cgroup_is_left "$(sed -n 's/^session //p' <<<"$output")"
+    done
+}
+
+# write_threads FIRST: create threads.py. Its first thread exits. Its second thread then
+# leaves the session, closes all descriptors from number FIRST on, and creates "detached".
+write_threads() {
+    cat >threads.py <<END
 import ctypes, os, threading, time
 with open("up", "w") as file:
     print(os.getpid(), file=file)
-def become_daemon():
+def detach():
     while ") Z " not in open("/proc/self/stat").read():
         time.sleep(0.01)
     os.setsid()
-    os.closerange(0, 4096)
-    time.sleep(300)
-threading.Thread(target=become_daemon).start()
+    os.closerange($1, 4096)
+    os.mkdir("detached")
+    while not os.path.exists("stop"):
+        time.sleep(0.02)
+    os._exit(0)
+threading.Thread(target=detach).start()
 ctypes.CDLL(None).pthread_exit(None)
 END
+}
+
+@test "a daemon whose first thread has exited does not keep the key" {
+    write_threads 0
     timeout 60 "${L[@]}" -c 'python3 threads.py &' 3>&-
+    kill -0 "$(cat up)"
+}
+
+@test "a worker whose first thread has exited keeps the key while it has the output" {
+    write_threads 3
+    begins -c 'python3 threads.py &'
+    within 20 test -e detached
+    within 20 grep -q 'still running' err
+    runs "${L[@]}" -n -- true
+    [ "$status" = 75 ]
+    stop_leftover
+    ended "$started"
+    [ "$status" = 0 ]
+}
+
+@test "a daemon that /proc hides does not keep the key" {
+    [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
+    # With hidepid, /proc hides a process that is not dumpable even from its own user.
+    # ssh-agent is such a process.
+    cat >agent.py <<'END'
+import ctypes, os, time
+PR_SET_DUMPABLE = 4
+ctypes.CDLL(None).prctl(PR_SET_DUMPABLE, 0)
+with open("up", "w") as file:
+    print(os.getpid(), file=file)
+os.setsid()
+os.closerange(0, 4096)
+time.sleep(300)
+END
+    cat >hidden <<'END'
+mount -t proc -o hidepid=2 proc /proc &&
+    exec setpriv --reuid 65534 --regid 65534 --clear-groups sh -ec '
+        timeout 60 lockrun --key t/n/k -c "python3 agent.py &"
+        test ! -e "/proc/$(cat up)/stat"'
+END
+    chown 65534:65534 . store
+    unshare --mount sh hidden 3>&-
     kill -0 "$(cat up)"
 }
 

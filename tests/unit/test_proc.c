@@ -61,7 +61,7 @@ static void a_process_is_described(void **state)
     assert_int_equal(about.state, 'T');
     assert_int_equal(about.parent, getpid());
     assert_string_equal(about.name, "a) Z 1 (b) 2");
-    assert_false(about.is_over || about.is_ending);
+    assert_false(about.is_over || about.is_thread_ending);
     clock_gettime(CLOCK_BOOTTIME, &now);
     ticks = (uint64_t)(now.tv_sec * sysconf(_SC_CLK_TCK));
     assert_in_range(about.start, ticks - 60 * 100, ticks + 100);
@@ -71,7 +71,7 @@ static void a_process_is_described(void **state)
     assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
     assert_true(hf_proc_about(pid, &about));
     assert_int_equal(about.state, 'Z');
-    assert_true(about.is_over && about.is_ending);
+    assert_true(about.is_over && about.is_thread_ending);
     assert_int_equal(waitpid(pid, NULL, 0), pid);
     assert_false(hf_proc_about(pid, &about));
 }
