@@ -12,14 +12,14 @@ enum { TOKEN_MAX = 12 * 1024, HEADER_MAX = 1024 };
 /* The tolerated difference between the clocks of the issuer and the arbiter. */
 enum { SKEW_S = 60 };
 
-static bool is_text(const json_t *value, const char *text)
+static bool string_equals(const json_t *value, const char *text)
 {
     return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
 }
 
 static bool has_member(const json_t *object, const char *name, const char *text)
 {
-    return is_text(json_object_get(object, name), text);
+    return string_equals(json_object_get(object, name), text);
 }
 
 static bool lacks_or_has(const json_t *object, const char *name,
@@ -148,10 +148,10 @@ static const char *check_header(const struct arbiter_oidc_options *rules,
 static bool has_audience(const json_t *claims, const char *name)
 {
     const json_t *audience = json_object_get(claims, "aud");
-    bool is_named = is_text(audience, name);
+    bool is_named = string_equals(audience, name);
 
     for (size_t i = 0; i < json_array_size(audience); i++)
-        is_named = is_named || is_text(json_array_get(audience, i), name);
+        is_named = is_named || string_equals(json_array_get(audience, i), name);
     return is_named;
 }
 
@@ -197,8 +197,6 @@ static bool is_name(const char *name)
 static const char *check_login_claims(const struct arbiter_oidc_options *rules,
                                       const json_t *claims, double now_s)
 {
-    const char *lifetime_error = check_lifetime(claims, now_s);
-
     if (!json_is_object(claims))
         return "its claims cannot be parsed";
     if (!has_member(claims, "iss", rules->issuer))
@@ -209,13 +207,21 @@ static const char *check_login_claims(const struct arbiter_oidc_options *rules,
      * and a logout token has the claim "events". */
     if (!lacks_or_has(claims, "typ", "ID") || json_object_get(claims, "events"))
         return "it is not an ID token";
-    if (lifetime_error)
-        return lifetime_error;
+    return check_lifetime(claims, now_s);
+}
+
+/* Check that the token names a user. Logging in again would not correct these
+ * faults, so each reason ends with what to do first. */
+static const char *check_user(const struct arbiter_oidc_options *rules,
+                              const json_t *claims)
+{
     if (!is_name(json_string_value(json_object_get(claims, rules->claim))))
-        return "it has no usable name in oidc.claim";
+        return "it has no usable name in oidc.claim; correct your account at "
+               "the provider, or that setting of the arbiter";
     if (strcmp(rules->claim, "email") == 0 &&
         !json_is_true(json_object_get(claims, "email_verified")))
-        return "its email address is not verified";
+        return "its email address is not verified; have the provider mark the "
+               "address as verified";
     return NULL;
 }
 
@@ -240,11 +246,13 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
     json_t *claims = NULL;
     const json_t *key = find_key(keys, header);
     const char *reason = check_header(rules, header);
+    const char *user_error = NULL;
     enum hf_err err = HF_ERR_OK;
 
     if (!reason && key && is_signed(jws, key)) {
         claims = decode_part(jws, "payload");
         reason = check_login_claims(rules, claims, (double)now.ns / 1e9);
+        user_error = check_user(rules, claims);
     } else if (!reason && key) {
         reason = "its signature is wrong";
     }
@@ -253,6 +261,11 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
             error, HF_ERR_DENIED,
             "the token of your login is refused: %s; run lockctl login",
             reason);
+    } else if (user_error) {
+        err = hf_error_set(
+            error, HF_ERR_DENIED,
+            "the token of your login is refused: %s, and then log in again",
+            user_error);
     } else if (!key) {
         err = hf_error_set(error, HF_ERR_SUSPENDED,
                            "the arbiter does not have the key that signed your "

@@ -48,3 +48,14 @@ teardown() { arbiter_teardown; }
     lockctl force-release t/n/k --token="$token" --reason=hangs
     exits 0 '"alice"' lockctl requests --json
 }
+
+@test "a login with an unverified email address is refused, and the error names the remedy" {
+    issuer_start
+    serve "oidc: {issuer: \"$provider\", client: holdfast, claim: email}"
+    arbiter enroll web1 --config=arbiter.yaml
+    export HOLDFAST_CONFIG=$D/web1.yaml
+    touch unverified
+    exits 77 'have the provider mark the address as verified' lockctl login
+    rm unverified
+    exits 0 'logged in as oidc:alice@example.org' lockctl login
+}
