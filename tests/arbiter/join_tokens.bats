@@ -162,7 +162,7 @@ job_ends_well() {
     exits 77 'does not have the CA' joins web1 "$(token_at "$line" "localhost:$false_port")"
     false_server -cert false.pem -key false.key -cert_chain ca.pem
     exits 69 'SSL certificate problem' joins web1 "$(token_at "$line" "localhost:$false_port")"
-    lacks heard 'POST|join_secret'
+    lacks heard 'POST /|join_secret'
     # A certificate that the system's trust store accepts is not enough for an arbiter
     # either.
     if unshare -m true 2>/dev/null; then
@@ -171,7 +171,7 @@ job_ends_well() {
         exits 69 'SSL certificate problem' at web1 unshare --mount sh -c \
             'mount --bind system /etc/ssl/certs; lockctl host enroll "$0" --name=web1' \
             "$(token_at "$line" "localhost:$false_port")"
-        lacks heard 'POST|join_secret'
+        lacks heard 'POST /|join_secret'
     fi
     # If the first address in the token is dead, the host goes on to the real arbiter.
     joins web1 "$(token_at "$line" "localhost:$(free_port),localhost:$port")"

@@ -32,11 +32,11 @@ is_renewed() {
     [ -n "$(find store -type f -newermt '1 day ago')" ]
     # Some cleaners leave locked files alone.
     find store -type f ! -newermt '1 day ago' -exec flock -n -x {} rm -f {} \;
-    runs "${L[@]}" -n -- echo BAD
+    runs "${L[@]}" -n -- echo WRONGLY-RAN
     [ "$status" = 75 ] || { echo "$status $output"; false; }
     # Others delete them, too.
     find store -type f ! -newermt '1 day ago' -delete
-    runs "${L[@]}" -n -- echo BAD
+    runs "${L[@]}" -n -- echo WRONGLY-RAN
     [ "$status" = 75 ] || { echo "$status $output"; false; }
     is_renewed
     touch stop
@@ -65,7 +65,7 @@ sleep 1
 systemd-tmpfiles --clean "$PWD/age.conf" ${2:+"$2"}
 find /var/tmp /dev/shm -type f | sort >after
 status=0
-$as "$1" -n --key t/n/k -- echo BAD || status=$?
+$as "$1" -n --key t/n/k -- echo WRONGLY-RAN || status=$?
 echo "next $status"
 touch stop
 wait %1 || echo "job $?"
@@ -73,7 +73,7 @@ END
     rm -f up stop
     runs unshare -m bash -eu cleaned "$(command -v lockrun)" "$1"
     [ "$status" = 0 ] || { echo "$output"; return 1; }
-    [[ $output == *'job 3'* ]] && [[ $output != *BAD* ]] || { echo "$output"; return 1; }
+    [[ $output == *'job 3'* ]] && [[ $output != *WRONGLY-RAN* ]] || { echo "$output"; return 1; }
 }
 
 @test "systemd-tmpfiles spares the files listed in our example; without it, still nobody gets the key" {

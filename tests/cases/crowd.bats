@@ -119,7 +119,7 @@ teardown() { lockrun_teardown; }
     none_left() {
         local n
         for n in 1 40 75 110 150; do none_runs "sleep 7${n}77" || return 1; done
-        ! grep -lazE '^7[0-9]{1,3}77$' /proc/[0-9]*/cmdline 2>/dev/null | grep -q .
+        ! pgrep -f 'sleep 7[0-9]{1,3}77$' >/dev/null
     }
     within 15 none_left
     runs "${L[@]}" -w 20 -- true

@@ -32,15 +32,15 @@ inside() {
 @test "a user has one store, in every environment" {
     cat >ways <<'END'
 as="$2"
-run() { $as "$@" -n --key t/n/same -- echo BAD; }
+run() { $as "$@" -n --key t/n/same -- echo WRONGLY-RAN; }
 XDG_RUNTIME_DIR=/run/user/0 XDG_STATE_HOME=$PWD/st XDG_DATA_HOME=$PWD/da \
     $as "$1" --key t/n/same -- sh -c 'echo >"$1/ready"; read -r x <"$1/end"' x "$PWD" &
 read -r _ <ready
-status=0; $as env -i "$1" -n --key t/n/same -- echo BAD || status=$?; echo "empty $status"
-status=0; $as env -i HOME="$PWD" "$1" -n --key t/n/same -- echo BAD || status=$?; echo "home $status"
-status=0; $as env -i HOME=/nonexistent TMPDIR="$PWD" "$1" -n --key t/n/same -- echo BAD || status=$?; echo "tmpdir $status"
-status=0; $as env XDG_RUNTIME_DIR=/elsewhere "$1" -n --key t/n/same -- echo BAD || status=$?; echo "xdg $status"
-status=0; (cd / && $as setsid -w "$1" -n --key t/n/same -- echo BAD) || status=$?; echo "root folder $status"
+status=0; $as env -i "$1" -n --key t/n/same -- echo WRONGLY-RAN || status=$?; echo "empty $status"
+status=0; $as env -i HOME="$PWD" "$1" -n --key t/n/same -- echo WRONGLY-RAN || status=$?; echo "home $status"
+status=0; $as env -i HOME=/nonexistent TMPDIR="$PWD" "$1" -n --key t/n/same -- echo WRONGLY-RAN || status=$?; echo "tmpdir $status"
+status=0; $as env XDG_RUNTIME_DIR=/elsewhere "$1" -n --key t/n/same -- echo WRONGLY-RAN || status=$?; echo "xdg $status"
+status=0; (cd / && $as setsid -w "$1" -n --key t/n/same -- echo WRONGLY-RAN) || status=$?; echo "root folder $status"
 echo >end
 wait
 END
@@ -49,7 +49,7 @@ END
         runs inside '. ./ways' "$command" "$as"
         [ "$status" = 0 ]
         [ "$(grep -c ' 75$' <<<"$output")" = 5 ] || { echo "$output"; false; }
-        [[ $output != *BAD* ]]
+        [[ $output != *WRONGLY-RAN* ]]
     done
 }
 
@@ -174,7 +174,7 @@ $as "$1" --key t/n/first -- true
 [ ! -e "$store.run" ]
 $as "$1" --key t/n/named -- sh -c 'echo >"$1/ready"; read -r x <"$1/end"' x "$PWD" &
 read -r _ <ready
-status=0; $as "$1" "--store=$store" -n --key t/n/named -- echo BAD || status=$?; echo "lockrun $status"
+status=0; $as "$1" "--store=$store" -n --key t/n/named -- echo WRONGLY-RAN || status=$?; echo "lockrun $status"
 lockctl "--store=$store" ls | awk '{ print "ls", $2 }'
 (cd "${store%/*}" && HOLDFAST_STORE=lock.db lockctl ls | awk '{ print "from there", $2 }')
 token=$(lockctl "--store=$store" --json show t/n/named | grep -o '"token":"[0-9]*"' | grep -o '[0-9]*' | head -n 1)
@@ -191,7 +191,7 @@ END
         grep -x 'ls live' <<<"$output"
         grep -x 'from there live' <<<"$output"
         grep -x 'release 75' <<<"$output"
-        [[ $output != *BAD* ]] || false
+        [[ $output != *WRONGLY-RAN* ]] || false
     done
 }
 
@@ -205,8 +205,8 @@ $member "$1" "--store=$store" --key t/n/first -- echo first
 for holder in '' "$member"; do
     $holder "$1" ${holder:+"--store=$store"} --key t/n/k -- sh -c 'echo >"$1/ready"; read -r x <"$1/end"' x "$PWD" &
     read -r _ <ready
-    status=0; "$1" -n --key t/n/k -- echo BAD || status=$?; echo "root $status"
-    status=0; $member "$1" "--store=$store" -n --key t/n/k -- echo BAD || status=$?; echo "member $status"
+    status=0; "$1" -n --key t/n/k -- echo WRONGLY-RAN || status=$?; echo "root $status"
+    status=0; $member "$1" "--store=$store" -n --key t/n/k -- echo WRONGLY-RAN || status=$?; echo "member $status"
     lockctl ls | awk '{ print "root sees", $2 }'
     $member lockctl "--store=$store" ls | awk '{ print "member sees", $2 }'
     echo >end
@@ -216,7 +216,7 @@ END
     mkfifo -m 666 ready end
     runs inside '. ./shared' "$command"
     [ "$status" = 0 ] || { echo "$output"; false; }
-    [[ $output == first$'\n'* && $output != *BAD* ]]
+    [[ $output == first$'\n'* && $output != *WRONGLY-RAN* ]]
     for line in 'root 75' 'member 75' 'root sees live' 'member sees live'; do
         [ "$(grep -cx "$line" <<<"$output")" = 2 ] || { echo "$output"; false; }
     done
@@ -234,7 +234,7 @@ trap 'touch stop; wait $!' EXIT
 until [ -e up ]; do sleep 0.02; done
 for way in unit cron unit cron; do
     $way -n --key t/n/other -- sh -c 'echo $LOCK_TOKEN' >>tokens
-    $way -n --skip --key t/n/k -- echo BAD
+    $way -n --skip --key t/n/k -- echo WRONGLY-RAN
 done
 sort -c -n -u tokens
 END
