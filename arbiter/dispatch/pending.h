@@ -95,7 +95,8 @@ bool pending_admit(struct dispatcher *dispatcher,
 /* Pass the request to the lock service of its shard. */
 void pending_submit(struct dispatcher *dispatcher,
                     struct pending_request *pending);
-/* Cancel the request in the lock service. The request must not be packed. */
+/* Cancel the request in the lock service. A waiting request may be packed to
+ * save memory (see struct hf_request_box); the caller must unpack it first. */
 void pending_cancel(struct dispatcher *dispatcher,
                     struct pending_request *pending);
 /*

@@ -47,11 +47,13 @@ struct hf_proc_about {
 bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
 
 /*
- * Return whether the process is more than a second younger than `age_ms`. If a
- * record that is `age_ms` old names the pid of such a process, the pid has been
- * reused. The process's age includes any time in which the machine was
- * suspended, whereas `age_ms` may leave that time out. So a suspension can hide
- * a reused pid, but cannot make a pid look reused.
+ * Detect a reused pid. `age_ms` is the age of a record that names the pid.
+ * Returns true if the process started more than a second after that record was
+ * written.
+ *
+ * The process's age includes any time in which the machine was suspended,
+ * whereas `age_ms` may leave that time out. So a suspension can hide a reused
+ * pid, but cannot make a pid look reused.
  */
 bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms);
 

@@ -200,7 +200,8 @@ ends_leftovers() {
 
 @test "a background process that ends right after the command is not reported" {
     local try
-    # On a busy machine it may need longer than that, so try several times.
+    # On a busy machine the background process may end so late that lockrun reports it, so
+    # try several times.
     for try in 1 2 3 4 5; do
         runs "${L[@]}" -- sh -c '(setsid sleep 0.1 &) ; exit 0'
         [ "$status" = 0 ]

@@ -76,8 +76,8 @@ start_arbiter() {
 }
 stop_arbiter() { kill $arbiter_pid && wait $arbiter_pid; }
 
-# etcd derives the ids of the cluster and its member from these options, so they are the same
-# on each machine.
+# etcd derives the ids of the cluster and its member from the peer URL and the cluster token.
+# Both keep their defaults here, so the ids are the same on each machine.
 start_etcd() {
     mkdir -p /srv/snapshots
     etcd --data-dir=/run/etcd --heartbeat-interval=10 --election-timeout=100 &>/run/etcd.log &

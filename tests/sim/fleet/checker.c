@@ -385,9 +385,10 @@ static void check_min_hold(const struct run *run)
 }
 
 /*
- * A run whose job did not start sets no minimum hold and no duplicate window.
- * However, its host may already have owned a window, and in that case the grant
- * has restarted that window.
+ * A run whose job did not start sets no minimum hold and no duplicate window
+ * (the time in which other hosts may not repeat the job). But if an earlier run
+ * on the same host had opened such a window, this run's grant has made that
+ * window begin again.
  */
 void checker_job_not_started(struct run *run)
 {
