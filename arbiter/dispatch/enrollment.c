@@ -30,7 +30,7 @@ bool enrollment_handles(const struct hf_request *request)
 
 /* Return the wall-clock time rounded down to a second, which is the resolution
  * of the dates in a certificate. */
-static int64_t now_ms(const struct dispatcher *dispatcher)
+static int64_t whole_second_ms(const struct dispatcher *dispatcher)
 {
     return dispatcher->context->wall.ns / 1000000000 * 1000;
 }
@@ -175,8 +175,8 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
         is_name_of_server(dispatcher->context->options, name) ||
         has_special_rights(policy_current(dispatcher->policy), name);
     memcpy(in->host.token, in->token.id, sizeof(in->host.token));
-    in->host.issued_ms = now_ms(dispatcher) - BACKDATE_MS;
-    in->host.expires_ms = now_ms(dispatcher) + CERTIFICATE_LASTS_MS;
+    in->host.issued_ms = whole_second_ms(dispatcher) - BACKDATE_MS;
+    in->host.expires_ms = whole_second_ms(dispatcher) + CERTIFICATE_LASTS_MS;
     return HF_ERR_OK;
 }
 
@@ -204,14 +204,14 @@ static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
     int64_t expires_ms = (int64_t)peer->expires * 1000;
 
     /* The certificate may have expired since the connection was opened. */
-    if (expires_ms <= now_ms(dispatcher))
+    if (expires_ms <= whole_second_ms(dispatcher))
         return hf_error_set(error, HF_ERR_DENIED,
                             "the certificate has expired; enroll the host "
                             "again");
     snprintf(in->host.name, sizeof(in->host.name), "%s", peer->name);
     in->host.issued_ms = (int64_t)peer->issued * 1000;
     in->host.expires_ms =
-        MAX(expires_ms, now_ms(dispatcher) + CERTIFICATE_LASTS_MS);
+        MAX(expires_ms, whole_second_ms(dispatcher) + CERTIFICATE_LASTS_MS);
     in->revoked_ms = revoked_ms(dispatcher, peer->name);
     return HF_ERR_OK;
 }

@@ -79,7 +79,7 @@ static enum hf_err walk_all(struct lockaudit *audit, struct walk *walk,
     const char *path = audit->opts.operands[0];
 
     if (!audit->opts.operand_count) {
-        if (lockaudit_read(audit, NULL, &walk->source, error))
+        if (question_read(audit, NULL, &walk->source, error))
             return error->code;
         if (!walk->first_ms)
             return hf_error_set(

@@ -75,5 +75,5 @@ enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error)
         return error->code;
     export.query.from_ms = since.first_ms;
     return audit->sink ? export_sink(audit, &export.query, error)
-                       : lockaudit_read(audit, NULL, &export.source, error);
+                       : question_read(audit, NULL, &export.source, error);
 }

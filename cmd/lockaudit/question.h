@@ -2,7 +2,7 @@
 /*
  * Reads the history of the key or prefix that a command's operand names. For
  * both forms of `lockaudit who` (one moment, or a period), this module also
- * finds and describes the holds, waits and gaps (spans, see audit/spans.h).
+ * finds the holds, waits and gaps (spans, see audit/spans.h).
  */
 #ifndef LOCKAUDIT_QUESTION_H
 #define LOCKAUDIT_QUESTION_H
@@ -17,7 +17,7 @@ struct question {
 /*
  * Read the spans of the command's first operand. Set question->spans.window
  * before the call, and clear question->spans afterwards, even after an error.
- * Errors: those of lockaudit_read.
+ * Errors: those of question_read.
  */
 enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error);
@@ -26,26 +26,12 @@ enum hf_err question_run(struct lockaudit *audit, struct question *question,
 void question_json(const struct question *question, struct hf_json *json);
 
 /*
- * Escape control characters, so that the phrase is safe for a terminal. All
- * phrases that the functions below return are escaped in this way.
- */
-struct phrase words_escape(struct phrase raw);
-/* Format a phrase as printf does, and escape it. */
-#define words_of(...) words_escape(phrase_of(__VA_ARGS__))
-/* Describe a span's holder, as in "alice's backup (pid 7 on db1)". */
-struct phrase words_of_holder(const struct hf_audit_span *span);
-/* Describe how a span ended, as in "released, exit 3". */
-struct phrase words_of_end(const struct hf_audit_span *span);
-/* Describe a gap, as in "the history has a gap between ... and ...". */
-struct phrase words_of_gap(const struct hf_audit_span *gap);
-
-/*
  * Read the history of `operand` into `source`. This opens and closes the store,
  * and also the sink (a copy of the audit trail) if the user has named one.
  * `operand` is a key, the path of a command, a prefix that ends with a slash,
  * or NULL for all keys. Errors: those of hf_source_read.
  */
-enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
-                           struct hf_source *source, struct hf_error *error);
+enum hf_err question_read(struct lockaudit *audit, const char *operand,
+                          struct hf_source *source, struct hf_error *error);
 
 #endif

@@ -6,6 +6,7 @@
 #ifndef LOCKAUDIT_TIMELINE_H
 #define LOCKAUDIT_TIMELINE_H
 
+#include "cli/phrase.h"
 #include "cmd/lockaudit/question.h"
 
 enum { LANES_MAX = 1000 }; /* a taller picture would be unreadable */

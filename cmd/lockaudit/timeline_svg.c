@@ -5,7 +5,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/phrase.h"
 #include "cmd/lockaudit/timeline.h"
+#include "cmd/lockaudit/words.h"
 
 enum {
     WIDTH = 960,

@@ -7,8 +7,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "cli/table.h"
+#include "cli/phrase.h"
+#include "cli/terminal.h"
 #include "cmd/lockaudit/timeline.h"
+#include "cmd/lockaudit/words.h"
 
 enum { LEFT = LABEL_BYTES + 3, COLUMNS_MIN = 50, COLUMNS_MAX = 400, TICK = 12 };
 

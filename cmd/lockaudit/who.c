@@ -10,6 +10,7 @@
 #include "base/escape.h"
 #include "cmd/lockaudit/question.h"
 #include "cmd/lockaudit/timeline.h"
+#include "cmd/lockaudit/words.h"
 
 /*
  * Return a reason why the answer "nobody" would be unreliable even without a

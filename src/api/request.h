@@ -792,6 +792,7 @@ struct hf_due {
      * last success is known. */
     int64_t tried_ms;
     bool is_overdue;
+    /* An operator has said that the job is no longer expected. */
     bool is_forgotten;
     /* Forgetting a job also hides its last failure. This is the token of that
      * failed run, or 0. */

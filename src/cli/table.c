@@ -6,12 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "base/array.h"
 #include "base/escape.h"
-#include "base/utf8.h"
+#include "cli/terminal.h"
 
 /* The number of blanks between two columns. */
 enum { GAP = 2 };
@@ -59,35 +57,6 @@ void table_addf(struct table *table, const char *format, ...)
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     table_add(table, text);
-}
-
-struct phrase phrase_of(const char *format, ...)
-{
-    struct phrase phrase;
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(phrase.text, sizeof(phrase.text), format, args);
-    va_end(args);
-    return phrase;
-}
-
-size_t text_width(const char *text)
-{
-    size_t left = strlen(text);
-    size_t width = 0;
-
-    while (left > 0) {
-        uint32_t code;
-        size_t size = hf_utf8_read(text, left, &code);
-
-        if (size == 0)
-            size = 1;
-        text += size;
-        left -= size;
-        width++;
-    }
-    return width;
 }
 
 struct layout {
@@ -229,30 +198,4 @@ void table_finish(struct table *table, size_t width, struct hf_buf *to)
     if (table_print(table, width, terminal_is_styled(), to))
         to->failed = HF_ERR_NOMEM;
     table_clear(table);
-}
-
-size_t terminal_width(void)
-{
-    const char *named = getenv("COLUMNS");
-    struct winsize size;
-
-    if (named && *named) {
-        char *end;
-        unsigned long columns = strtoul(named, &end, 10);
-
-        if (*end == '\0' && columns > 0 && columns < 100000)
-            return columns;
-    }
-    if (isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0)
-        return size.ws_col;
-    return 0;
-}
-
-bool terminal_is_styled(void)
-{
-    const char *plain = getenv("NO_COLOR");
-    const char *kind = getenv("TERM");
-
-    return isatty(STDOUT_FILENO) && !(plain && *plain) && kind && *kind &&
-           strcmp(kind, "dumb") != 0;
 }

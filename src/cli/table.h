@@ -68,24 +68,4 @@ enum hf_err table_print(struct table *table, size_t width, bool is_bold,
  * failure is recorded in to->failed. */
 void table_finish(struct table *table, size_t width, struct hf_buf *to);
 
-/* A short text that a function can return by value. It is not escaped. */
-struct phrase {
-    char text[1024];
-};
-/* Formats a phrase; a longer text is truncated. */
-struct phrase phrase_of(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
-
-/* Returns the width of a UTF-8 text, counting each character as one column. */
-size_t text_width(const char *text);
-/* Returns the value of COLUMNS, or else the width of the terminal on standard
- * output, or 0 if neither is known. */
-size_t terminal_width(void);
-/*
- * Whether we may write escape sequences for styles. That requires standard
- * output to be a terminal, TERM to be set and not "dumb", and NO_COLOR to be
- * unset or empty.
- */
-bool terminal_is_styled(void);
-
 #endif

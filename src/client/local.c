@@ -94,11 +94,6 @@ enum hf_err hf_local_open(struct hf_sys *sys,
     return HF_ERR_OK;
 }
 
-void hf_store_of_user(uid_t uid, char path[HF_USER_STORE_SIZE])
-{
-    (void)hf_sqlite_default_path(uid, path, HF_USER_STORE_SIZE);
-}
-
 const char *hf_local_notice(struct hf_transport *transport)
 {
     struct hf_local *local = (struct hf_local *)transport;

@@ -54,14 +54,6 @@ void hf_open_prepare(struct hf_sys *sys, const char *given);
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
                     struct hf_transport **transport, struct hf_error *error);
 
-#define HF_USER_STORES "/var/tmp"
-enum { HF_USER_STORE_SIZE = 64 };
-
-/* Write the path of a user's default store. For users other
- * than root, the store is in a subdirectory of HF_USER_STORES whose name ends
- * with the uid. */
-void hf_store_of_user(uid_t uid, char path[HF_USER_STORE_SIZE]);
-
 /* Return the next message about damage that a local store has found or
  * repaired, for showing to the user, or NULL if there is none. */
 const char *hf_open_notice(struct hf_transport *transport);

@@ -214,7 +214,7 @@ const struct hf_op_kind hf_op_session_close = {
     .timer = close_again,
 };
 
-static void job_start(struct hf_op *op)
+static void job_phase_start(struct hf_op *op)
 {
     const struct hf_job_in *job = &op->request->in.job;
     struct hf_store_request *store = hf_op_lease_request(
@@ -228,7 +228,7 @@ static void job_start(struct hf_op *op)
 
 const struct hf_op_kind hf_op_job = {
     .name = "JOB",
-    .start = job_start,
+    .start = job_phase_start,
     .answer = plain_answer,
     /* The path of the cgroup is in the client's memory, so the operation must
      * end when the client goes. */

@@ -487,16 +487,16 @@ static bool make_events(struct hf_op *op, const struct hf_store_request *store)
     struct seen *seen = malloc(store->change_count * sizeof(*seen));
     struct step step = {.seen = seen};
     size_t bytes = 0;
-    bool is_whole;
+    bool is_ok;
 
     request->out.watch.events =
         malloc(store->change_count * sizeof(*request->out.watch.events));
-    is_whole = seen && request->out.watch.events;
+    is_ok = seen && request->out.watch.events;
     for (size_t i = 0;
-         is_whole && !request->out.watch.more && i < store->change_count; i++) {
+         is_ok && !request->out.watch.more && i < store->change_count; i++) {
         struct seen *one = &seen[step.count++];
 
-        is_whole = !decode_change(op->core, &store->changes[i], one);
+        is_ok = !decode_change(op->core, &store->changes[i], one);
         if (!may_see(op, one))
             one->is_record = one->is_force = false;
         else if (!request->in.watch.not_started)
@@ -515,7 +515,7 @@ static bool make_events(struct hf_op *op, const struct hf_store_request *store)
         step = (struct step){.seen = seen};
     }
     free(seen);
-    return is_whole;
+    return is_ok;
 }
 
 static void finish_at(struct hf_op *op, uint64_t revision)

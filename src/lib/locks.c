@@ -75,7 +75,7 @@ struct hf_lock {
     } stage;
     struct hf_lock_state state;
     bool is_leaving; /* hf_lock_release has been called */
-    bool is_forgotten;
+    bool is_dropped; /* hf_lock_forget has been called */
     struct hf_hold_ref hold;
     uint8_t grant_id[HF_GRANT_ID_SIZE];
     struct hf_time wait_until;
@@ -752,7 +752,7 @@ static void free_finished(struct hf_locks *locks)
     for (struct hf_lock **at = &locks->all; *at;) {
         struct hf_lock *lock = *at;
 
-        if (lock->stage != OVER || !lock->is_forgotten) {
+        if (lock->stage != OVER || !lock->is_dropped) {
             at = &lock->next;
             continue;
         }
@@ -814,7 +814,7 @@ struct hf_time hf_locks_wake_at(const struct hf_locks *locks)
     for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
         if (waits_to_send(lock))
             at = hf_time_min(at, lock->retry_at);
-        if ((lock->stage == OVER && lock->is_forgotten) ||
+        if ((lock->stage == OVER && lock->is_dropped) ||
             (lock->session && lock->session->stage == ENDED &&
              lock->stage < HELD))
             return now_of(locks);
@@ -884,5 +884,5 @@ const struct hf_lock_state *hf_lock_state(const struct hf_lock *lock)
 void hf_lock_forget(struct hf_lock *lock)
 {
     hf_assert(lock->state.is_finished);
-    lock->is_forgotten = true;
+    lock->is_dropped = true;
 }

@@ -105,7 +105,7 @@ tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
 	cmd/lockctl/shell/completion.c cmd/lockctl/shell/words.c cmd/lockctl/options.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_SOURCES = tests/unit/test_lockctl_table.c \
-	src/cli/table.c
+	src/cli/table.c src/cli/terminal.c
 tests_unit_test_lockctl_table_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_lockfence_tool_SOURCES = tests/unit/test_lockfence_tool.c \

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/terminal.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/main.h"
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs other programs for the cluster commands, and provides a private scratch
- * folder for their files. If lockctl is killed, the programs that it started
- * are killed too, and a helper process removes the folder.
+ * Runs other programs for the cluster commands. If lockctl is killed, the
+ * programs that it started are killed too.
  */
 #ifndef LOCKCTL_CLUSTER_CHILD_H
 #define LOCKCTL_CLUSTER_CHILD_H
@@ -52,23 +51,5 @@ enum hf_err child_explain(const char *name, int log, struct hf_error *error);
 /* Appends `before` unchanged, and then `text` quoted as one word for a
  * shell. */
 void child_add_quoted(struct hf_buf *to, const char *before, const char *text);
-
-/* The size of a buffer for a path in the scratch folder, or for an option that
- * contains such a path. */
-enum { SCRATCH_PATH_SIZE = 512 };
-
-/* A temporary folder with mode 0700 in TMPDIR or /var/tmp. Initialise the
- * struct to all zero. */
-struct scratch {
-    char path[SCRATCH_PATH_SIZE / 2];
-    pid_t cleaner; /* the process that removes the folder */
-    int pipe;      /* the cleaner acts when this is closed */
-};
-
-/* Creates the folder and starts its cleaner. Errors: UNAVAILABLE. */
-enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error);
-/* Removes the folder, and waits until that is done. Does nothing if
- * scratch_init has not succeeded. */
-void scratch_clear(struct scratch *scratch);
 
 #endif

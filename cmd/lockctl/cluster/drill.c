@@ -13,6 +13,7 @@
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/drill_cluster.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
+#include "cmd/lockctl/cluster/scratch.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/blob.h"
+#include "cmd/lockctl/cluster/scratch.h"
 
 /*
  * Reserves a free port by binding a socket with SO_REUSEADDR. etcd can then

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/phrase.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_show.h"

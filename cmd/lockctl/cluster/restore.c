@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include "base/hex.h"
+#include "cli/phrase.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
+#include "cmd/lockctl/cluster/scratch.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"

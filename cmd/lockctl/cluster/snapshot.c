@@ -19,6 +19,7 @@
 #include "base/hex.h"
 #include "base/utc.h"
 #include "cmd/lockctl/cluster/blob.h"
+#include "cmd/lockctl/cluster/scratch.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/main.h"
 

@@ -8,6 +8,7 @@
 
 #include "base/utc.h"
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cli/time_range.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"

@@ -9,6 +9,7 @@
 #include "base/duration.h"
 #include "base/escape.h"
 #include "cli/date.h"
+#include "cli/phrase.h"
 #include "cli/user.h"
 
 _Static_assert(sizeof(struct phrase) >=

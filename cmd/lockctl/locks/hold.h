@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/sys.h"
 #include "base/utc.h"
+#include "cli/phrase.h"
 #include "cli/table.h"
 #include "client/hold_json.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/escape.h"
-#include "cli/table.h"
+#include "cli/terminal.h"
 #include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"

@@ -5,7 +5,7 @@
  */
 #include <unistd.h>
 
-#include "cli/table.h"
+#include "cli/terminal.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"

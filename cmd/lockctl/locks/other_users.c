@@ -17,6 +17,7 @@
 
 #include "base/escape.h"
 #include "client/open.h"
+#include "client/user_store.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/main.h"
 

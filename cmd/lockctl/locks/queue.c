@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/terminal.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/locks/hold.h"

@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"

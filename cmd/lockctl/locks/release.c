@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "api/token.h"
+#include "cli/phrase.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"

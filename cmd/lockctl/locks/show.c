@@ -10,7 +10,9 @@
 
 #include "api/token.h"
 #include "base/escape.h"
+#include "cli/phrase.h"
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cli/user.h"
 #include "client/deadline.h"
 #include "cmd/lockctl/call.h"
@@ -40,8 +42,8 @@ struct shown {
     struct list below;      /* the keys below this one, among them its slots */
     struct history history; /* the past holds of this key */
     /*
-     * Read only if root runs lockctl: the keys that begin with the requested
-     * key, in the stores of all users.
+     * The keys that begin with the requested key, in the stores of all users.
+     * This list is filled only if root runs lockctl on its default store.
      */
     struct list all;
     struct history refused;

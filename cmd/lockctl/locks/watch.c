@@ -10,7 +10,8 @@
 #include <unistd.h>
 
 #include "base/escape.h"
-#include "cli/table.h"
+#include "cli/phrase.h"
+#include "cli/terminal.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"

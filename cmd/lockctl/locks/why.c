@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "cli/phrase.h"
 #include "cmd/lockctl/locks/hold.h"
 
 /* Summary of the records of one key. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"

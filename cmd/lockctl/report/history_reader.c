@@ -12,6 +12,7 @@
 #include "audit/source.h"
 #include "audit/spans.h"
 #include "base/array.h"
+#include "cli/phrase.h"
 #include "cli/user.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"

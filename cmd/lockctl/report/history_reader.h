@@ -11,7 +11,7 @@
 
 #include "base/json.h"
 #include "base/utc.h"
-#include "cli/table.h"
+#include "cli/phrase.h"
 #include "cmd/lockctl/lockctl.h"
 
 /*

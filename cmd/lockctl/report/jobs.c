@@ -12,6 +12,7 @@
 #include "api/row.h"
 #include "base/escape.h"
 #include "cli/table.h"
+#include "cli/terminal.h"
 #include "cli/user.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/lockctl.h"

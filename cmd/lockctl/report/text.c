@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/phrase.h"
+#include "cli/terminal.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/report/report.h"
 #include "cmd/lockctl/report/risk.h"

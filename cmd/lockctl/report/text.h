@@ -6,6 +6,7 @@
 #ifndef LOCKCTL_REPORT_TEXT_H
 #define LOCKCTL_REPORT_TEXT_H
 
+#include "cli/phrase.h"
 #include "cli/table.h"
 #include "cmd/lockctl/report/report.h"
 

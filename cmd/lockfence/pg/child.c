@@ -24,7 +24,7 @@ enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };
  */
 enum { HELD_MS = 50, GOT_WITHIN_MS = 1000 };
 
-struct child {
+struct pg_child {
     pid_t pid;
     struct sentinel sentinel;
     /*
@@ -57,7 +57,7 @@ static void fill_watched(sigset_t *watched)
  * the signal. So we forward the signal to such a command, at the risk of a
  * duplicate.
  */
-static bool was_delivered(struct child *child, struct hf_sys *sys,
+static bool was_delivered(struct pg_child *child, struct hf_sys *sys,
                           const siginfo_t *info)
 {
     struct hf_time since =
@@ -78,7 +78,7 @@ static bool was_delivered(struct child *child, struct hf_sys *sys,
 }
 
 /* Forward signals until the command exits, and return its wait status. */
-static int wait_for(struct child *child, struct hf_sys *sys,
+static int wait_for(struct pg_child *child, struct hf_sys *sys,
                     const sigset_t *watched, bool *was_interrupted)
 {
     int status = 0;
@@ -98,7 +98,7 @@ static int wait_for(struct child *child, struct hf_sys *sys,
 }
 
 /* Start the command with the signal mask `mask`. Returns 0 or an errno. */
-static int spawn(struct child *child, char **command, const sigset_t *mask)
+static int spawn(struct pg_child *child, char **command, const sigset_t *mask)
 {
     posix_spawnattr_t attributes;
     int errnum;
@@ -113,9 +113,9 @@ static int spawn(struct child *child, char **command, const sigset_t *mask)
     return errnum;
 }
 
-int child_run(const struct lockfence_run *run, bool *was_interrupted)
+int pg_child_run(const struct lockfence_run *run, bool *was_interrupted)
 {
-    struct child child = {.pid = 0};
+    struct pg_child child = {.pid = 0};
     sigset_t watched;
     sigset_t former;
     int status = 0;

@@ -16,6 +16,6 @@
  * *was_interrupted if the command never ran, was killed by a signal, or was
  * asked to end with SIGTERM or SIGHUP.
  */
-int child_run(const struct lockfence_run *run, bool *was_interrupted);
+int pg_child_run(const struct lockfence_run *run, bool *was_interrupted);
 
 #endif

@@ -376,7 +376,7 @@ enum hf_err command_pg_run(const struct lockfence_run *run)
         err = check_and_claim(run, &holder, &refusals);
     if (err)
         return err;
-    *run->answer = child_run(run, &was_interrupted);
+    *run->answer = pg_child_run(run, &was_interrupted);
     /*
      * Skip the check if the command never ran, was killed by a signal, or was
      * asked to end with SIGTERM or SIGHUP. The sender of a signal may be about

@@ -154,7 +154,7 @@ static void percent_decode(const char *from, size_t size, char *to, size_t room)
     to[used] = '\0';
 }
 
-static bool is_name(const char *name, size_t size, const char *wanted)
+static bool text_equals(const char *name, size_t size, const char *wanted)
 {
     return size == strlen(wanted) && memcmp(name, wanted, size) == 0;
 }
@@ -179,7 +179,7 @@ void hf_rpc_add_header(struct hf_rpc *call, const char *name, size_t name_size,
 {
     if (call->is_broken)
         return;
-    if (is_name(name, name_size, ":status")) {
+    if (text_equals(name, name_size, ":status")) {
         int status = parse_status(value, size);
 
         if (status != 200 && status / 100 != 1) {
@@ -190,12 +190,12 @@ void hf_rpc_add_header(struct hf_rpc *call, const char *name, size_t name_size,
                      status);
             (void)mark_broken(call, why);
         }
-    } else if (is_name(name, name_size, "grpc-status")) {
+    } else if (text_equals(name, name_size, "grpc-status")) {
         call->status = parse_status(value, size);
-    } else if (is_name(name, name_size, "grpc-message")) {
+    } else if (text_equals(name, name_size, "grpc-message")) {
         percent_decode(value, size, call->why, sizeof(call->why));
-    } else if (is_name(name, name_size, "grpc-encoding") &&
-               !is_name(value, size, "identity")) {
+    } else if (text_equals(name, name_size, "grpc-encoding") &&
+               !text_equals(value, size, "identity")) {
         (void)mark_broken(call, "etcd sent a compressed message");
     }
 }
