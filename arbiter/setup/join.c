@@ -624,6 +624,21 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
     return check_cluster(join, error);
 }
 
+/* Say that this server has joined. Unless it was added to a running cluster,
+ * also say what to do next. */
+static void print_outcome(const struct join *join)
+{
+    if (join->is_new_member) {
+        printf("%s has joined.\n", join->plan.server);
+        return;
+    }
+    printf("%s has joined%s. If the cluster is empty, wait until all servers "
+           "have joined. Then, on one of them: " HF_EMPTY_CLUSTER_ADVICE "%s\n",
+           join->plan.server,
+           join->is_founder ? "; no majority of the others answers yet" : "",
+           join->plan.cluster);
+}
+
 enum hf_err arbiter_join(const char *path, bool is_dry_run,
                          struct hf_error *error)
 {
@@ -648,13 +663,7 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
     if (!err && !is_dry_run && apply_changes(&join, error))
         err = hf_error_wrap(error, "not finished; fix this, and join again");
     if (!err && !is_dry_run)
-        printf(
-            "%s has joined%s. If the cluster is empty, wait until all servers "
-            "have joined. Then, on one of them: " HF_EMPTY_CLUSTER_ADVICE
-            "%s\n",
-            join.plan.server,
-            join.is_founder ? "; no majority of the others answers yet" : "",
-            join.plan.cluster);
+        print_outcome(&join);
     for (size_t i = 0; i < FILES; i++)
         hf_tls_pem_clear(&join.texts[i]);
     hf_buf_clear(&join.output);

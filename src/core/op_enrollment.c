@@ -486,7 +486,8 @@ static void list_start(struct hf_op *op)
     if (!hf_policy_is_any_operator(op)) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of any class; ask one of "
-                   "them, or root on a server",
+                   "them, or root on a server; an operator with a login must "
+                   "first run lockctl login for this store",
                    op->request->caller.identity);
         return;
     }

@@ -83,11 +83,12 @@ void epoch_text(struct hf_buf *to, const char *store_name,
             add_checks(to, &info->checks);
         return;
     }
-    (void)hf_buf_printf(to, "%-9s %" PRIu32 "%s\n", "epoch", info->epoch,
-                        info->sealed
-                            ? ", sealed: nothing is granted or renewed until "
-                              "lockctl epoch advance has finished"
-                            : "");
+    (void)hf_buf_printf(
+        to, "%-9s %" PRIu32 "%s\n", "epoch", info->epoch,
+        info->sealed
+            ? ", sealed: nothing is granted or renewed until "
+              "lockctl cluster restore or lockctl epoch advance has finished"
+            : "");
     if (info->name[0])
         line_add(to, "name", "%s", info->name);
     line_add(to, "by", "%s", info->by);
