@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/proc.h"
 #include "job/proc.h"
 
 int daemons_prepare(struct daemons *daemons, int output_fd)
@@ -79,25 +80,57 @@ static bool thread_has_output(const struct daemons *daemons, pid_t pid,
 }
 
 /*
- * Whether any thread of the process has the job's output. We ask each thread,
- * because /proc/PID/fd is empty once the first thread has exited.
+ * Whether the process is running and has closed the job's output. We ask each
+ * thread, because /proc/PID/fd is empty once the first thread has exited. An
+ * exiting thread shows no descriptors either, so at least one thread must still
+ * be running after we have examined it.
  *
- * Returns false if /proc does not reveal the descriptors, as for a process of
- * another user. Such a process is treated as a daemon as soon as it has left
- * the job's session and closed the marker pipe (see daemons.h).
+ * If /proc does not reveal the descriptors, as for a process of another user,
+ * they count as closed. Such a process is treated as a daemon as soon as it has
+ * left the job's session and closed the marker pipe (see daemons.h).
  */
-static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
+static bool runs_without_output(const struct daemons *daemons, pid_t pid)
 {
     struct pids threads = {.list = NULL};
+    struct hf_proc_about about;
+    bool is_running = false;
     bool has_output;
 
+    /* /proc hides the process (hidepid), or the process is gone. */
+    if (!hf_proc_about(pid, &about))
+        return !proc_is_ending(pid);
     proc_threads(pid, &threads);
     /* If memory ran out, assume that a missing thread has the output. */
     has_output = threads.is_incomplete;
-    for (size_t i = 0; !has_output && i < threads.count; i++)
+    for (size_t i = 0; !has_output && i < threads.count; i++) {
         has_output = thread_has_output(daemons, pid, threads.list[i]);
+        is_running = is_running || (hf_proc_about(threads.list[i], &about) &&
+                                    !about.is_thread_ending);
+    }
     pids_clear(&threads);
-    return has_output;
+    return is_running && !has_output;
+}
+
+/*
+ * Whether the processes have closed the job's output, and at least one of them
+ * is running. Returns false while any of them is exiting, so that lockrun waits
+ * for the exit and can then remove the job's cgroup. Zombies are ignored,
+ * because a daemon need not reap its children.
+ */
+static bool all_run_without_output(const struct daemons *daemons,
+                                   const struct pids *pids)
+{
+    bool has_daemon = false;
+
+    for (size_t i = 0; i < pids->count; i++) {
+        struct hf_proc_about about;
+
+        if (runs_without_output(daemons, pids->list[i]))
+            has_daemon = true;
+        else if (!hf_proc_about(pids->list[i], &about) || !about.is_over)
+            return false;
+    }
+    return has_daemon;
 }
 
 /*
@@ -113,19 +146,9 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
-static bool are_all_exiting(const struct pids *pids)
-{
-    for (size_t i = 0; i < pids->count; i++) {
-        if (!proc_is_ending(pids->list[i]))
-            return false;
-    }
-    return true;
-}
-
 /*
  * Whether the job has processes and all of them are detached. If `daemons` is
- * not NULL, the processes must also have closed the job's output, and must not
- * all be exiting.
+ * not NULL, the processes must also have closed the job's output.
  */
 static bool check_all(const struct daemons *daemons, struct tree *tree)
 {
@@ -136,14 +159,10 @@ static bool check_all(const struct daemons *daemons, struct tree *tree)
         return false;
     tree_collect(tree, &all);
     is_match = all.count > 0 && !all.is_incomplete;
-    for (size_t i = 0; is_match && i < all.count; i++) {
-        is_match = is_detached(all.list[i]) &&
-                   !(daemons && has_output_of_job(daemons, all.list[i]));
-    }
-    /* An exiting process has closed its descriptors, as a daemon has. Wait for
-     * such processes, or the job's cgroup could not be removed. */
+    for (size_t i = 0; is_match && i < all.count; i++)
+        is_match = is_detached(all.list[i]);
     if (is_match && daemons)
-        is_match = !are_all_exiting(&all);
+        is_match = all_run_without_output(daemons, &all);
     pids_clear(&all);
     return is_match;
 }

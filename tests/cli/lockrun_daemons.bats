@@ -162,14 +162,65 @@ END
     within 20 grep -q 'still running' err
     runs "${L[@]}" -n -- true
     [ "$status" = 75 ]
-    stop_leftover
+    touch stop
     ended "$started"
     [ "$status" = 0 ]
 }
 
+@test "a worker whose threads keep replacing each other keeps the key" {
+    local try
+    cat >relay.c <<'END'
+#define _GNU_SOURCE
+#include <pthread.h>
+#include <stdio.h>
+#include <unistd.h>
+static long laps;
+static void *relay(void *unused)
+{
+    pthread_t next;
+    pthread_detach(pthread_self());
+    if (++laps < 1000 && pthread_create(&next, NULL, relay, NULL) == 0)
+        return NULL;
+    puts("finished");
+    fflush(stdout);
+    _exit(0);
+}
+int main(void)
+{
+    setsid();
+    closefrom(3);
+    relay(NULL);
+    pthread_exit(NULL);
+}
+END
+    ${CC:-cc} -pthread -o relay relay.c || skip 'no C compiler here'
+    # A thread exits just while lockrun examines it only in some runs.
+    for try in {1..100}; do
+        "${L[@]}" -c './relay &' >out 3>&-
+        grep -qx finished out
+    done
+}
+
+@test "a daemon that does not reap its child does not keep the key" {
+    cat >parent.py <<'END'
+import os, time
+os.setsid()
+child = os.fork()
+if not child:
+    os._exit(0)
+os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
+with open("up", "w") as file:
+    print(os.getpid(), file=file)
+os.closerange(0, 4096)
+time.sleep(300)
+END
+    timeout 60 "${L[@]}" -c 'python3 parent.py &' 3>&-
+    kill -0 "$(cat up)"
+}
+
 @test "a daemon that /proc hides does not keep the key" {
     [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
-    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
+    unshare -m mount -t proc -o hidepid=2 proc /proc || skip 'no /proc with hidepid here'
     # With hidepid, /proc hides a process that is not dumpable even from its own user.
     # ssh-agent is such a process.
     cat >agent.py <<'END'
