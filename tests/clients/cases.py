@@ -154,6 +154,23 @@ def a_release_that_has_failed_is_repeated_while_the_session_lives(scene):
     assert client.holds(scene.other_key)
 
 
+def count_release_turns(client, proxy):
+    """Returns the length of the longest series of releases in which each release was first
+    sent after the previous release had failed. Unlike the total time, this number does not
+    grow on a busy machine."""
+    first_sent_at = {each.name: each.received_at for each in reversed(proxy.seen("release"))}
+    turns, turn_ended_at = 0, 0
+    for failed_at, text in client.transcript:
+        if not text.startswith("says released"):
+            continue
+        sent_at = first_sent_at.get(text.split()[2], failed_at)
+        # A client retries a release for 10 s (rule L1). If a release seems to fail much
+        # sooner, then the proxy has read its request late, and its start is unknown.
+        if turn_ended_at < sent_at < failed_at - 5:
+            turns, turn_ended_at = turns + 1, failed_at
+    return turns
+
+
 @case("L1", TOGETHER)
 def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
     client = scene.client(ttl=120)
@@ -161,11 +178,19 @@ def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
     for key in keys:
         client.hold(key)
     scene.proxy.rule = lambda _: UNAVAILABLE
-    began_at = time.monotonic()
     for key in keys:
         client.send("release", key)
-    assert {client.expect("released", key)[1] for key in keys} == {"unavailable"}
-    assert time.monotonic() - began_at < PATIENCE, "the releases have timed out in turn"
+    pending = set(keys)
+    while pending:
+        ended = until(
+            "a release ends", lambda: {key for key in pending if client.has_said("released", key)}
+        )
+        assert {client.expect("released", key)[1] for key in ended} == {"unavailable"}
+        pending -= ended
+    # libholdfast sends eight releases, and all others when the first has failed. That makes
+    # two turns, or three if a request is very late. Eight releases at a time would make five.
+    turns = count_release_turns(client, scene.proxy)
+    assert turns <= 3, f"the releases have timed out in {turns} turns"
 
 
 @case("L1")
