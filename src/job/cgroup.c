@@ -362,8 +362,5 @@ void cgroup_thaw(const struct cgroup *cgroup)
 
 void cgroup_list(const struct cgroup *cgroup, struct pids *pids)
 {
-    char text[65536];
-
-    if (hf_proc_read_at(cgroup->fd, "cgroup.procs", text, sizeof(text)) > 0)
-        pids_add_text(pids, text);
+    (void)pids_add_file(pids, cgroup->fd, "cgroup.procs");
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "base/proc.h"
 
 bool pids_has(const struct pids *pids, pid_t pid)
 {
@@ -13,6 +14,15 @@ bool pids_has(const struct pids *pids, pid_t pid)
             return true;
     }
     return false;
+}
+
+bool pids_has_all(const struct pids *pids, const struct pids *others)
+{
+    for (size_t i = 0; i < others->count; i++) {
+        if (!pids_has(pids, others->list[i]))
+            return false;
+    }
+    return true;
 }
 
 void pids_add(struct pids *pids, pid_t pid)
@@ -48,6 +58,19 @@ void pids_add_text(struct pids *pids, const char *text)
         pids_add(pids, (pid_t)pid);
         text = end;
     }
+}
+
+bool pids_add_file(struct pids *pids, int dir, const char *path)
+{
+    char text[65536];
+    ssize_t size = hf_proc_read_at(dir, path, text, sizeof(text));
+
+    if (size < 0)
+        return false;
+    if ((size_t)size == sizeof(text) - 1)
+        pids->is_incomplete = true;
+    pids_add_text(pids, text);
+    return true;
 }
 
 void pids_clear(struct pids *pids)

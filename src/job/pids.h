@@ -19,7 +19,9 @@ struct pids {
     pid_t *list;
     size_t count;
     size_t room;
-    bool is_incomplete; /* Some pids are missing, because memory ran out. */
+    /* Some pids are missing, because memory ran out, or because a list in /proc
+     * or in a cgroup was too long to be read whole. */
+    bool is_incomplete;
 };
 
 /*
@@ -30,11 +32,19 @@ struct pids {
 void pids_add(struct pids *pids, pid_t pid);
 /* Returns whether the pid is in the set. */
 bool pids_has(const struct pids *pids, pid_t pid);
+/* Returns whether each pid of `others` is in `pids`. */
+bool pids_has_all(const struct pids *pids, const struct pids *others);
 /* Removes a pid, if it is in the set. The last pid takes its place in
  * `list`. */
 void pids_remove(struct pids *pids, pid_t pid);
 /* Adds the pids in `text`, separated by blanks or newlines. */
 void pids_add_text(struct pids *pids, const char *text);
+/*
+ * Adds the pids that a file lists; `dir` and `path` are as for openat(2). Reads
+ * at most 64 KiB, and sets `is_incomplete` if the file fills that space.
+ * Returns false if the file cannot be read.
+ */
+bool pids_add_file(struct pids *pids, int dir, const char *path);
 /* Frees the memory and leaves an empty set. */
 void pids_clear(struct pids *pids);
 

@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -123,14 +124,10 @@ bool proc_is_ending(pid_t pid)
 static bool add_children(pid_t pid, pid_t thread, struct pids *to)
 {
     char path[96];
-    char text[65536];
 
     snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid,
              (int)thread);
-    if (hf_proc_read(path, text, sizeof(text)) < 0)
-        return false;
-    pids_add_text(to, text);
-    return true;
+    return pids_add_file(to, AT_FDCWD, path);
 }
 
 bool proc_children(pid_t pid, struct pids *to)

@@ -3,6 +3,7 @@
  * Tests how lockrun finds and describes the job's program, and how it builds
  * the job's environment.
  */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -422,6 +423,31 @@ static void a_truncated_set_is_marked_as_such(void **state)
     pids_clear(&pids);
 }
 
+static void a_file_that_is_too_long_marks_the_set_as_incomplete(void **state)
+{
+    struct pids pids = {.list = NULL};
+    char *folder = folder_new();
+    char path[PATH_MAX];
+    FILE *file;
+
+    (void)state;
+    snprintf(path, sizeof(path), "%s/children", folder);
+    assert_false(pids_add_file(&pids, AT_FDCWD, path));
+    file = fopen(path, "we");
+    assert_non_null(file);
+    fputs("12 3 ", file);
+    fflush(file);
+    assert_true(pids_add_file(&pids, AT_FDCWD, path));
+    assert_int_equal(pids.count, 2);
+    assert_false(pids.is_incomplete);
+    fprintf(file, "%70000d ", 7);
+    fclose(file);
+    assert_true(pids_add_file(&pids, AT_FDCWD, path));
+    assert_true(pids.is_incomplete);
+    pids_clear(&pids);
+    folder_free(folder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -440,6 +466,7 @@ int main(void)
         cmocka_unit_test(variables_with_another_pid_are_kept),
         cmocka_unit_test(a_set_holds_each_number_once),
         cmocka_unit_test(a_truncated_set_is_marked_as_such),
+        cmocka_unit_test(a_file_that_is_too_long_marks_the_set_as_incomplete),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
