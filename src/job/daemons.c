@@ -112,32 +112,8 @@ static bool runs_without_output(const struct daemons *daemons, pid_t pid)
 }
 
 /*
- * Whether the processes have closed the job's output, and at least one of them
- * is running. Returns false while any of them is exiting, so that lockrun waits
- * for the exit and can then remove the job's cgroup. Zombies are ignored,
- * because a daemon need not reap its children.
- */
-static bool all_run_without_output(const struct daemons *daemons,
-                                   const struct pids *pids)
-{
-    bool has_daemon = false;
-
-    for (size_t i = 0; i < pids->count; i++) {
-        struct hf_proc_about about;
-
-        if (runs_without_output(daemons, pids->list[i]))
-            has_daemon = true;
-        else if (!hf_proc_about(pids->list[i], &about) || !about.is_over)
-            return false;
-    }
-    return has_daemon;
-}
-
-/*
  * Whether the process has left the job's session, which is also lockrun's.
- * Returns false for a process that has exited since it was listed, so that the
- * caller keeps waiting: that process may have left a child that is missing from
- * the list.
+ * Returns false for a process that has been reaped.
  */
 static bool is_detached(pid_t pid)
 {
@@ -146,43 +122,81 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
-/*
- * Whether the job has processes and all of them are detached. If `daemons` is
- * not NULL, the processes must also have closed the job's output.
- */
-static bool check_all(const struct daemons *daemons, struct tree *tree)
+/* Whether all threads of the process have exited, and nobody has reaped it. */
+static bool is_zombie(pid_t pid)
 {
-    struct pids all = {.list = NULL};
-    bool is_match;
+    struct hf_proc_about about;
 
+    return hf_proc_about(pid, &about) && about.is_over;
+}
+
+/* Lists the processes of the job in `to`, which the caller must clear. Returns
+ * false if there are none, or if they cannot all be listed. */
+static bool list_job(struct tree *tree, struct pids *to)
+{
     if (!tree_can_walk(tree))
         return false;
-    tree_collect(tree, &all);
-    is_match = all.count > 0 && !all.is_incomplete;
-    for (size_t i = 0; is_match && i < all.count; i++)
-        is_match = is_detached(all.list[i]);
-    if (is_match && daemons)
-        is_match = all_run_without_output(daemons, &all);
-    pids_clear(&all);
-    return is_match;
+    tree_collect(tree, to);
+    return to->count > 0 && !to->is_incomplete;
 }
 
 bool daemons_all_detached(struct tree *tree)
 {
-    return check_all(NULL, tree);
+    struct pids all = {.list = NULL};
+    bool is_match = list_job(tree, &all);
+
+    for (size_t i = 0; is_match && i < all.count; i++)
+        is_match = is_detached(all.list[i]) || is_zombie(all.list[i]);
+    pids_clear(&all);
+    return is_match;
+}
+
+/*
+ * Returns how many of the processes are daemons, provided that all others are
+ * zombies; a daemon need not reap its children. Returns 0 otherwise.
+ *
+ * So the result is 0 while a process is exiting; lockrun waits for that exit,
+ * and can then remove the job's cgroup. The result is also 0 if a process has
+ * been reaped, because it may have left a child that is missing from `pids`.
+ */
+static size_t count_daemons(const struct daemons *daemons,
+                            const struct pids *pids)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < pids->count; i++) {
+        pid_t pid = pids->list[i];
+
+        if (is_detached(pid) && runs_without_output(daemons, pid))
+            count++;
+        else if (!is_zombie(pid))
+            return 0;
+    }
+    return count;
 }
 
 bool daemons_only(struct daemons *daemons, struct tree *tree)
 {
-    /*
-     * A search misses a process whose parent exits at that very moment. So we
-     * search twice: by the second search, the guardian or lockrun has adopted
-     * the orphan.
-     */
-    enum { SEARCHES = 2 };
-    bool is_match = daemons_marker_is_closed(daemons);
+    struct pids first = {.list = NULL};
+    struct pids second = {.list = NULL};
+    size_t count = 0;
+    bool is_match;
 
-    for (int i = 0; is_match && i < SEARCHES; i++)
-        is_match = check_all(daemons, tree);
+    if (daemons_marker_is_closed(daemons) && list_job(tree, &first))
+        count = count_daemons(daemons, &first);
+    /*
+     * A process may have forked a worker after we listed it, and may have
+     * exited or closed the output before we examined it. So we list the job a
+     * second time, and require that there is no new process.
+     *
+     * The second list could miss that worker if a process exits or is reaped
+     * while we read /proc, because that changes the kernel's lists of children.
+     * So we count again, and require that all daemons are still running.
+     */
+    is_match = count > 0 && list_job(tree, &second) &&
+               pids_has_all(&first, &second) &&
+               count_daemons(daemons, &second) == count;
+    pids_clear(&first);
+    pids_clear(&second);
     return is_match;
 }

@@ -45,11 +45,15 @@ void daemons_clear(struct daemons *daemons);
 
 /* Whether the last copy of the marker is closed. Does not block. */
 bool daemons_marker_is_closed(struct daemons *daemons);
-/* Whether the job still has processes, and all of them have left the job's
- * session. Returns false if /proc cannot tell. */
+/* Whether the job still has processes, and all of them except zombies have left
+ * the job's session. Returns false if /proc cannot tell. */
 bool daemons_all_detached(struct tree *tree);
-/* Whether the job still has processes, and all of them are daemons. Returns
- * false if /proc cannot tell. */
+/*
+ * Whether the job still has running processes, and all of them are daemons.
+ * Returns false if /proc cannot tell, and may return false if a process starts
+ * or exits during the call. So the caller must ask again later, and a daemon
+ * that forks without pause may never be recognised.
+ */
 bool daemons_only(struct daemons *daemons, struct tree *tree);
 
 #endif

@@ -201,20 +201,66 @@ END
     done
 }
 
-@test "a daemon that does not reap its child does not keep the key" {
+@test "a chain of short-lived workers keeps the key, even if a daemon runs too" {
+    local try
+    # The daemon adopts the workers and does not reap them. So by the time that lockrun
+    # examines a worker, that worker is usually a zombie, and has a successor.
+    cat >relay.c <<'END'
+#define _GNU_SOURCE
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+int main(void)
+{
+    setsid();
+    closefrom(3);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    fprintf(stderr, "%d\n", (int)getpid());
+    if (fork()) {
+        closefrom(0);
+        return (int)sleep(300);
+    }
+    for (int lap = 0; lap < 500; lap++) {
+        if (fork() > 0)
+            _exit(0);
+    }
+    puts("finished");
+    return 0;
+}
+END
+    ${CC:-cc} -o relay relay.c || skip 'no C compiler here'
+    for try in {1..3}; do
+        timeout 60 "${L[@]}" -c './relay 2>up &' >out 3>&-
+        grep -qx finished out
+        kill "$(cat up)"
+    done
+}
+
+@test "a daemon that does not reap its children does not keep the key" {
+    # The first zombie is still in the job's session, and the second is in the daemon's.
     cat >parent.py <<'END'
 import os, time
+def leave_zombie():
+    child = os.fork()
+    if not child:
+        os._exit(0)
+    os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
+leave_zombie()
 os.setsid()
-child = os.fork()
-if not child:
-    os._exit(0)
-os.waitid(os.P_PID, child, os.WEXITED | os.WNOWAIT)
+leave_zombie()
 with open("up", "w") as file:
     print(os.getpid(), file=file)
 os.closerange(0, 4096)
 time.sleep(300)
 END
     timeout 60 "${L[@]}" -c 'python3 parent.py &' 3>&-
+    kill -0 "$(cat up)"
+}
+
+@test "a daemon that keeps starting short programs does not keep the key" {
+    echo 'echo $$ >up; for fd in /proc/$$/fd/*; do eval "exec ${fd##*/}>&-"; done
+        while :; do sleep 0.01; done' >busy.sh
+    timeout 60 "${L[@]}" -c 'setsid bash -c "$(cat busy.sh)" &' 3>&-
     kill -0 "$(cat up)"
 }
 

@@ -33,6 +33,7 @@ unit_programs = \
 	tests/unit/test_lockctl_tool \
 	tests/unit/test_lockfence_tool \
 	tests/unit/test_lockctl_why \
+	tests/unit/test_lockrun_daemons \
 	tests/unit/test_lockrun_events \
 	tests/unit/test_lockrun_options \
 	tests/unit/test_lockrun_tree \
@@ -135,6 +136,9 @@ tests_unit_test_json_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_opts_print_SOURCES = tests/unit/opts_print.c \
 	tests/unit/opts_tools.c tests/unit/opts_tools.h
 tests_unit_opts_print_LDADD = $(HF_BASE_LIBS)
+tests_unit_test_lockrun_daemons_SOURCES = tests/unit/test_lockrun_daemons.c \
+	src/job/daemons.c src/job/pids.c src/job/proc.c
+tests_unit_test_lockrun_daemons_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_events_SOURCES = tests/unit/test_lockrun_events.c \
 	cmd/lockrun/event.c cmd/lockrun/write_line.c
 tests_unit_test_lockrun_events_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) \
