@@ -331,10 +331,12 @@ def doubt_and_fence_come_before_the_deadline_while_all_arbiters_are_silent(scene
     client = scene.client(ttl=12)
     client.hold(scene.key)
     scene.proxy.rule = scene.proxy.silence
-    opened_at = scene.proxy.seen("open", "acquire")[0].received_at
     assert client.expect("doubt|fence", scene.key) == ["doubt"]
     client.expect("fence", scene.key)
-    assert time.monotonic() < opened_at + 12, "the fence comes after the deadline"
+    # If the grant was slow, the client has renewed the session before the silence (rule S5).
+    requests = scene.proxy.seen("open", "acquire")[:1] + scene.proxy.answered("renew", 200)
+    deadline = max(each.received_at for each in requests) + 12
+    assert time.monotonic() < deadline, "the fence comes after the deadline"
     assert not client.state(scene.key)[0]
 
 
