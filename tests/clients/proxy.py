@@ -62,7 +62,15 @@ class Exchange:
         self.authorization = handler.headers.get("Authorization")
         self.number = 0  # counts the requests of this kind, from 1
         self.answer = None  # the answer that the client gets
+        self.answered_at = None  # when the case's rule has returned that answer
         self._arbiter = handler.server.arbiter
+
+    def describe(self):
+        request = f"{self.kind} {self.name} at {self.index}"
+        if self.answered_at is None:
+            return f"{request}: no answer yet"
+        took = self.answered_at - self.received_at
+        return f"{request}, after {took:.2f} s: {str(self.answer)[:150]}"
 
     def forward(self):
         try:
@@ -123,6 +131,7 @@ class Proxy:
             self._log.append(exchange)
             exchange.number = len(self.seen(exchange.kind))
         exchange.answer = self.rule(exchange)
+        exchange.answered_at = time.monotonic()
         return exchange.answer
 
     def on(self, kind, rule):

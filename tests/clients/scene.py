@@ -236,8 +236,5 @@ class Scene(ExitStack):
             for at, text in client.transcript
             if not text.startswith(("gets ask", "says state"))
         ]
-        lines += [
-            (each.received_at, f"{each.kind} {each.name} at {each.index}: {str(each.answer)[:150]}")
-            for each in self.proxy.seen()
-        ]
+        lines += [(each.received_at, each.describe()) for each in self.proxy.seen()]
         return [f"{at - self.began_at:7.2f} {text}" for at, text in sorted(lines)[-40:]]
