@@ -127,25 +127,30 @@ long_queue_elsewhere() {
         lockrun --store="unix:$socket" --key=t/n/k --ttl=10m --wait=10m -- true 3>&- &
         pids+=($!)
     done
+    within 60 eval 'ask GET /v1/locks?limit=1 | grep "\"waiting\":200"'
     socket=$D/second
     serve_again
-    within 60 eval 'ask GET /v1/locks?limit=1 | grep "\"waiting\":200"'
     within 60 eval '[[ $(ask GET /readyz) == ready* ]]'
+}
+
+# Succeeds if tries for t/n/k do not read its queue. That is so once the arbiter has filled
+# its cache of keys, which may be a second after the arbiter has become ready.
+tries_are_cheap() {
+    sent() { etcd_metric "$etcd_urls" etcd_network_client_grpc_sent_bytes_total; }
+    local before=$(sent)
+    curl -sS --unix-socket "$socket" -d '{}' 'http://localhost/v1/locks/t/n/k#[1-100]' >/dev/null
+    (($(sent) - before < 100 * 2000)) # reading the head of the queue takes over 2,000 bytes
 }
 
 @test "a try does not read a long queue that is at another arbiter" {
     long_queue_elsewhere
-    sent() { etcd_metric "$etcd_urls" etcd_network_client_grpc_sent_bytes_total; }
-    is_cheap() {
-        local before=$(sent)
-        curl -sS --unix-socket "$socket" -d '{}' 'http://localhost/v1/locks/t/n/k#[1-100]' >/dev/null
-        (($(sent) - before < 100 * 2000)) # reading the head of the queue takes over 2,000 bytes
-    }
-    within 30 is_cheap
+    within 30 tries_are_cheap
 }
 
 @test "releases of a key with a long queue count heavily against the limit of requests, and renewals overtake them" {
     long_queue_elsewhere
+    # The arbiter takes the length of the queue from its cache, so wait until that is filled.
+    within 30 tries_are_cheap
     bad 200 PUT "sessions/$session"
     etcd_kill one 0 STOP
     curl -s --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" -X DELETE \
