@@ -2,6 +2,8 @@
 /* A set of process ids; see pids.h. */
 #include "job/pids.h"
 
+#include <ctype.h>
+#include <errno.h>
 #include <stdlib.h>
 
 #include "base/array.h"
@@ -60,15 +62,28 @@ void pids_add_text(struct pids *pids, const char *text)
     }
 }
 
+void pids_note_error(struct pids *pids, int errnum)
+{
+    if (errnum == ENOMEM || errnum == EMFILE || errnum == ENFILE)
+        pids->is_incomplete = true;
+}
+
 bool pids_add_file(struct pids *pids, int dir, const char *path)
 {
     char text[65536];
     ssize_t size = hf_proc_read_at(dir, path, text, sizeof(text));
 
-    if (size < 0)
+    if (size < 0) {
+        pids_note_error(pids, (int)-size);
         return false;
-    if ((size_t)size == sizeof(text) - 1)
+    }
+    if ((size_t)size == sizeof(text) - 1) {
         pids->is_incomplete = true;
+        /* The last number may have been cut, and would then be the pid of an
+         * unrelated process. */
+        while (size > 0 && isdigit((unsigned char)text[size - 1]))
+            text[--size] = '\0';
+    }
     pids_add_text(pids, text);
     return true;
 }

@@ -19,8 +19,8 @@ struct pids {
     pid_t *list;
     size_t count;
     size_t room;
-    /* Some pids are missing, because memory ran out, or because a list in /proc
-     * or in a cgroup was too long to be read whole. */
+    /* Some pids are missing, because memory or descriptors ran out, or because
+     * a list in /proc or in a cgroup was too long to be read whole. */
     bool is_incomplete;
 };
 
@@ -40,9 +40,15 @@ void pids_remove(struct pids *pids, pid_t pid);
 /* Adds the pids in `text`, separated by blanks or newlines. */
 void pids_add_text(struct pids *pids, const char *text);
 /*
+ * Call this when a source of pids could not be read. Sets `is_incomplete` if
+ * the errno value `errnum` means that memory or descriptors ran out. Any other
+ * error is taken to mean that the source is gone, or is hidden from us.
+ */
+void pids_note_error(struct pids *pids, int errnum);
+/*
  * Adds the pids that a file lists; `dir` and `path` are as for openat(2). Reads
  * at most 64 KiB, and sets `is_incomplete` if the file fills that space.
- * Returns false if the file cannot be read.
+ * Returns false if the file cannot be read, after calling pids_note_error.
  */
 bool pids_add_file(struct pids *pids, int dir, const char *path);
 /* Frees the memory and leaves an empty set. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -440,12 +441,33 @@ static void a_file_that_is_too_long_marks_the_set_as_incomplete(void **state)
     assert_true(pids_add_file(&pids, AT_FDCWD, path));
     assert_int_equal(pids.count, 2);
     assert_false(pids.is_incomplete);
-    fprintf(file, "%70000d ", 7);
+    /* The first 64 KiB end in the middle of this number. */
+    fprintf(file, "%65533d ", 456789);
     fclose(file);
     assert_true(pids_add_file(&pids, AT_FDCWD, path));
     assert_true(pids.is_incomplete);
+    assert_int_equal(pids.count, 2);
     pids_clear(&pids);
     folder_free(folder);
+}
+
+static void a_lack_of_descriptors_marks_the_set_as_incomplete(void **state)
+{
+    struct pids pids = {.list = NULL};
+    struct rlimit usual;
+    struct rlimit none;
+    bool is_read;
+
+    (void)state;
+    assert_false(pids_add_file(&pids, AT_FDCWD, "/proc/0/children"));
+    assert_false(pids.is_incomplete);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    none = (struct rlimit){.rlim_cur = 0, .rlim_max = usual.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+    is_read = pids_add_file(&pids, AT_FDCWD, "/dev/null");
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_false(is_read);
+    assert_true(pids.is_incomplete);
 }
 
 int main(void)
@@ -467,6 +489,7 @@ int main(void)
         cmocka_unit_test(a_set_holds_each_number_once),
         cmocka_unit_test(a_truncated_set_is_marked_as_such),
         cmocka_unit_test(a_file_that_is_too_long_marks_the_set_as_incomplete),
+        cmocka_unit_test(a_lack_of_descriptors_marks_the_set_as_incomplete),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
