@@ -107,7 +107,8 @@ static void event_leftovers(struct job *job, const struct pids *living)
     hf_json_u64(&event.json, "count", living->count);
     hf_json_array(&event.json, "processes");
     for (size_t i = 0; i < living->count && i < NAMED_MAX; i++) {
-        bool is_known = tree_can_walk(&job->tree);
+        bool is_known =
+            tree_can_walk(&job->tree) && !proc_is_hidden(living->list[i]);
 
         if (is_known && !hf_proc_about(living->list[i], &about))
             continue;

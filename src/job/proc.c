@@ -5,11 +5,15 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/proc.h"
 
@@ -90,11 +94,45 @@ void proc_threads(pid_t pid, struct pids *to)
     DIR *dir = open_threads(pid);
     pid_t thread;
 
-    if (!dir)
+    if (!dir) {
+        pids_note_error(to, errno);
         return;
+    }
     while ((thread = next_number(dir)))
         pids_add(to, thread);
     closedir(dir);
+}
+
+/* Whether the process exists, even if only as a zombie. */
+static bool exists(pid_t pid)
+{
+    return !kill(pid, 0) || errno != ESRCH;
+}
+
+bool proc_is_hidden(pid_t pid)
+{
+    struct stat file;
+    char path[64];
+
+    snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
+    return stat(path, &file) && errno != ENOMEM && exists(pid);
+}
+
+bool proc_is_zombie(pid_t pid)
+{
+    struct pollfd process = {.events = POLLIN};
+    struct hf_proc_about about;
+    bool has_exited;
+
+    if (hf_proc_about(pid, &about))
+        return about.is_over;
+    /* /proc may hide the process. Its pidfd is readable once it has exited. */
+    process.fd = pidfd_open(pid, 0);
+    if (process.fd < 0)
+        return false;
+    has_exited = poll(&process, 1, 0) > 0;
+    close(process.fd);
+    return has_exited;
 }
 
 bool proc_is_ending(pid_t pid)
@@ -103,10 +141,8 @@ bool proc_is_ending(pid_t pid)
     struct hf_proc_about about;
     bool is_ending;
 
-    /* /proc may hide the processes of other users (hidepid), so ask the kernel
-     * whether the process exists. */
     if (!hf_proc_about(pid, &about))
-        return kill(pid, 0) && errno == ESRCH;
+        return proc_is_zombie(pid) || !exists(pid);
     if (!about.is_thread_ending)
         return false;
     proc_threads(pid, &threads);
@@ -138,8 +174,10 @@ bool proc_children(pid_t pid, struct pids *to)
 
     /* A missing directory means that the process has exited, which is not an
      * error. */
-    if (!dir)
+    if (!dir) {
+        pids_note_error(to, errno);
         return errno == ENOENT;
+    }
     while ((thread = next_number(dir)))
         was_read = add_children(pid, thread, to) || was_read;
     closedir(dir);
@@ -183,26 +221,31 @@ bool proc_is_stopping(pid_t pid)
     return is_stopping;
 }
 
-void proc_scan(struct pids *tree)
+void proc_scan_once(struct pids *tree)
 {
     DIR *dir = opendir("/proc");
     struct hf_proc_about about;
-    bool found = dir != NULL;
     pid_t pid;
+
+    if (!dir) {
+        pids_note_error(tree, errno);
+        return;
+    }
+    while ((pid = next_number(dir))) {
+        if (hf_proc_about(pid, &about) && pids_has(tree, about.parent))
+            pids_add(tree, pid);
+    }
+    closedir(dir);
+}
+
+void proc_scan(struct pids *tree)
+{
+    size_t known;
 
     /* /proc may list a child before its parent, so repeat the scan until it
      * finds no new process. */
-    while (found) {
-        found = false;
-        rewinddir(dir);
-        while ((pid = next_number(dir))) {
-            if (hf_proc_about(pid, &about) && pids_has(tree, about.parent) &&
-                !pids_has(tree, pid)) {
-                pids_add(tree, pid);
-                found = !tree->is_incomplete;
-            }
-        }
-    }
-    if (dir)
-        closedir(dir);
+    do {
+        known = tree->count;
+        proc_scan_once(tree);
+    } while (tree->count > known);
 }

@@ -199,15 +199,22 @@ void tree_collect(struct tree *tree, struct pids *to)
     pids_remove(to, tree->guardian);
 }
 
+static bool is_running(pid_t pid)
+{
+    struct hf_proc_about about;
+
+    if (hf_proc_about(pid, &about))
+        return !about.is_over;
+    return proc_is_hidden(pid) && !proc_is_zombie(pid);
+}
+
 void tree_list(struct tree *tree, struct pids *to)
 {
     struct pids all = {.list = NULL};
-    struct hf_proc_about about;
 
     tree_collect(tree, &all);
     for (size_t i = 0; i < all.count; i++) {
-        if (!tree_can_walk(tree) ||
-            (hf_proc_about(all.list[i], &about) && !about.is_over))
+        if (!tree_can_walk(tree) || is_running(all.list[i]))
             pids_add(to, all.list[i]);
     }
     to->is_incomplete = to->is_incomplete || all.is_incomplete;
@@ -215,6 +222,31 @@ void tree_list(struct tree *tree, struct pids *to)
 }
 
 /* ---- signals ------------------------------------------------------------ */
+
+static bool is_in_cgroup(const struct tree *tree, pid_t pid)
+{
+    struct pids members = {.list = NULL};
+    bool is_member;
+
+    if (tree->cgroup.fd < 0)
+        return false;
+    cgroup_list(&tree->cgroup, &members);
+    is_member = pids_has(&members, pid);
+    pids_clear(&members);
+    return is_member;
+}
+
+/* Whether a new search for the processes of the job finds `pid`. */
+static bool is_found_by_search(struct tree *tree, pid_t pid)
+{
+    struct pids all = {.list = NULL};
+    bool is_found;
+
+    tree_collect(tree, &all);
+    is_found = pids_has(&all, pid);
+    pids_clear(&all);
+    return is_found;
+}
 
 /*
  * Whether `pid` belongs to the job. Call this while holding a pidfd for the
@@ -224,10 +256,8 @@ void tree_list(struct tree *tree, struct pids *to)
 static bool belongs_to_job(struct tree *tree, pid_t pid)
 {
     struct hf_proc_about about;
-    struct pids members = {.list = NULL};
     pid_t self = getpid();
     pid_t at = pid;
-    bool is_member;
     int limit = tree_can_walk(tree) ? ANCESTORS_MAX : 0;
 
     for (int i = 0; i < limit && hf_proc_about(at, &about); i++) {
@@ -237,12 +267,12 @@ static bool belongs_to_job(struct tree *tree, pid_t pid)
             break;
         at = about.parent;
     }
-    if (tree->cgroup.fd < 0)
-        return false;
-    cgroup_list(&tree->cgroup, &members);
-    is_member = pids_has(&members, pid);
-    pids_clear(&members);
-    return is_member;
+    if (is_in_cgroup(tree, pid))
+        return true;
+    /* /proc does not tell us the parent of a hidden process, but still lists
+     * that process among the children of its parent. */
+    return tree_can_walk(tree) && proc_is_hidden(at) &&
+           is_found_by_search(tree, at);
 }
 
 bool tree_signal_job(struct tree *tree, int number)

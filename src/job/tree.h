@@ -107,8 +107,8 @@ bool tree_can_walk(struct tree *tree);
  * zombies, and processes whose details /proc hides from us. */
 void tree_collect(struct tree *tree, struct pids *to);
 /*
- * Like tree_collect, but adds only the processes that /proc shows as still
- * running. If tree_can_walk is false, no process is left out.
+ * Like tree_collect, but adds only the processes that are still running. If
+ * tree_can_walk is false, no process is left out.
  */
 void tree_list(struct tree *tree, struct pids *to);
 

@@ -75,6 +75,18 @@ bool proc_is_stopping(pid_t pid)
     return false;
 }
 
+bool proc_is_hidden(pid_t pid)
+{
+    assert_int_equal(pid, listed);
+    return false;
+}
+
+bool proc_is_zombie(pid_t pid)
+{
+    assert_int_equal(pid, listed);
+    return state == 'Z';
+}
+
 void proc_scan(struct pids *tree)
 {
     (void)tree;
