@@ -2,10 +2,18 @@
 /* Recognises daemons among the processes of a job; see daemons.h. */
 #include "job/daemons.h"
 
+#include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <linux/kcmp.h>
 #include <poll.h>
+#include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/proc.h"
@@ -79,6 +87,77 @@ static bool thread_has_output(const struct daemons *daemons, pid_t pid,
     return false;
 }
 
+/* Reads the name of the file that a descriptor of a thread refers to, such as
+ * "/var/log/job" or "pipe:[123]". Returns false if /proc cannot tell. */
+static bool read_file_name(pid_t thread, int fd, char name[PATH_MAX])
+{
+    char path[64];
+    ssize_t size;
+
+    snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)thread, fd);
+    size = readlink(path, name, PATH_MAX - 1);
+    if (size < 0)
+        return false;
+    name[size] = '\0';
+    return true;
+}
+
+/*
+ * Whether the descriptor of the thread is a duplicate of the job's standard
+ * output or standard error. We compare names, because stat(2) could hang on a
+ * network file system that the process uses.
+ */
+static bool is_copy_of_output(const struct daemons *daemons, pid_t thread,
+                              int fd)
+{
+    char name[PATH_MAX];
+    char output[PATH_MAX];
+
+    if (!read_file_name(thread, fd, name) || strcmp(name, "/dev/null") == 0)
+        return false;
+    if (daemons->output_pipe) {
+        snprintf(output, sizeof(output), "pipe:[%ju]",
+                 (uintmax_t)daemons->output_pipe);
+        return strcmp(name, output) == 0;
+    }
+    for (int own = STDOUT_FILENO; own <= STDERR_FILENO; own++) {
+        /* A daemon may have opened the job's log file by itself; kcmp(2) then
+         * returns a positive number. If kcmp fails, we assume a duplicate. */
+        if (read_file_name(getpid(), own, output) &&
+            strcmp(name, output) == 0 &&
+            syscall(SYS_kcmp, getpid(), thread, KCMP_FILE, own, fd) <= 0)
+            return true;
+    }
+    return false;
+}
+
+/*
+ * Whether the thread has a duplicate of the job's output as a descriptor above
+ * 2. A shell keeps its output there while it runs a command whose output is
+ * redirected.
+ */
+static bool thread_has_saved_output(const struct daemons *daemons, pid_t thread)
+{
+    const struct dirent *entry;
+    bool has_output = false;
+    char path[64];
+    DIR *dir;
+
+    snprintf(path, sizeof(path), "/proc/%d/fd", (int)thread);
+    dir = opendir(path);
+    /* EACCES means that /proc does not reveal the descriptors to us. */
+    if (!dir)
+        return errno != EACCES;
+    while (!has_output && (entry = readdir(dir))) {
+        int fd = (int)strtol(entry->d_name, NULL, 10);
+
+        has_output =
+            fd > STDERR_FILENO && is_copy_of_output(daemons, thread, fd);
+    }
+    closedir(dir);
+    return has_output;
+}
+
 /*
  * Whether the process is running and has closed the job's output. We ask each
  * thread, because /proc/PID/fd is empty once the first thread has exited. An
@@ -96,16 +175,22 @@ static bool runs_without_output(const struct daemons *daemons, pid_t pid)
     bool is_running = false;
     bool has_output;
 
-    /* /proc hides the process (hidepid), or the process is gone. */
     if (!hf_proc_about(pid, &about))
-        return !proc_is_ending(pid);
+        return proc_is_hidden(pid) && !proc_is_zombie(pid);
     proc_threads(pid, &threads);
-    /* If memory ran out, assume that a missing thread has the output. */
+    /* If the list is incomplete, assume that a missing thread has the output.
+     */
     has_output = threads.is_incomplete;
     for (size_t i = 0; !has_output && i < threads.count; i++) {
-        has_output = thread_has_output(daemons, pid, threads.list[i]);
-        is_running = is_running || (hf_proc_about(threads.list[i], &about) &&
-                                    !about.is_thread_ending);
+        pid_t thread = threads.list[i];
+
+        /* Threads share their descriptors, of which there may be thousands. So
+         * we read them all only until we have found a running thread. */
+        has_output =
+            (!is_running && thread_has_saved_output(daemons, thread)) ||
+            thread_has_output(daemons, pid, thread);
+        is_running = is_running ||
+                     (hf_proc_about(thread, &about) && !about.is_thread_ending);
     }
     pids_clear(&threads);
     return is_running && !has_output;
@@ -122,12 +207,9 @@ static bool is_detached(pid_t pid)
     return session >= 0 && session != getsid(0);
 }
 
-/* Whether all threads of the process have exited, and nobody has reaped it. */
-static bool is_zombie(pid_t pid)
+static bool is_daemon(const struct daemons *daemons, pid_t pid)
 {
-    struct hf_proc_about about;
-
-    return hf_proc_about(pid, &about) && about.is_over;
+    return is_detached(pid) && runs_without_output(daemons, pid);
 }
 
 /* Lists the processes of the job in `to`, which the caller must clear. Returns
@@ -146,7 +228,7 @@ bool daemons_all_detached(struct tree *tree)
     bool is_match = list_job(tree, &all);
 
     for (size_t i = 0; is_match && i < all.count; i++)
-        is_match = is_detached(all.list[i]) || is_zombie(all.list[i]);
+        is_match = is_detached(all.list[i]) || proc_is_zombie(all.list[i]);
     pids_clear(&all);
     return is_match;
 }
@@ -167,12 +249,40 @@ static size_t count_daemons(const struct daemons *daemons,
     for (size_t i = 0; i < pids->count; i++) {
         pid_t pid = pids->list[i];
 
-        if (is_detached(pid) && runs_without_output(daemons, pid))
+        if (is_daemon(daemons, pid))
             count++;
-        else if (!is_zombie(pid))
+        else if (!proc_is_zombie(pid))
             return 0;
     }
     return count;
+}
+
+/*
+ * Looks through all of /proc for processes of the job that are missing from
+ * `known`, and adds them. Returns true if any running process of the job is not
+ * a daemon, or if the job cannot be listed.
+ *
+ * The kernel's lists of children do not show a process whose parent /proc
+ * hides. They also miss an orphan that moves to the guardian after we have read
+ * the guardian's list, and before we read the list of the orphan's old parent.
+ */
+static bool scan_finds_worker(const struct daemons *daemons, struct tree *tree,
+                              struct pids *known)
+{
+    pids_add(known, tree->guardian);
+    proc_scan_once(known);
+    pids_remove(known, tree->guardian);
+    if (!list_job(tree, known))
+        return true;
+    for (size_t i = 0; i < known->count; i++) {
+        pid_t pid = known->list[i];
+
+        /* The scan can take longer than the short programs that a daemon
+         * starts, so a process that has exited is no reason to keep waiting. */
+        if (!is_daemon(daemons, pid) && !proc_is_ending(pid))
+            return true;
+    }
+    return false;
 }
 
 bool daemons_only(struct daemons *daemons, struct tree *tree)
@@ -195,7 +305,8 @@ bool daemons_only(struct daemons *daemons, struct tree *tree)
      */
     is_match = count > 0 && list_job(tree, &second) &&
                pids_has_all(&first, &second) &&
-               count_daemons(daemons, &second) == count;
+               count_daemons(daemons, &second) == count &&
+               !scan_finds_worker(daemons, tree, &second);
     pids_clear(&first);
     pids_clear(&second);
     return is_match;

@@ -264,30 +264,114 @@ END
     kill -0 "$(cat up)"
 }
 
-@test "a daemon that /proc hides does not keep the key" {
+@test "a shell keeps the key while it has redirected its output for one command" {
+    local options
+    # Meanwhile the shell keeps the job's output as a descriptor above 2.
+    cat >start.py <<'END'
+import subprocess
+subprocess.Popen(["bash", "-c", "{ sleep 1; } >log 2>&1; touch finished"], start_new_session=True)
+END
+    for options in '' --output-on-failure; do
+        "${L[@]}" $options -- python3 start.py >out 2>&1 3>&-
+        rm finished
+    done
+}
+
+@test "a daemon that has opened the job's log file by itself does not keep the key" {
+    cat >service.py <<'END'
+import os, time
+with open("up", "w") as file:
+    print(os.getpid(), file=file)
+os.closerange(0, 4096)
+for _ in range(3):
+    os.open("/dev/null", os.O_RDWR)
+log = open("log", "a")
+os.setsid()
+time.sleep(300)
+END
+    timeout 60 "${L[@]}" -c 'python3 service.py &' >>log 2>&1 3>&-
+    kill -0 "$(cat up)"
+}
+
+# with_hidepid SCRIPT: run the shell commands as a user who gets no cgroup, and with a /proc
+# that is mounted with hidepid. Such a /proc hides a process that is not dumpable even from
+# its own user; ssh-agent is such a process. Python programs can import `hide` to become one.
+with_hidepid() {
     [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
     unshare -m mount -t proc -o hidepid=2 proc /proc || skip 'no /proc with hidepid here'
-    # With hidepid, /proc hides a process that is not dumpable even from its own user.
-    # ssh-agent is such a process.
-    cat >agent.py <<'END'
-import ctypes, os, time
+    cat >hiding.py <<'END'
+import ctypes, os
 PR_SET_DUMPABLE = 4
-ctypes.CDLL(None).prctl(PR_SET_DUMPABLE, 0)
+def hide():
+    ctypes.CDLL(None).prctl(PR_SET_DUMPABLE, 0)
+    with open("up", "w") as file:
+        print(os.getpid(), file=file)
+END
+    chown 65534:65534 . store
+    unshare --mount sh -c 'mount -t proc -o hidepid=2 proc /proc &&
+        exec setpriv --reuid 65534 --regid 65534 --clear-groups sh -ec "$0"' "$1" 3>&-
+}
+
+@test "a daemon that /proc hides does not keep the key" {
+    cat >agent.py <<'END'
+import os, time
+from hiding import hide
+hide()
+os.setsid()
+os.closerange(0, 4096)
+time.sleep(300)
+END
+    with_hidepid 'timeout 60 lockrun --key t/n/k -c "python3 agent.py &"
+        test ! -e "/proc/$(cat up)/stat"'
+    kill -0 "$(cat up)"
+}
+
+@test "a zombie that /proc hides does not keep the key" {
+    [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
+    # The zombie is hidden because it has run a program that belongs to another user.
+    install -o 65533 -m 4755 /bin/true setuid-true
+    cat >parent.py <<'END'
+import os, time
+if not os.fork():
+    os.execl("setuid-true", "true")
 with open("up", "w") as file:
     print(os.getpid(), file=file)
 os.setsid()
 os.closerange(0, 4096)
 time.sleep(300)
 END
-    cat >hidden <<'END'
-mount -t proc -o hidepid=2 proc /proc &&
-    exec setpriv --reuid 65534 --regid 65534 --clear-groups sh -ec '
-        timeout 60 lockrun --key t/n/k -c "python3 agent.py &"
-        test ! -e "/proc/$(cat up)/stat"'
-END
-    chown 65534:65534 . store
-    unshare --mount sh hidden 3>&-
+    with_hidepid 'timeout 30 lockrun --key t/n/k -c "python3 parent.py &"'
     kill -0 "$(cat up)"
+}
+
+@test "a worker keeps the key even if /proc hides its parent, which is a daemon" {
+    cat >agent.py <<'END'
+import os, subprocess, time
+from hiding import hide
+subprocess.Popen("sleep 1; touch finished", shell=True)
+hide()
+os.setsid()
+os.closerange(0, 4096)
+time.sleep(300)
+END
+    with_hidepid 'timeout 60 lockrun --key t/n/k -c "python3 agent.py &"; test -e finished'
+}
+
+@test "a process that /proc hides gets SIGTERM and then SIGKILL like any other" {
+    cat >worker.py <<'END'
+import os, signal, time
+from hiding import hide
+signal.signal(signal.SIGTERM, lambda *_: os.makedirs("terminated", exist_ok=True))
+os.closerange(0, 3)
+hide()
+time.sleep(40)
+os.mkdir("survived")
+END
+    with_hidepid 'lockrun --key t/n/k --leftover=kill --grace=2s -c "python3 worker.py &
+        until test -s up; do sleep 0.02; done"'
+    [ ! -e survived ]
+    [ -e terminated ]
+    gone "$(cat up)"
 }
 
 @test "--leftover=kill and --max-run end daemons too" {

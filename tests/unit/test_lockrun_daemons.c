@@ -4,6 +4,7 @@
  * job. The processes are real. The lists come from a replacement for
  * src/job/tree.c, so that each test can choose the moment of the change.
  */
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -37,16 +38,16 @@ static void start_daemon(void)
     char byte;
     pid_t pid;
 
-    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
     pid = fork();
     assert_true(pid >= 0);
     if (pid == 0) {
         setsid();
-        close(STDOUT_FILENO);
+        dup2(ends[1], STDOUT_FILENO);
         close(STDERR_FILENO);
-        close(ends[1]);
-        sleep(60);
-        _exit(0);
+        /* Run another program, because valgrind keeps a copy of the output. */
+        execl("/bin/sh", "sh", "-c", "exec sleep 60 >&-", (char *)NULL);
+        _exit(127);
     }
     pids_add(&job, pid);
     close(ends[1]);
@@ -79,7 +80,7 @@ static void reap_youngest(void)
 static bool has_only_daemons(void (*change)(void))
 {
     struct daemons daemons = {.fd = -1, .is_marker_closed = true};
-    struct tree tree = {.job_fd = -1};
+    struct tree tree = {.job_fd = -1, .guardian = getpid()};
 
     lists_made = 0;
     before_second_list = change;
@@ -133,6 +134,27 @@ static void a_zombie_that_is_reaped_may_hide_a_worker(void **state)
     assert_false(has_only_daemons(reap_youngest));
 }
 
+/* The worker is a child of the guardian, but is missing from every list. */
+static void a_worker_that_the_lists_miss_is_found(void **state)
+{
+    bool is_released;
+    pid_t worker;
+
+    (void)state;
+    start_daemon();
+    worker = fork();
+    assert_true(worker >= 0);
+    if (worker == 0) {
+        sleep(60);
+        _exit(0);
+    }
+    is_released = has_only_daemons(NULL);
+    kill(worker, SIGKILL);
+    waitpid(worker, NULL, 0);
+    assert_false(is_released);
+    assert_true(has_only_daemons(NULL));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +164,8 @@ int main(void)
         cmocka_unit_test_teardown(a_daemon_that_exits_may_have_left_a_worker,
                                   end_job),
         cmocka_unit_test_teardown(a_zombie_that_is_reaped_may_hide_a_worker,
+                                  end_job),
+        cmocka_unit_test_teardown(a_worker_that_the_lists_miss_is_found,
                                   end_job),
     };
 
