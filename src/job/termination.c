@@ -23,14 +23,6 @@ static bool is_orphan(const struct tree *tree, pid_t pid)
            about.parent == tree->guardian;
 }
 
-static void signal_pending(struct termination *termination, struct tree *tree,
-                           pid_t pid, struct pids *refused)
-{
-    pids_remove(&termination->pending, pid);
-    if (!tree_signal_one(tree, pid, SIGTERM))
-        pids_add(refused, pid);
-}
-
 void termination_begin(struct termination *termination, struct tree *tree,
                        struct hf_span grace, struct hf_time now,
                        struct pids *refused)
@@ -45,8 +37,9 @@ void termination_begin(struct termination *termination, struct tree *tree,
         return;
     }
     termination->rest_at = hf_time_add(now, (struct hf_span){grace.ns / 2});
-    if (tree->job)
-        signal_pending(termination, tree, tree->job, refused);
+    pids_remove(&termination->pending, tree->job);
+    if (!tree_signal_job(tree, SIGTERM))
+        pids_add(refused, tree->job);
     termination_tick(termination, tree, now, refused);
 }
 
@@ -69,7 +62,8 @@ void termination_tick(struct termination *termination, struct tree *tree,
             pids_add(&due, pending->list[i]);
     }
     for (size_t i = 0; i < due.count; i++)
-        signal_pending(termination, tree, due.list[i], refused);
+        pids_remove(pending, due.list[i]);
+    tree_signal_each(tree, &due, SIGTERM, refused);
     pids_clear(&due);
     termination->tick_at = hf_time_add(now, TICK);
     if (!is_all_due)

@@ -15,6 +15,9 @@
 
 /* We follow a chain of parents for at most this many steps. */
 enum { ANCESTORS_MAX = 4096 };
+/* One search of the job confirms up to this many hidden processes. A search for
+ * each of them would delay SIGKILL by seconds in a job with many processes. */
+enum { HIDDEN_BATCH_MAX = 256 };
 
 void tree_init(struct tree *tree)
 {
@@ -236,24 +239,17 @@ static bool is_in_cgroup(const struct tree *tree, pid_t pid)
     return is_member;
 }
 
-/* Whether a new search for the processes of the job finds `pid`. */
-static bool is_found_by_search(struct tree *tree, pid_t pid)
-{
-    struct pids all = {.list = NULL};
-    bool is_found;
-
-    tree_collect(tree, &all);
-    is_found = pids_has(&all, pid);
-    pids_clear(&all);
-    return is_found;
-}
+enum membership { IN_JOB, NOT_IN_JOB, HIDDEN };
 
 /*
- * Whether `pid` belongs to the job. Call this while holding a pidfd for the
- * process, and then signal it through that pidfd. Otherwise the pid could be
- * reused after the check, and an unrelated process would get the signal.
+ * Tells whether `pid` belongs to the job. Returns HIDDEN if we cannot follow
+ * its chain of parents, because /proc hides a process in that chain.
+ *
+ * Call this while holding a pidfd for the process, and then signal it through
+ * that pidfd. Otherwise the pid could be reused after the check, and an
+ * unrelated process would get the signal.
  */
-static bool belongs_to_job(struct tree *tree, pid_t pid)
+static enum membership membership_of(struct tree *tree, pid_t pid)
 {
     struct hf_proc_about about;
     pid_t self = getpid();
@@ -262,17 +258,14 @@ static bool belongs_to_job(struct tree *tree, pid_t pid)
 
     for (int i = 0; i < limit && hf_proc_about(at, &about); i++) {
         if (about.parent == self)
-            return !pids_has(&tree->excluded, at);
+            return pids_has(&tree->excluded, at) ? NOT_IN_JOB : IN_JOB;
         if (about.parent <= 1)
             break;
         at = about.parent;
     }
-    if (is_in_cgroup(tree, pid))
-        return true;
-    /* /proc does not tell us the parent of a hidden process, but still lists
-     * that process among the children of its parent. */
-    return tree_can_walk(tree) && proc_is_hidden(at) &&
-           is_found_by_search(tree, at);
+    if (tree_can_walk(tree) && proc_is_hidden(at))
+        return HIDDEN;
+    return is_in_cgroup(tree, pid) ? IN_JOB : NOT_IN_JOB;
 }
 
 bool tree_signal_job(struct tree *tree, int number)
@@ -281,20 +274,72 @@ bool tree_signal_job(struct tree *tree, int number)
            !pidfd_send_signal(tree->job_fd, number, NULL, 0) || errno != EPERM;
 }
 
-bool tree_signal_one(struct tree *tree, pid_t pid, int number)
-{
-    bool is_permitted = true;
+/* A process, and a pidfd that refers to it. */
+struct target {
+    pid_t pid;
     int fd;
+};
 
-    if (pid == tree->job)
-        return tree_signal_job(tree, number);
-    fd = pidfd_open(pid, 0);
-    if (fd < 0)
-        return true;
-    if (belongs_to_job(tree, pid) && pidfd_send_signal(fd, number, NULL, 0))
-        is_permitted = errno != EPERM;
-    close(fd);
-    return is_permitted;
+static void send_signal(struct target target, int number, struct pids *refused)
+{
+    if (pidfd_send_signal(target.fd, number, NULL, 0) && errno == EPERM)
+        pids_add(refused, target.pid);
+}
+
+/*
+ * Signals those of the targets that a new search of the job finds, and closes
+ * all their pidfds. /proc does not tell us the parent of a hidden process, but
+ * still lists that process among the children of its parent.
+ */
+static void signal_hidden(struct tree *tree, const struct target *targets,
+                          size_t count, int number, struct pids *refused)
+{
+    struct pids found = {.list = NULL};
+
+    tree_collect(tree, &found);
+    for (size_t i = 0; i < count; i++) {
+        if (pids_has(&found, targets[i].pid))
+            send_signal(targets[i], number, refused);
+        close(targets[i].fd);
+    }
+    pids_clear(&found);
+}
+
+void tree_signal_each(struct tree *tree, const struct pids *pids, int number,
+                      struct pids *refused)
+{
+    struct target hidden[HIDDEN_BATCH_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < pids->count; i++) {
+        struct target target = {.pid = pids->list[i]};
+        enum membership membership;
+
+        if (target.pid == tree->job) {
+            if (!tree_signal_job(tree, number))
+                pids_add(refused, target.pid);
+            continue;
+        }
+        target.fd = pidfd_open(target.pid, 0);
+        if (target.fd < 0)
+            continue;
+        membership = membership_of(tree, target.pid);
+        if (membership != HIDDEN) {
+            if (membership == IN_JOB)
+                send_signal(target, number, refused);
+            close(target.fd);
+            continue;
+        }
+        hidden[count++] = target;
+        /* Leave enough descriptors for the search, even under a low limit. */
+        if (count == HIDDEN_BATCH_MAX ||
+            target.fd >= sysconf(_SC_OPEN_MAX) / 2) {
+            signal_hidden(tree, hidden, count, number, refused);
+            count = 0;
+        }
+    }
+    if (count > 0)
+        signal_hidden(tree, hidden, count, number, refused);
 }
 
 static bool is_guardian(pid_t pid)
@@ -323,6 +368,7 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
 {
     struct pids all = {.list = NULL};
     pid_t group = getpgrp();
+    size_t selected = 0;
 
     /*
      * Without a /proc for our pid namespace, we cannot list processes. If we
@@ -340,9 +386,10 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
         if ((whom == TREE_OTHER_GROUPS && getpgid(pid) == group) ||
             (whom == TREE_NO_GUARDIANS && is_guardian(pid)))
             continue;
-        if (!tree_signal_one(tree, pid, number))
-            pids_add(refused, pid);
+        all.list[selected++] = pid;
     }
+    all.count = selected;
+    tree_signal_each(tree, &all, number, refused);
     pids_clear(&all);
 }
 
@@ -360,14 +407,19 @@ static bool is_stopped(pid_t pid)
 void tree_resume(struct tree *tree)
 {
     struct pids all = {.list = NULL};
+    struct pids stopped = {.list = NULL};
+    struct pids refused = {.list = NULL};
 
     if (tree->cgroup.fd >= 0)
         cgroup_thaw(&tree->cgroup);
     tree_collect(tree, &all);
     for (size_t i = 0; tree_can_walk(tree) && i < all.count; i++) {
         if (is_stopped(all.list[i]))
-            (void)tree_signal_one(tree, all.list[i], SIGCONT);
+            pids_add(&stopped, all.list[i]);
     }
+    tree_signal_each(tree, &stopped, SIGCONT, &refused);
+    pids_clear(&refused);
+    pids_clear(&stopped);
     pids_clear(&all);
 }
 

@@ -126,9 +126,10 @@ enum tree_whom {
  */
 void tree_signal(struct tree *tree, int number, enum tree_whom whom,
                  struct pids *refused);
-/* Signals one process, if it still belongs to the job. Returns false only if we
- * are not permitted to signal it. */
-bool tree_signal_one(struct tree *tree, pid_t pid, int number);
+/* Sends signal `number` to each of the processes that still belongs to the job.
+ * Those that we are not permitted to signal are added to `refused`. */
+void tree_signal_each(struct tree *tree, const struct pids *pids, int number,
+                      struct pids *refused);
 /* Signals only the command itself. Returns false only if we are not permitted
  * to signal it. */
 bool tree_signal_job(struct tree *tree, int number);

@@ -28,13 +28,20 @@ static pid_t parent; /* The parent that the process `listed` really has now. */
 static char state;
 static bool is_pinned; /* A pidfd has been opened for the process `listed`. */
 static bool was_looked_at_early;
+/* The simulated /proc also lists this many hidden children, whose pids follow
+ * HIDDEN_BASE. No real process has such a pid. */
+static int hidden_count;
+enum { HIDDEN_BASE = 1 << 23 };
+static int searches;       /* how often our children were listed */
+static int hidden_signals; /* the signals that were sent to hidden children */
+static int hidden_left;    /* `hidden_count` from the second search on */
 
 /*
  * The pidfd calls are replaced, because valgrind does not support pidfd_open.
  */
 int __wrap_pidfd_open(pid_t pid, unsigned int flags)
 {
-    assert_int_equal(pid, listed);
+    assert_true(pid == listed || pid > HIDDEN_BASE);
     assert_int_equal(flags, 0);
     is_pinned = true;
     return open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -46,7 +53,10 @@ int __wrap_pidfd_send_signal(int fd, int number, siginfo_t *info,
     (void)info;
     assert_true(fd >= 0 && is_pinned);
     assert_int_equal(flags, 0);
-    return kill(listed, number);
+    if (listed)
+        return kill(listed, number);
+    hidden_signals++;
+    return 0;
 }
 
 bool hf_proc_is_ours(void)
@@ -56,13 +66,20 @@ bool hf_proc_is_ours(void)
 
 bool proc_children(pid_t pid, struct pids *to)
 {
-    if (pid == getpid())
-        pids_add(to, listed);
+    if (pid != getpid())
+        return true;
+    pids_add(to, listed);
+    if (++searches > 1)
+        hidden_count = hidden_left;
+    for (int i = 1; i <= hidden_count; i++)
+        pids_add(to, HIDDEN_BASE + i);
     return true;
 }
 
 bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
 {
+    if (pid > HIDDEN_BASE)
+        return false;
     assert_int_equal(pid, listed);
     was_looked_at_early = was_looked_at_early || !is_pinned;
     *about = (struct hf_proc_about){.state = state, .parent = parent};
@@ -77,8 +94,7 @@ bool proc_is_stopping(pid_t pid)
 
 bool proc_is_hidden(pid_t pid)
 {
-    assert_int_equal(pid, listed);
-    return false;
+    return pid > HIDDEN_BASE;
 }
 
 bool proc_is_zombie(pid_t pid)
@@ -210,12 +226,45 @@ static void inherited_children_get_no_signal(void **state_)
     tree_clear(&tree);
 }
 
+/* Sends SIGTERM to a job of `count` hidden processes. Only `left` of them are
+ * still in the job when their pidfds have been opened. */
+static void signal_hidden_job(int count, int left)
+{
+    struct pids refused = {.list = NULL};
+    struct tree tree = {.cgroup = {.fd = -1}, .job_fd = -1};
+
+    listed = 0;
+    searches = hidden_signals = 0;
+    hidden_count = count;
+    hidden_left = left;
+    tree_signal(&tree, SIGTERM, TREE_ALL, &refused);
+    hidden_count = hidden_left = 0;
+}
+
+/* With a search for each process, SIGKILL would come after the lease's end. */
+static void many_hidden_processes_take_few_searches(void **state_)
+{
+    (void)state_;
+    signal_hidden_job(1000, 1000);
+    assert_int_equal(hidden_signals, 1000);
+    assert_int_equal(searches, 5);
+}
+
+static void a_hidden_process_with_a_reused_pid_gets_no_signal(void **state_)
+{
+    (void)state_;
+    signal_hidden_job(3, 2);
+    assert_int_equal(hidden_signals, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(processes_of_the_job_get_the_signal),
         cmocka_unit_test(a_process_with_a_reused_pid_gets_no_signal),
         cmocka_unit_test(inherited_children_get_no_signal),
+        cmocka_unit_test(many_hidden_processes_take_few_searches),
+        cmocka_unit_test(a_hidden_process_with_a_reused_pid_gets_no_signal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
