@@ -41,6 +41,7 @@ static const struct {
     {"LK009", HF_ERR_UNAVAILABLE},
     {"LK010", HF_ERR_UNFENCED},
     {"LK011", HF_ERR_UNFENCED},
+    {"LK012", HF_ERR_UNAVAILABLE},
     {"40001", HF_ERR_BUSY}, /* serialization failure: run it again */
     {"40P01", HF_ERR_BUSY}, /* deadlock: run it again */
     {"53100", HF_ERR_NOSPACE},

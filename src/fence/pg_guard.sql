@@ -3,6 +3,7 @@
 -- later, but no extension and no superuser. The role that runs this script owns
 -- the marks; it should not be the role that writes the tables.
 --
+-- Run the script in one transaction, as psql -1 -v ON_ERROR_STOP=1 -f does.
 -- The script can be run again. It then changes nothing and locks no table, or
 -- upgrades an older version and keeps the marks. holdfast.problem lists the
 -- tables whose triggers are still of the older version.
@@ -40,15 +41,34 @@
 --     LK009  open transactions keep a claim out, and could not be ended
 --     LK010  installing the guard would stop logical replication
 --     LK011  the table can be written through a parent that has no guard
+--     LK012  another installation of the guard has not finished in time
+
+-- Run one installation at a time, because concurrent ones would make each other
+-- fail. The wait for another installation has its own limit. lockfence pg init
+-- sets a short lock_timeout, because other statements queue behind one that
+-- waits for a table. Waiting for the advisory lock below delays no such
+-- statement.
+DO $serialize$
+DECLARE
+    table_timeout CONSTANT text := current_setting('lock_timeout');
+BEGIN
+    PERFORM set_config('lock_timeout', '30s', true);
+    PERFORM pg_advisory_xact_lock(1212565325, 0);
+    PERFORM set_config('lock_timeout', table_timeout, true);
+EXCEPTION WHEN lock_not_available THEN
+    RAISE 'holdfast: another installation of the guard has not finished within '
+        '30 seconds, and nothing was changed'
+        USING ERRCODE = 'LK012',
+            HINT = 'Run lockfence pg init again when that one has ended. '
+                'pg_locks shows its pid, in the row with classid 1212565325.';
+END
+$serialize$;
 
 DO $install$
 DECLARE
     publications CONSTANT text := (SELECT string_agg(quote_ident(pubname), ', ')
         FROM pg_catalog.pg_publication WHERE puballtables);
 BEGIN
-    -- Run one installation at a time, because concurrent ones would make each
-    -- other fail.
-    PERFORM pg_advisory_xact_lock(1212565325, 0);
     -- A subscriber stops at the first change of a table that it does not have.
     IF publications IS NOT NULL AND to_regclass('holdfast.expected') IS NULL
         AND current_setting('holdfast.published', true) IS DISTINCT FROM 'on'

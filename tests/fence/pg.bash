@@ -89,7 +89,7 @@ session() {
     local name=$1
     mkfifo "$T/$name.in"
     psql -X -q -At -v VERBOSITY=sqlstate <"$T/$name.in" \
-        >"$T/$name.out" 2>&1 3>&- &
+        >>"$T/$name.out" 2>&1 3>&- &
     eval "exec {${name}_in}>'$T/$name.in'"
 }
 

@@ -177,6 +177,32 @@ copy_has() { [ "$(admin -d copy -c "$2")" = "$1" ]; }
     PGUSER=postgres expect 0 pooled lockfence pg check t
 }
 
+# Starts an installation of the guard in session A, and leaves it uncommitted.
+begin_installation() {
+    PGUSER=postgres session A
+    ask A "$(lockfence pg plan | sed '/^COMMIT;$/d')"
+    [[ $heard != *ERROR* ]]
+}
+
+@test "pg init waits for another pg init for longer than it would wait for a table" {
+    begin_installation
+    init t 3>&- &
+    waiting=$!
+    PGUSER=postgres blocked
+    sleep 3
+    # The waiting pg init does not keep anybody from using the table.
+    sql -c "SET lock_timeout = '1s'" -c 'INSERT INTO t VALUES (1)'
+    ask A 'COMMIT;'
+    wait "$waiting"
+    PGUSER=postgres expect 0 lockfence pg check t
+}
+
+@test "if another pg init never finishes, pg init gives up and says what it waited for" {
+    begin_installation
+    PGOPTIONS='-c statement_timeout=5s' expect 69 init t
+    contains 'another installation of the guard has not finished'
+}
+
 @test "a pg init that has to change a table gives up instead of queueing for it" {
     init t
     session A

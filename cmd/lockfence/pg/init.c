@@ -51,6 +51,7 @@ static enum hf_err make_plan(const struct lockfence_run *run,
             "no key for the tables: give --key KEY, or set LOCK_KEY");
     hf_buf_add_str(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\n"
                         "SET LOCAL client_min_messages = warning;\n"
+                        "SET LOCAL statement_timeout = 0;\n"
                         "SET LOCAL lock_timeout = '2s';\n");
     if (options->pg.published)
         hf_buf_add_str(sql, "SET LOCAL holdfast.published = on;\n");
