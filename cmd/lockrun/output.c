@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "job/clone_child.h"
 #include "job/descriptors.h"
 
 /*
@@ -132,6 +133,8 @@ static int open_file(void)
     return fd;
 }
 
+/* The main function of the collector, which must not allocate memory (see
+ * job/clone_child.h). */
 static _Noreturn void collect(int pipe_fd, int lockrun_fd)
 {
     const int kept[] = {STDERR_FILENO, pipe_fd, lockrun_fd};
@@ -177,7 +180,7 @@ int output_start(struct output *output, const struct say *say_)
 
     if (!pipe2(ends, O_CLOEXEC) &&
         !socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-        pid = fork();
+        pid = clone_child_fork();
     if (pid == 0)
         collect(ends[0], pair[0]);
     if (pid > 0) {

@@ -6,11 +6,11 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/proc.h"
+#include "job/clone_child.h"
 #include "job/descriptors.h"
 #include "job/proc.h"
 
@@ -44,13 +44,7 @@ void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys)
 
     if (received == MAP_FAILED)
         return;
-    /*
-     * This is fork(2) without an exit signal. waitid(2) then ignores the
-     * sentinel, so that waiting for all children still means waiting for the
-     * job only. The order of the arguments of clone(2) differs between
-     * processors, which does not matter because all of them are 0.
-     */
-    sentinel->pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+    sentinel->pid = clone_child_fork();
     if (sentinel->pid == 0)
         record_signals(received, sys, lockrun);
     sentinel->received = received;

@@ -28,9 +28,10 @@ void tree_init(struct tree *tree)
     /*
      * A shell that runs `exec lockrun` leaves us its children, such as those of
      * process substitutions. They belong to our caller, and are not part of the
-     * job.
+     * job. Neither is a helper that is left from an earlier run of --restart;
+     * only __WALL finds such a helper (see job/clone_child.h).
      */
-    if (!waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT))
+    if (!waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL))
         (void)proc_children(getpid(), &tree->excluded);
 }
 
@@ -134,13 +135,17 @@ bool tree_next_change(struct tree *tree, struct tree_change *change)
     return true;
 }
 
-/* Whether none of our children belongs to the job. */
-static bool has_only_excluded_children(const struct tree *tree)
+/*
+ * Whether none of our children belongs to the job. Returns false if /proc
+ * cannot tell. Call this only if waitid(2) has found children; an empty list
+ * then means that /proc has been unmounted.
+ */
+static bool has_only_excluded_children(struct tree *tree)
 {
     struct pids children = {.list = NULL};
-    bool are_excluded = tree->excluded.count > 0 &&
+    bool are_excluded = tree->excluded.count > 0 && tree_can_walk(tree) &&
                         proc_children(getpid(), &children) &&
-                        !children.is_incomplete;
+                        children.count > 0 && !children.is_incomplete;
 
     for (size_t i = 0; i < children.count && are_excluded; i++)
         are_excluded = pids_has(&tree->excluded, children.list[i]);

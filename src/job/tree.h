@@ -59,7 +59,9 @@ void tree_clear(struct tree *tree);
 void tree_take_over(struct tree *tree);
 /*
  * Declares that the child `pid` is not part of the job. The child is then not
- * signalled, and tree_is_gone does not require it to have exited.
+ * signalled, and tree_is_gone does not require it to have exited. If /proc
+ * cannot list our children, however, tree_is_gone waits for this child too,
+ * unless it was created by clone_child_fork.
  */
 void tree_exclude(struct tree *tree, pid_t pid);
 /* Sets the command's process. The process must not have been reaped yet,

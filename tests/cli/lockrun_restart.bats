@@ -20,6 +20,16 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     within 20 gone "$started"
 }
 
+@test "the collectors of --output-on-failure do not accumulate as zombies" {
+    begins --restart --output-on-failure -- sh -c 'echo $$ >>pids; exit 3'
+    within 30 has_lines pids 3
+    # The collector of the last run sends no SIGCHLD, so it may stay until the pause ends.
+    has_one_child_at_most() { [ "$(children_of "$started" | wc -w)" -le 1 ]; }
+    within 20 has_one_child_at_most
+    kill "$started"
+    within 20 gone "$started"
+}
+
 @test "--restart waits for the key, and goes on after a reload or a killed job, but not after SIGTERM" {
     holds a t/n/k
     holder=$started

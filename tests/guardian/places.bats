@@ -45,6 +45,12 @@ no_proc)
     mkdir /proc/sys
     mount --rbind "${0%/*}/sys" /proc/sys
     ;;
+other_proc)
+    # /proc shows the parent pid namespace, and there are no cgroups. The shell stays as
+    # pid 1, so that lockrun cannot use kill(-1).
+    umount -l $top 2>/dev/null || mount -t tmpfs none $top
+    exec unshare --pid --fork --kill-child sh -c '"$@"; exit' sh "$@"
+    ;;
 esac
 exec "$@"
 END
@@ -114,6 +120,59 @@ for_all() {
     within 10 no_shell_runs "$D/up.proc"
     next proc -w 20 -- true
     [ "$status" = 0 ]
+}
+
+# guardian_killed_there HOW OPTION...: the command kills its guardian, and leaves a child
+# that lockrun cannot find. The key must stay taken until that child has exited.
+guardian_killed_there() {
+    local how=$1 name=lost.$1.$#
+    shift
+    touch "$D/$name"
+    placed "$how" "$name" --ttl 60s --grace 200ms "$@" -- sh -c '
+        (while [ -e "$1" ]; do sleep 0.05; done; echo last words) &
+        sleep 1
+        kill -9 $PPID
+        wait' x "$D/$name"
+    key_is_kept_for_child "$name"
+    [ "$status" = 137 ]
+}
+
+# key_is_kept_for_child NAME: the job has a child that runs for as long as $D/NAME exists.
+# Leaves lockrun's exit status in $status.
+key_is_kept_for_child() {
+    local name=$1
+    within 20 grep -q 'guardian was killed' "$D/err.$name"
+    next "$name" -w 2 -- true
+    rm "$D/$name"
+    [ "$status" = 75 ]
+    ended "$started"
+    grep -q 'released the key' "$D/err.$name"
+}
+
+@test "without processes in /proc: if the guardian is killed, the key is kept until the job is gone" {
+    in_place
+    guardian_killed_there no_proc
+    guardian_killed_there no_proc --output-on-failure
+    grep -q 'last words' "$D/err.lost.no_proc.2"
+}
+
+@test "with the /proc of another pid namespace: if the guardian is killed, the key is kept too" {
+    in_place
+    guardian_killed_there other_proc
+    guardian_killed_there other_proc --output-on-failure
+}
+
+@test "if /proc disappears during the run and the guardian is killed, the key is kept too" {
+    in_place
+    touch "$D/late"
+    # lockrun has used /proc by the time it reports the command's child.
+    placed hidden late --ttl 60s --grace 200ms -- sh -c '
+        trap "" TERM
+        (until grep -q "lock is held until" "$2"; do sleep 0.05; done
+        mount -t tmpfs none /proc
+        kill -9 $PPID
+        while [ -e "$1" ]; do sleep 0.05; done) &' x "$D/late" "$D/err.late"
+    key_is_kept_for_child late
 }
 
 @test "in a pid namespace, killing its first process ends everything, and the key is free" {
