@@ -229,12 +229,14 @@ class Scene(ExitStack):
         until("the client renews", lambda: len(self.proxy.answered("renew", 200)) >= wanted)
 
     def story(self):
-        """Returns the last 40 events, for the report of a failure."""
+        """Returns the last 20 events of the clients and the last 20 of the proxy, for the
+        report of a failure."""
         lines = [
             (at, f"client {number} {text}")
             for number, client in enumerate(self.clients)
             for at, text in client.transcript
             if not text.startswith(("gets ask", "says state"))
         ]
-        lines += [(each.received_at, each.describe()) for each in self.proxy.seen()]
-        return [f"{at - self.began_at:7.2f} {text}" for at, text in sorted(lines)[-40:]]
+        requests = [(each.received_at, each.describe()) for each in self.proxy.seen()]
+        last = sorted(lines)[-20:] + requests[-20:]
+        return [f"{at - self.began_at:7.2f} {text}" for at, text in sorted(last)]

@@ -11,11 +11,13 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from admission import Admission
 from cases import CASES
 from scene import FOLDER, PROGRAMS, Scene
 
 HERE = Path(__file__).parent
 SOURCE = HERE.parent.parent
+admission = Admission()
 
 
 def python_adapter(style, package=SOURCE / "clients/python/src"):
@@ -32,7 +34,7 @@ ADAPTERS = {
 
 def play(adapter, case, sessions):
     """Runs one case. Returns None if it passes, or else the exception and a report."""
-    with Scene(adapter, sessions) as scene:
+    with admission.admitted(), Scene(adapter, sessions) as scene:
         try:
             case.function(scene)
         except Exception as error:
@@ -76,7 +78,7 @@ def main():
     parser.add_argument("clients", nargs="*", default=list(ADAPTERS),
                         help=f"{', '.join(ADAPTERS)}, or the command of another adapter")
     parser.add_argument("-f", "--filter", default="", help="only cases whose name matches")
-    parser.add_argument("-j", "--jobs", type=int, default=32, help="cases at a time")
+    parser.add_argument("-j", "--jobs", type=int, default=32, help="most cases at a time")
     parser.add_argument("--mutants", action="store_true", help="run the broken clients instead")
     args = parser.parse_args()
     if args.mutants:
