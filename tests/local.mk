@@ -9,9 +9,10 @@
 # listed in check_PROGRAMS, and either uses cmocka or prints "N passed, N failed" as its
 # last line. needs_NAME lists the programs that the items call.
 #
-# jobs_NAME = 1 runs the items one at a time, and "waits" runs two for each processor.
-# "idle" runs the suite at idle priority beside the others; use it only if no delay can make
-# the suite fail.
+# jobs_NAME says how the items run. The value 1 runs them one at a time. The value "waits"
+# is for items that mostly wait, and runs two for each processor. The value "idle" runs the
+# suite at idle priority beside the other suites; use it only if no delay can make the suite
+# fail.
 #
 # `make check-NAME` runs one suite. See also the top of tests/run. Unit tests are listed in
 # tests/unit/local.mk.
@@ -95,8 +96,8 @@ suite_lint = tests/quality/analyzer tests/quality/cppcheck tests/quality/builds
 suite_quality = tests/quality/valgrind tests/quality/asan \
 	tests/quality/distcheck
 
-# The suites that the special builds run again: for asan and ubsan all that run our C
-# code, for valgrind only test programs, for distcheck the quick ones.
+# The suites that are run again in the special builds: those for asan and ubsan, those for
+# valgrind, which must consist of test programs, and the quick ones for make distcheck.
 SANITIZED_SUITES = unit store story sim fuzz
 VALGRIND_SUITES = unit store
 DISTCHECK_SUITES = arch unit store story

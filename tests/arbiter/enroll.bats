@@ -202,8 +202,9 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     https_start
     enroll web1 "$port"
     first=$port
-    # The second arbiter has the same CA but another database. So the first arbiter does not
-    # know the job's session, and its answer shows that a renewal has reached it.
+    # The job gets its lock from a second arbiter, which has the same CA but its own
+    # database. The first arbiter does not know the job's session. So if lockrun reports
+    # that the lock is lost, a renewal must have reached the first arbiter.
     https_start other.db
     HOLDFAST_CONFIG=$D/web1.yaml lockrun --ttl=15s --grace=1s \
         --store="https://localhost:$port,https://localhost:$first" -- \

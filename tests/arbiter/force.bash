@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The scenarios of force-release that run on both stores. Loaded by tests/arbiter/force.bats
-# and tests/etcd/force.bats.
+# The scenarios of force-release that run both on SQLite and on etcd. Loaded by
+# tests/arbiter/force.bats and tests/etcd/force.bats.
 
 # as USER COMMAND...: run COMMAND as USER.
 as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
@@ -129,7 +129,8 @@ late_approval() {
     answers 409 POST /v1/locks/$key
 }
 
-# A revoked holder goes on renewing its session, without naming its hold in the requests.
+# Checks that a holder cannot keep a key after a force-release by going on renewing its
+# session. Its renewals do not list the revoked hold.
 stubborn_holder() {
     local session
     token=$(answers 201 POST /v1/locks/$key '{"class":"advisory","ttl_ms":6000}' | member token)

@@ -163,8 +163,8 @@ job_ends_well() {
     false_server -cert false.pem -key false.key -cert_chain ca.pem
     exits 69 'SSL certificate problem' joins web1 "$(token_at "$line" "localhost:$false_port")"
     lacks heard 'POST /|join_secret'
-    # A certificate that the system's trust store accepts is not enough for an arbiter
-    # either.
+    # The host must also refuse the false server if the system's trust store accepts its
+    # certificate.
     if unshare -m true 2>/dev/null; then
         mkdir system
         cp false.pem "system/$(openssl x509 -in false.pem -noout -hash).0"

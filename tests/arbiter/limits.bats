@@ -35,8 +35,9 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     lockctl epoch advance --yes --now --why=test
     answers 423 POST /v1/locks/t/n/k '{}'
     exits 87 upgrade lockrun --class=open --key=t/n/k -- true
-    # The freeze has removed the host's cached rules of the class, so the class would not
-    # run without a lock during an outage.
+    # The class "open" lets jobs run without a lock while no arbiter answers, but only if
+    # the host has cached the rules of the class. The refusal because of the freeze must
+    # have removed that cache, so that an outage does not let the job run during the freeze.
     [ -z "$(ls "$D/rules")" ]
     within 60 has_metric 'holdfast_freezes 1'
 }
@@ -161,8 +162,8 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     within 60 lockrun --class=slow --key=t/n/k -- true
 }
 
-# Runs the commands of the terminal session on standard input. They must print each of its
-# other lines.
+# Standard input is a terminal session from a manual. Runs its commands, which are the lines
+# that begin with "$ ", and checks that their output contains each of the other lines.
 session_works() {
     local line
     sed "s|/etc/holdfast/classes.d|$D/classes|" >"$D/session"

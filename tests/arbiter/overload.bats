@@ -126,7 +126,8 @@ idle_end() {
     answers 201 POST /v1/locks/a/b/c
     token=$(value token)
     answers 202 POST /v1/locks/a/b/c "$wait"
-    # This is the waiter's last request. The arbiter must not renew its lease afterwards.
+    # This is the waiter's last request. From now on, the arbiter must not renew the
+    # waiter's lease, not even when it hands the key to that waiter.
     ask POST /v1/locks/a/b/c "$wait"
     answers 204 DELETE "/v1/locks/a/b/c?token=$token"
     answers 200 GET /v1/locks/a/b/c

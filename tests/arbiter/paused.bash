@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers that pause an arbiter after it has read the clock and before it reads a socket. A
-# renewal that arrives during the pause must not get the earlier time stamp. Otherwise the
-# lease would end before the deadline that its holder has computed.
+# Helpers that pause an arbiter after it has read the clock and before it reads a socket. If
+# a renewal arrives during the pause, the arbiter must not count the lease from the time
+# that it read before the pause. Otherwise the lease would end before the deadline that its
+# holder has computed.
 
 now_ms() { awk '{ printf "%.0f\n", $1 * 1000 }' /proc/uptime; }
 

@@ -20,7 +20,8 @@ serve() {
     export HOLDFAST_STORE=unix:$socket
 }
 # waiver CLASS DATE [WHY [LINE...]]: write a class file with a waiver that expires on DATE,
-# and with any further LINEs.
+# and with any further LINEs. A waiver lets a class with "purpose: correctness" do without a
+# fence.
 waiver() {
     printf '%s\n' 'purpose: correctness' "waiver: {owner: ops, expires: $2, why: '${3:-NFS}'}" \
         "${@:4}" >"$D/classes/$1.yaml"

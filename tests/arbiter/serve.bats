@@ -47,7 +47,8 @@ teardown() { arbiter_teardown; }
     run answers 503 POST /v1/locks/t/n/k
     kill "$tracer"
     wait "$tracer" || :
-    # From version 2.41, glibc gets them from the vDSO, where strace cannot inject an error.
+    # From version 2.41, glibc gets random bytes from the vDSO, where strace cannot inject
+    # an error.
     grep -q getrandom "$D/trace" || skip 'random bytes need no system call here'
     echo "$output"
     [[ $status == 0 && $output == *'random bytes'* ]]

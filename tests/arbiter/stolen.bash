@@ -118,8 +118,9 @@ $map_status GET map map
 END
 }
 
-# each_request STATUS: send every request as the thief. STATUS is the one expected for GET
-# map, which only an arbiter on etcd supports.
+# each_request STATUS: send every kind of request as the thief, and check each answer. Then
+# revoke the certificate, and check that all requests are refused. STATUS is the HTTP status
+# to expect for GET /v1/map, which differs because only an arbiter on etcd supports it.
 each_request() {
     local map_status=$1 status method row path body
     gets 204 web1 /v1/not-started/pay/secret -d '{"class":"pay"}'

@@ -22,7 +22,7 @@ static bool has_resumed(void)
     return access(getenv("SHIM_RESUMED"), F_OK) == 0;
 }
 
-/* The program has already read the clock with the added hour. */
+/* Whether the program has already read the clock with the added hour. */
 static bool has_jumped;
 
 int clock_gettime(clockid_t clock, struct timespec *time)

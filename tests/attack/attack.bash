@@ -16,8 +16,8 @@ attack_setup() {
     "${L[@]}" -- "${work[@]}"
 }
 
-# Succeeds for the exit statuses that are documented for failed system calls, and for 0, the
-# status of the job.
+# Succeeds if $1 is an exit status that lockrun documents for a failed system call, or is 0,
+# the status of the job.
 is_documented() {
     case $1 in
     0 | 69 | 77 | 78 | 79 | 126) return 0 ;;
@@ -120,8 +120,9 @@ any() {
         judge "$before" || return
         grep -q INJECTED "$D/trace" || break
     done
-    # Some calls depend on the timing of the processes. So it is no error if a call that
-    # `each` has seen once is not made again.
+    # Fail if the command never made the call, unless `each` has seen the call in its own
+    # run of the command. Some calls depend on the timing of the processes, and so occur
+    # only in some runs.
     [ "$n" -gt "$first" ] || [ -n "$is_seen" ] ||
         { echo "$name: lockrun makes no such call"; return 1; }
     echo "$name: $((n - first)) tries"

@@ -27,7 +27,8 @@ evil=$'a\e]0;x\a\e[2J\r\u202eb\u2066\u009bm\x7f\xff'
         chmod "$mode" raised
         as_nobody sh -c '[ "$(stat -c %a raised)" = '"$mode"' ]'
         runs as_nobody ./raised --store "$D/its" --key t/n/k -- touch "$D/ran"
-        # If the file system ignores these bits, there is nothing to refuse.
+        # Skip the test if the user nobody cannot run the copy, or if the file system
+        # ignores the setuid and setgid bits. lockrun would then have nothing to refuse.
         [[ $output != *'Permission denied'* ]] || skip 'nobody may run it here'
         findmnt -no OPTIONS -T . | grep -qw nosuid && skip 'nosuid here'
         [ "$status" = 77 ]

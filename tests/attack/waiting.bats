@@ -8,8 +8,9 @@ teardown() { lockrun_teardown; }
 
 @test "a waiting lockrun works or fails cleanly if any single system call fails" {
     waits=yes
-    # run.bats covers the system calls that lockrun makes before it joins the queue. The
-    # number in each row skips those calls.
+    # Each row is CALL:ERRNO:FIRST, where FIRST is the number of the first call that is made
+    # to fail. The earlier calls come before lockrun joins the queue, and run.bats covers
+    # them.
     for row in mknodat:EROFS:1 epoll_ctl:ENOMEM:1 ppoll:ENOMEM:1 \
         getrandom:EIO:3 unlinkat:EACCES:1 openat:EMFILE:12 flock:ENOLCK:16 \
         pread64:EIO:14 pwrite64:ENOSPC:14; do
@@ -18,8 +19,9 @@ teardown() { lockrun_teardown; }
     done
 }
 
-# A lockrun in another time namespace has to subtract the namespace's clock offset.
-# Otherwise the holder's lease would seem to have expired long ago.
+# A lockrun in another time namespace has to subtract the namespace's clock offset. If it
+# went on without knowing the offset, the holder's lease would seem to have expired long
+# ago.
 @test "if the offset of the clock cannot be read, nothing is granted" {
     local -a there=(unshare --time --fork --monotonic 100000)
     "${there[@]}" true || skip 'no time namespace may be made here'

@@ -204,7 +204,7 @@ killed() {
     lockrun --key=t/n/a -- true
     take t/n/dead
     answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
-    # The next failed job hands its key directly to a waiter.
+    # Play a job that fails, and whose release hands the key directly to a waiter.
     take t/n/a
     lockrun --key=t/n/a -w 120 -- true 3>&- &
     job=$!

@@ -82,7 +82,8 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     release t/n/a
     cycle t/n/a "$grant"
     exits 0 "token  $first" lockaudit who t/n/a --at "$during"
-    # The run time in a release is only the client's claim, and must not shorten the hold.
+    # The run time in a release (ran_ms) is only what the client claims. It must not make
+    # the hold appear shorter in the trail.
     take t/n/b
     during=$(now)
     answers 204 DELETE "/v1/locks/t/n/b?token=$token&outcome=exit&ran_ms=0"

@@ -35,7 +35,9 @@ is_ready() {
 }
 none_lost() { kill "${load_pid[$1]}" && wait "${load_pid[$1]}"; }
 
-# figures NAME: sets $held, $refused and $lost, and the latencies since the last call.
+# figures NAME: ask the load generator NAME for its figures. Sets $held, $refused and $lost.
+# Also sets $renew50, $renew99, $grant50 and $grant99 to the median and the 99th percentile
+# of the latencies since the last call.
 figures() {
     local before=$(grep -c figures "$D/$1.out")
     kill -USR1 "${load_pid[$1]}"
@@ -84,8 +86,9 @@ overload() {
     generate old hold -sessions "$1" -connections "$1" -holds 1 "$socket"
     is_ready old
     kill -USR1 "${load_pid[relay]}"
-    # The arbiter refuses nobody unless it gets 100 requests in two seconds. Each client waits
-    # for its grant, which can take that long here, so there must be well over 100 clients.
+    # The arbiter begins to refuse clients only if it gets at least 100 requests in two
+    # seconds. Each client sends its next request only after its grant, which can take two
+    # seconds here. So there must be well over 100 clients.
     generate new hold -clients 256 -sessions 1000000 -holds 1 -prefix new "$socket"
     within 60 eval '[[ $(ask GET /readyz) == *"overloaded (renewals are slow)"* ]]'
     answers 200 GET /renewz >/dev/null

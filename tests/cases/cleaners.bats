@@ -34,7 +34,7 @@ is_renewed() {
     find store -type f ! -newermt '1 day ago' -exec flock -n -x {} rm -f {} \;
     runs "${L[@]}" -n -- echo WRONGLY-RAN
     [ "$status" = 75 ] || { echo "$status $output"; false; }
-    # Others delete them, too.
+    # Other cleaners also delete locked files.
     find store -type f ! -newermt '1 day ago' -delete
     runs "${L[@]}" -n -- echo WRONGLY-RAN
     [ "$status" = 75 ] || { echo "$status $output"; false; }
@@ -45,8 +45,9 @@ is_renewed() {
     is_free
 }
 
-# cleans FILE: while a user's job runs in the default place, let systemd-tmpfiles delete
-# old files in new directories. FILE lists exceptions.
+# cleans FILE: run a job as an ordinary user with the default store, and meanwhile let
+# systemd-tmpfiles delete the old files in /var/tmp and /dev/shm. Both directories are
+# private mounts of the test. FILE is a tmpfiles.d file that lists exceptions, or is empty.
 cleans() {
     rm -f state stop
     cat >cleaned <<'END'

@@ -45,7 +45,8 @@ sleep 300
 END
 }
 
-# beats_of NAME KIND TTL: start such a job on the store NAME, and wait until it writes.
+# beats_of NAME KIND TTL: start one of the jobs of write_jobs on the store NAME, and wait
+# until its child writes. KIND is go, stay or shell.
 beats_of() {
     local words=(python3 "$D/job.py" "$2" "$D/beat.$1")
     [ "$2" != shell ] || words=(bash "$D/shell" shell "$D/beat.$1")

@@ -52,8 +52,9 @@ teardown() { lockrun_teardown; }
     within 120 says "\"waiting\":$crowd," lockctl show t/n/k --json
     lockctl ls --waiting t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
     lockrun -n --key t/n/other -- true
-    # To name the holder, lockrun must not read the queue or the waiters' leases. So it
-    # makes few transactions, each of which ends with LOCK_UN.
+    # lockrun must name the holder without reading the whole queue or the leases of the
+    # waiters. To check that, count its transactions, each of which ends with
+    # flock(LOCK_UN).
     ASAN_OPTIONS=detect_leaks=0 runs strace -o calls -e flock lockrun -n --key t/n/k -- true
     [[ $output == *"; $crowd waiting;"* ]]
     [ "$(grep -c LOCK_UN calls)" -lt 30 ]

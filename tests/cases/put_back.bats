@@ -109,8 +109,8 @@ print("locked", flush=True)
 time.sleep(300)' >stranger 3>&- &
     pids+=("$!")
     within 20 grep -q locked stranger
-    # Outside the initial pid namespace, lockrun cannot tell whose file locks these are, and
-    # has to assume a holder.
+    # Outside the initial pid namespace, lockrun cannot tell who owns these file locks. It
+    # then has to assume that they belong to a job that holds a key.
     if [ "$(readlink /proc/self/ns/pid)" != 'pid:[4026531836]' ]; then
         is_kept_out
         return

@@ -12,7 +12,8 @@ setup() {
     [ "$(id -u)" = 0 ] || skip 'only root can be several users'
     lockrun_setup
     chmod 755 .
-    # The kernel restricts such directories; print its settings if a test fails.
+    # These kernel settings restrict the use of other users' files in shared directories.
+    # Print them, so that they appear in the output of a failed test.
     sysctl fs.protected_regular fs.protected_fifos fs.protected_hardlinks fs.protected_symlinks 2>/dev/null || :
 }
 teardown() { lockrun_teardown; }
@@ -126,7 +127,9 @@ plants() {
     esac
 }
 
-# comes_out WHAT NAME: check the run that found something in the place of shared/NAME.
+# comes_out WHAT NAME: check the result of a lockrun that found a planted file at
+# shared/NAME. lockrun must have run the job, or have failed with one line. In both cases it
+# must not have followed a link. WHAT describes the case in error messages.
 comes_out() {
     case $status in
     0) [ -e runs/ran ] ;;

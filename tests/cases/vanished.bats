@@ -33,8 +33,8 @@ rebooted() {
 @test "after a reboot the key is free immediately, and the next token is higher" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
-    # This user has no cgroup, so after the holder and its guardian were killed only a
-    # reboot proves that the whole job is dead.
+    # Run the job as a user who cannot create a cgroup. Once lockrun and its guardian are
+    # killed, only a reboot can then prove that all processes of the job are dead.
     chown 65534:65534 . store
     setpriv --reuid 65534 --regid 65534 --clear-groups lockrun --key t/n/k --ttl 600s -- \
         sh -c 'echo "$LOCK_TOKEN" >up.new; mv up.new up; exec sleep 300' 2>err 3>&- &

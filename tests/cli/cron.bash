@@ -34,7 +34,8 @@ in_cron() {
     script=$(sed -E "s,/usr/local/bin,$D/bin,g; s,/(srv|etc)/,$D/\1/,g
         s,/run/holdfast-arbiter/socket,${HOLDFAST_STORE#unix:},g" <<<"$script")
     mkdir -p "$D/bin"
-    # Not from HF_BUILD, which other users may be unable to read; see tests/run.
+    # Link to the tools in PATH, not to those in HF_BUILD, which other users may be unable
+    # to read; see tests/run.
     ln -sf "$(dirname "$(type -P lockctl)")"/lock{run,ctl,fence,audit} "$D/bin"
     (cd "$D" && env -i HOME="$D" LOGNAME=root SHELL=/bin/sh PATH="$D/bin:/usr/bin:/bin" \
         HOLDFAST_STORE="$HOLDFAST_STORE" HOLDFAST_RULES="$D/rules" \

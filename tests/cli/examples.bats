@@ -29,7 +29,8 @@ plain_behind() { # JOB OUTPUT
     as_cron plain.crontab "\$JOBS/$1" JOBS="$D/jobs" >"$2" 2>&1 3>&- &
     behind=$!
 }
-# meets JOB: start the job in the background; it runs until `ends_first`.
+# meets JOB: start the crontab line of JOB in the background, and wait until its job runs.
+# That job goes on until `ends_first` is called, so a second run finds the lock taken.
 meets() {
     mkfifo ready end
     job "$1" "[ \$(wc -l <'$D/ran') -gt 1 ] || { echo >'$D/ready'; read -r x <'$D/end'; }"
@@ -408,8 +409,9 @@ END
 }
 
 @test "backup.sh: a failed backup leaves no files, even if its gzip is slow" {
-    # tar does not wait for its gzip. The outer lockrun already holds the key, so that
-    # strace can follow all processes of the script.
+    # If the script used `tar -f FILE`, the gzip of a failed tar could create FILE after the
+    # script has cleaned up. strace delays each creat call to provoke that. The outer
+    # lockrun already holds the key, so that strace can follow all processes of the script.
     TMPDIR=$D runs lockrun --key=site/backup/data -- strace -f -qq -o trace \
         -e trace=?creat -e inject=?creat:delay_enter=500000 \
         "$examples/backup.sh" "$D/none" "$D/data.tar.gz"

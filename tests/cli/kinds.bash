@@ -49,8 +49,9 @@ slots_in_order() {
     gets d 1
 }
 
-# Runs many jobs on three slots and four hosts. Each job creates directories named after its
-# slot and its host, so mkdir fails if either is used twice at a time.
+# Runs many jobs on three slots and four hosts. Each job creates two directories, named
+# after its slot and its host. So mkdir fails if two jobs have the same slot or the same
+# host at the same time.
 slots_in_a_crowd() {
     local i jobs=()
     needs_hosts

@@ -130,9 +130,9 @@ kills_both() {
     within 10 gone "$1"
 }
 
-# Leaves a lock whose holder cannot be proved dead: kills lockrun and the guardian, while
-# a process of the job is still running that has closed all inherited descriptors. Its
-# pid is in $left.
+# leaves_unproved KEY [OPTION...]: leave KEY held by a job that cannot be proved dead. To do
+# so, kill lockrun and its guardian, but leave a process of the job running that has closed
+# all inherited descriptors. The pid of that process is in $left.
 leaves_unproved() {
     local key=$1
     shift

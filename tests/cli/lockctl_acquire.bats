@@ -5,8 +5,8 @@ load kinds
 
 setup() { lockrun_setup; }
 
-# Succeeds if no watcher process of this test's `lockctl acquire` is left. It must end with
-# its script.
+# Succeeds if the background process (holdfast-watch) that this test's `lockctl acquire` has
+# started is gone. That process must end when the script that acquired the lock ends.
 no_watcher() {
     local pid
     for pid in $(grep -lsx holdfast-watch /proc/[0-9]*/comm); do

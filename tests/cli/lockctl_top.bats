@@ -13,7 +13,7 @@ teardown() {
     lockctl_teardown
 }
 
-# Starts a shell in the terminal, and top in that shell.
+# Starts a shell in the terminal, and runs `lockctl ls --live` in that shell.
 top_in_shell() {
     terminal env PS1='ready$ ' bash --norc
     shows 'ready$'

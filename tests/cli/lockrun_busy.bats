@@ -275,7 +275,9 @@ queued() { [ "$(lockctl ls --waiting --json t/n/k | grep -o '"place":' | wc -l)"
     second=$started
     within 20 queued 2
     kill -9 "$holder"
-    # The wait times out, but continues for half a second until the old job ends.
+    # The second waiter's time runs out, and it leaves the queue. Because the holder's
+    # lockrun was killed, the waiter then waits up to half a second more for the holder's
+    # job to end. Let that job end within this time.
     within 30 queued 1
     : >end
     within 9 gone "$second"

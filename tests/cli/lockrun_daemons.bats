@@ -98,7 +98,8 @@ leaves_a_daemon() {
 
 @test "a process that has closed its descriptors because it is exiting is not a daemon" {
     local try
-    # lockrun sees the process during its exit only in some runs.
+    # Repeat the run, because lockrun only sometimes examines the process just while it
+    # exits.
     for try in {1..100}; do
         runs "${L[@]}" --verbose -- sh -c 'setsid sleep 0.02 & echo "session $LOCK_SESSION"'
         [[ $status == 0 && $output != *'processes running'* ]] || { echo "$output"; false; }
@@ -194,7 +195,7 @@ int main(void)
 }
 END
     ${CC:-cc} -pthread -o relay relay.c || skip 'no C compiler here'
-    # A thread exits just while lockrun examines it only in some runs.
+    # Repeat the run, because a thread only sometimes exits just while lockrun examines it.
     for try in {1..100}; do
         "${L[@]}" -c './relay &' >out 3>&-
         grep -qx finished out
@@ -266,7 +267,8 @@ END
 
 @test "a shell keeps the key while it has redirected its output for one command" {
     local options
-    # Meanwhile the shell keeps the job's output as a descriptor above 2.
+    # While the redirection lasts, the shell keeps the job's original output open as a
+    # descriptor above 2.
     cat >start.py <<'END'
 import subprocess
 subprocess.Popen(["bash", "-c", "{ sleep 1; } >log 2>&1; touch finished"], start_new_session=True)
@@ -400,8 +402,8 @@ END
     cd repository
     git config gc.autoPackLimit 1
     for n in 1 2; do git hash-object -w --stdin <<<$n | git pack-objects -q .git/objects/pack/pack; done
-    # git gc runs `git repack` after it has gone into the background. This wrapper makes
-    # that wait.
+    # git gc runs `git repack` after it has gone into the background. This wrapper for git
+    # makes `git repack` wait until the file $D/stop exists.
     mkdir "$D/git-core"
     ln -s "$(git --exec-path)"/* "$D/git-core"
     rm "$D/git-core/git"

@@ -86,8 +86,9 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     [ -z "$(lockrun --on-failure= false 2>&1 | grep -v 'printed nothing')" ]
     [ -z "$(lockrun echo a 2>&1)" ]
     [ "$(lockrun --output-always echo a 2>&1)" = a ]
-    # Output that the caller redirects is data or a log, so the setting does not hold it
-    # back.
+    # The setting output_on_failure must not hold back output that goes to a file, or to a
+    # pipe other than that of standard error. The caller wants such output as data or as a
+    # log.
     [ "$(lockrun echo a)" = a ]
     lockrun echo a >log 2>&1
     [ -s log ]

@@ -6,7 +6,8 @@ load lockrun
 
 setup() {
     lockrun_setup
-    # Writes the LOCK_* variables of a line to a file, which appears only when complete.
+    # A hook can run `sh tells FILE` to write its LOCK_* variables to FILE. The file appears
+    # only when it is complete.
     cat >tells <<'END'
 env | grep ^LOCK_ | sort >"$1.new"
 mv "$1.new" "$1"
@@ -134,7 +135,7 @@ value() { sed -n "s/^$2=//p" "$1"; }
     [ -n "$(value doubt LOCK_REASON)" ]
     ! grep -q '^LOCK_STATUS=' doubt || false
     within 10 grep -q '^state held' "$(cat state)"
-    # The line runs again the next time that renewals fail.
+    # The --on-doubt hook must run again the next time that renewals fail.
     rm doubt
     break_store
     appears doubt
@@ -150,8 +151,8 @@ value() { sed -n "s/^$2=//p" "$1"; }
     flock --no-fork "$D/store/db" sleep 300 3>&- &
     pids+=("$!")
     echo "$!" >stray
-    # A renewal needs the store's file lock only if there is something to repair, so delete
-    # the mark file.
+    # A renewal takes the store's file lock only if the store needs a repair. So wait until
+    # flock has that lock, and then delete db.mark, which makes the next renewal block.
     while flock -n "$D/store/db" true; do sleep 0.02; done
     rm "$D/store/db.mark"
     appears doubt
@@ -182,7 +183,7 @@ value() { sed -n "s/^$2=//p" "$1"; }
     mend_store
     within 10 grep -q '^state held' "$(cat state)"
     touch stop
-    # The key is free although lockrun still waits for the line.
+    # The key must be free although lockrun still waits for the hook to end.
     runs "${L[@]}" -w 60 -- true
     [ "$status" = 0 ]
     [ -e "/proc/$(cat stray)" ]

@@ -162,7 +162,8 @@ END
     ! make --help | grep -q jobserver-style || style=--jobserver-style=pipe
     make -s -j3 $style plain >out.plain
     make -s -j3 $style all >out.held
-    # The only additional descriptors are the session file and the marker.
+    # The job gets only two additional descriptors: the session file, and the pipe by which
+    # lockrun tells leftover processes from daemons (the "marker" of src/job/daemons.h).
     [ "$(head -n 1 out.held)" = "$(head -n 1 out.plain)" ]
     [ -z "$(comm -23 <(sort out.plain) <(sort out.held))" ]
     [ "$(comm -13 <(sort out.plain) <(sort out.held) | wc -l)" = 2 ]

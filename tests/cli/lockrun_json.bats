@@ -219,7 +219,8 @@ END
     within 10 has_event leftovers
     [ "$(of leftovers leftover)" = '"wait"' ]
     [ "$(of leftovers count)" -ge 1 ]
-    # There may also be a sleep, before or after it.
+    # The list must contain the leftover shell. It may also contain a sleep process, before
+    # or after the shell.
     [[ $(of leftovers processes) =~ \"pid\":\ ([0-9]+),\ \"state\":\ \"[RSD]\",\ \"name\":\ \"sh\" ]]
     [ -e "/proc/${BASH_REMATCH[1]}" ]
     touch stop

@@ -69,8 +69,9 @@ END
     [ -e termed ]
     termed=$(awk '{ print int($1 * 1000) }' termed)
     last=$(awk '{ print int($1 * 1000) }' child)
-    # SIGTERM comes one grace period before the deadline, and nothing runs after it.
-    # /proc/uptime has a resolution of 10 ms and is never behind the steady clock.
+    # SIGTERM must come no earlier than one grace period before the deadline, and no process
+    # of the job may run after the deadline. /proc/uptime has a resolution of 10 ms and is
+    # never behind the steady clock.
     [ "$termed" -ge $((told - 4010)) ]
     [ "$last" -le $((told + 10)) ]
     grep -q 't/n/k: the lease is about to expire' err
@@ -171,7 +172,7 @@ END
     [ "$status" = 0 ]
     ended "$started"
     [ "$status" = 79 ]
-    # Between continuing and the kill, the job may run for a moment.
+    # After SIGCONT, the first job may write a few lines before it is killed.
     [ "$(sed -n '/two/,$p' order | grep -c one)" -le 5 ]
 }
 

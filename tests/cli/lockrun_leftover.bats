@@ -82,7 +82,8 @@ END
 
 @test "with kill, processes that end right after the command have time to do so" {
     local try
-    # On a busy machine they may need longer than that, so try several times.
+    # On a busy machine the leftover process may need longer than lockrun gives it, so try
+    # several times.
     for try in 1 2 3 4 5; do
         rm -f written termed
         runs "${L[@]}" --leftover kill -- bash -c 'echo out > >(trap "echo asked >termed" TERM; sleep 0.1; cat >written)'

@@ -88,7 +88,7 @@ teardown() { lockrun_teardown; }
     done
     [ "${#lines[@]}" = 5 ]
     [ "${lines[4]}" = joined ]
-    # If there is nothing to join, they have an effect.
+    # If there is no outer lock to join, the options take effect, so lockrun must not warn.
     runs "${L[@]}" --nested=join --max-run=1h --hold-min 1s -- echo alone
     [ "$output" = alone ]
 }
@@ -209,8 +209,8 @@ teardown() { lockrun_teardown; }
 @test "in a pid namespace that has the /proc of another one, strangers are not mistaken for the outer lockrun" {
     unshare --pid --fork true 2>/dev/null || skip 'no pid namespaces here'
     mkfifo ready end
-    # The holder is process 2 of the new namespace. In the outer /proc, process 2 is the
-    # parent of many other processes.
+    # The lockrun that holds the key has pid 2 in the new namespace. But /proc belongs to
+    # the outer namespace, where pid 2 is the parent of many unrelated processes.
     cat >there <<'END'
 lockrun --key t/n/ns -- sh -c 'echo >ready; read -r x <end; touch first' &
 read -r x <ready

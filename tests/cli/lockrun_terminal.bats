@@ -195,8 +195,8 @@ stops_in_vfork() {
     [ -e ran ]
 }
 
-# Such a terminal is made by `ssh -t HOST lockrun`, by `docker run -it`, and by a terminal
-# window for one command.
+# A terminal without a shell is made by `ssh -t HOST lockrun`, by `docker run -it`, and by a
+# terminal window for one command.
 @test "at a terminal without a shell ^Z stops nothing, because nobody could continue it" {
     in_vfork=$HF_BUILD/tests/guardian/in_vfork
     holds a t/n/k

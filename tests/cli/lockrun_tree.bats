@@ -343,8 +343,8 @@ END
     PATH=$D:$PATH lockrun --key t/n/k -- docker run --name x image 2>err
     [ "$(wc -l <err)" = 1 ]
     grep "^lockrun: docker starts its work outside of lockrun's process tree: " err
-    # Under cron each line of output becomes a mail, so there lockrun warns only if it has
-    # stopped the job.
+    # Cron would mail the warning after every run. So if the output is captured as under
+    # cron, lockrun warns only if it has stopped the job.
     runs "${L[@]}" -- ./docker
     [ "$status:$output" = 0: ]
     echo 'exec sleep 300' >>docker

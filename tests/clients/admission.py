@@ -3,7 +3,8 @@
 
 The cases use leases of a few seconds. If too many cases run at once on a slow machine, each
 request takes seconds, the leases expire, and correct clients fail. No fixed number of cases
-suits every machine, so a case starts only when a measurement shows that there is room."""
+suits every machine, so once CASES_LEAST cases are running, another case starts only when a
+measurement shows that there is room."""
 
 import threading
 import time
@@ -12,7 +13,9 @@ from contextlib import contextmanager
 PROBE = 0.03  # seconds of processor time that one measurement uses
 SLOWDOWN_MOST = 1.5  # the measurement may take this many times PROBE
 PAUSE = 0.2  # seconds between two measurements
-CASES_LEAST = 4  # this many cases may always run, so that the suite ends on a busy machine
+# While fewer cases than this are running, the next case starts without a measurement.
+# Otherwise no case would ever start on a machine that is always busy.
+CASES_LEAST = 4
 
 
 def has_spare_time():

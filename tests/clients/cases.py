@@ -187,8 +187,10 @@ def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
         )
         assert {client.expect("released", key)[1] for key in ended} == {"unavailable"}
         pending -= ended
-    # libholdfast sends eight releases, and all others when the first has failed. That makes
-    # two turns, or three if a request is very late. Eight releases at a time would make five.
+    # libholdfast sends eight releases at first, and all the others as soon as one of these
+    # has failed. That makes two turns (see count_release_turns), or three if a request is
+    # very late. A client that never sent more than eight at a time would need five turns
+    # for the 40 keys.
     turns = count_release_turns(client, scene.proxy)
     assert turns <= 3, f"the releases have timed out in {turns} turns"
 
@@ -333,7 +335,9 @@ def doubt_and_fence_come_before_the_deadline_while_all_arbiters_are_silent(scene
     scene.proxy.rule = scene.proxy.silence
     assert client.expect("doubt|fence", scene.key) == ["doubt"]
     client.expect("fence", scene.key)
-    # If the grant was slow, the client has renewed the session before the silence (rule S5).
+    # The deadline counts from the last successful request. That is a renewal if the grant
+    # was slow, because the client has then renewed before the arbiters fell silent (rule
+    # S5).
     requests = scene.proxy.seen("open", "acquire")[:1] + scene.proxy.answered("renew", 200)
     deadline = max(each.received_at for each in requests) + 12
     assert time.monotonic() < deadline, "the fence comes after the deadline"

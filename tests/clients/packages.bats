@@ -30,8 +30,9 @@ block() {
         inside' "$2"
 }
 
-# Enrolls this host, and guards the table as the README in $1 says. Each test has a new
-# arbiter with new tokens, so the fence's mark from the previous test is dropped first.
+# Enrolls this host, and guards the table as the README in $1 says. It first drops the
+# fence's mark (the highest token that it has accepted) from the previous test, because each
+# test has a new arbiter whose tokens start again.
 prepare_example() {
     mkdir state
     https_start

@@ -78,7 +78,10 @@ def main():
     parser.add_argument("clients", nargs="*", default=list(ADAPTERS),
                         help=f"{', '.join(ADAPTERS)}, or the command of another adapter")
     parser.add_argument("-f", "--filter", default="", help="only cases whose name matches")
-    parser.add_argument("-j", "--jobs", type=int, default=32, help="most cases at a time")
+    parser.add_argument(
+        "-j", "--jobs", type=int, default=32,
+        help="run at most this many cases at once; fewer on a busy machine",
+    )
     parser.add_argument("--mutants", action="store_true", help="run the broken clients instead")
     args = parser.parse_args()
     if args.mutants:

@@ -20,7 +20,8 @@ token_is_above "$samples/embedded/queries.txt"
 END
 }
 
-# The arbiter notices that the database is a copy, so the test has to end a grace period.
+# The arbiter notices that its database is a copy, and grants no new lock during a grace
+# period. The test ends that period by creating lock.db.resume.
 @test "an arbiter's database keeps its holds, hosts and trail, and tokens keep rising" {
     for_each_release <<'END'
 stored-files load "$samples/arbiter/files"

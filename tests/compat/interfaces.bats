@@ -55,7 +55,8 @@ END
     for_each_release <<<'arbiter --check --config=/etc/holdfast/arbiter-large.yaml'
 }
 
-# Otherwise an old and a new host would run the same cron line at the same time.
+# If the derived key changed between releases, a host with the old release and a host with
+# the new one could run the same cron line at the same time.
 @test "a command line without --key gets the same key as before" {
     for_each_release <<'END'
 start_arbiter

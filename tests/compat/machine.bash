@@ -33,7 +33,8 @@ api() {
 # member NAME [FILE]: print the first string member NAME in FILE, by default /run/answer.
 member() { grep -oE "\"$1\": ?\"[^\"]*" "${2:-/run/answer}" | sed -n '1s/.*"//p'; }
 
-# These two act as the holder of ledger/eu/main, whose grant is in /srv/hold.json.
+# renew_hold and release_hold act as the holder of ledger/eu/main, whose grant is in
+# /srv/hold.json.
 renew_hold() {
     api PUT "sessions/$(of_hold session)" "$(printf \
         '{"secret":"%s","holds":[{"key":"ledger/eu/main","token":"%s","grant":"%s"}]}' \
@@ -45,7 +46,7 @@ release_hold() {
 }
 of_hold() { member "$1" /srv/hold.json; }
 
-# That hold must keep a new job out until it is released.
+# Checks that the hold on ledger/eu/main keeps a new job out until the hold is released.
 hold_ends_only_by_release() {
     exits 75 lockrun --class=ledger --key=ledger/eu/main -n -- true
     release_hold
@@ -85,8 +86,8 @@ start_etcd() {
     within curl -fsS http://127.0.0.1:2379/health
 }
 
-# Starts PostgreSQL and an S3 server. With -S it finds no botocore, and so accepts the
-# unsigned requests of curl.
+# Starts PostgreSQL and an S3 server. The option -S of python3 hides botocore from the S3
+# server, which then checks no signatures and so accepts the unsigned requests of curl.
 start_resources() {
     python3 -S "$HF_SRC/tests/fence/s3_server.py" >/run/s3.port 2>/run/s3.log &
     pg_start

@@ -255,8 +255,8 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     path=${path%/t/n/k}
     stale=${path%?}$(((${path: -1} + 1) % 3))/t/n/old
     ctl put "$stale" x
-    # After a release has searched for old outcomes in vain, the arbiter does not search
-    # again for an hour. So restart it.
+    # The arbiter deletes outdated records of job outcomes when it handles a release. After
+    # a search that has found none, it does not search again for an hour. So restart it.
     arbiter_stop
     serve
     for i in {1..200}; do

@@ -120,8 +120,8 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
         [ "$(cat "$D/got$i")" = 201 ]
         tokens[i]=$(member token)
     done
-    # Wait until the arbiter that lost each race has given up on its client. That must not
-    # undo the grant.
+    # Envoy used only one of the two answers to each request. Wait until the other arbiter
+    # has given up on its client. Giving up must not undo the grant.
     within 30 eval '! is_busy 1 && ! is_busy 2'
     for i in {1..10}; do
         [ "$(as host /v1/locks/t/n/k$i)" = 200 ]

@@ -43,8 +43,8 @@ member() {
 }
 serves() { grep -q 'ready to serve client requests' "m$1.log"; }
 
-# join must also go on if the cluster has no majority, because a restore needs the new
-# machine.
+# `arbiter join` must also set up this server if the etcd cluster has no majority, because
+# the operator then needs the server to restore the cluster.
 @test "join goes on while no majority answers, and adds its server to one that does" {
     sed -n '/^etcd/,$s/^  //p' 127.0.0.1.join >ca.pem
     member 2 ca.pem

@@ -133,8 +133,9 @@ long_queue_elsewhere() {
     within 60 eval '[[ $(ask GET /readyz) == ready* ]]'
 }
 
-# Succeeds if tries for t/n/k do not read its queue. That is so once the arbiter has filled
-# its cache of keys, which may be a second after the arbiter has become ready.
+# Succeeds if the arbiter answers requests for t/n/k that do not wait ("tries") without
+# reading the key's queue from etcd. It can do so once it has filled its cache of keys,
+# which may be a second after it has become ready.
 tries_are_cheap() {
     sent() { etcd_metric "$etcd_urls" etcd_network_client_grpc_sent_bytes_total; }
     local before=$(sent)
@@ -158,8 +159,9 @@ tries_are_cheap() {
         "https://localhost:$port/v1/locks/t/n/k?token=[1-60]" >/dev/null 3>&- &
     pids+=($!)
     in_progress() { ask GET /metrics | grep -x "holdfast_operations $1"; }
-    # Each release takes 26 of the 512 seats, the units in which the arbiter limits
-    # concurrent work. So 20 run at a time, also after their first second.
+    # The arbiter limits concurrent work to 512 units ("seats"), and each of these releases
+    # takes 26. So 20 releases run at a time. That must still be so after they have run for
+    # more than a second, and a renewal must get in beside them.
     within 8 in_progress 20
     sleep 1.5
     bad 200 PUT "sessions/$session" 3>&- &
@@ -301,7 +303,9 @@ renew_for() {
     lacks "$D/body" t/n/4
 }
 
-# Stop etcd until a minimum hold has run out. The identity must still be at its limit.
+# Takes a key with a minimum hold time (hold_min_ms) of 2 s, and stops etcd for longer than
+# that. The minimum hold must still count towards the limit of records for the identity,
+# because etcd has not deleted it.
 overdue_minimum_hold_counts() {
     serve --identity-records=2
     bad 201 POST locks/t/n/1 '{"ttl_ms":600000,"hold_min_ms":2000}'
@@ -332,9 +336,10 @@ END
     within 60 bad 201 POST locks/t/n/2
 }
 
-# overdue_session_stops_counting SIGNAL: open the identity's only session in a second
-# cluster, and send SIGNAL to that cluster. The session must count beyond its TTL, but
-# must not keep the identity out of the first cluster for the whole outage.
+# overdue_session_stops_counting SIGNAL: limit each identity to one session, open a session
+# in a second etcd cluster, and disable that cluster with SIGNAL. The session must still
+# count towards the limit just after its TTL has passed. Later it must stop counting, so
+# that the identity can use the first cluster although the outage goes on.
 overdue_session_stops_counting() {
     local first_urls=$etcd_urls
     etcd_cluster two 1 --unsafe-no-fsync
@@ -388,7 +393,8 @@ END
     for key in 1 2; do bad 201 POST locks/t/n/$key '{"ttl_ms":600000}'; done
     local before=$(etcd_metric "$etcd_urls" etcd_mvcc_range_total)
     bad 200 GET 'locks?limit=1'
-    # Skipping the 200 hidden keys one by one would take nine ranges for each.
+    # This host may not see the 200 keys below pay/. Skipping them one by one would cost
+    # nine range reads in etcd for each key.
     (($(etcd_metric "$etcd_urls" etcd_mvcc_range_total) - before < 1800))
     grep t/n/1 "$D/body"
     lacks "$D/body" t/n/2

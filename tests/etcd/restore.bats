@@ -96,8 +96,8 @@ load restore
     exits 78 'others can write' lockctl cluster snapshot
 }
 
-# Restores the data without advancing the epoch. Then starts only the arbiter with the old
-# state in $D/asleep.
+# Restores the data, but makes the restore fail before it advances the epoch. Then starts
+# etcd and one arbiter, which gets the outdated state files from $D/asleep.
 restore_and_wake() {
     forget
     all stop

@@ -101,7 +101,8 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     serve first
     generate all hold -sessions 1100 -holds 4 -ttl 10s "$socket"
     is_ready all
-    # Create a key whose lease has lost its record. The sweep finds it only on its last
+    # Create a hold, and delete the record of its lease. The sweep, in which a new arbiter
+    # reads all keys page by page to find such leftovers, reaches this hold only on its last
     # page.
     hold
     ctl del "/holdfast/lease/${session:0:16}"
@@ -121,7 +122,8 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     seq 4500 | sed 's|.*|url=http://localhost/v1/sessions|' | each -d '{"ttl_ms":600000}' |
         grep -oE '[0-9a-f]{32}' | sed 's|^|url=http://localhost/v1/sessions/|' >"$D/sessions"
     each -X DELETE <"$D/sessions"
-    # 4,096 and one for the heartbeat
+    # The arbiter keeps at most 4,096 unused etcd leases, and has one more for its
+    # heartbeat.
     within 30 eval '[[ $(ctl lease list) == "found 4097 leases"* ]]'
 }
 

@@ -319,7 +319,9 @@ opens() {
     within 30 lockctl epoch show --store="unix:$D/second"
     serve
     sealed_by lineage
-    # Wait until the new arbiter shows the seal. If it wrongly sends a report, it has done so by then.
+    # The new arbiter has granted no leases, so it must not report its longest TTL as if it
+    # were one of the earlier arbiters. Wait until it shows the seal, because it would have
+    # sent such a report by then.
     HOLDFAST_STORE=unix:$D/second within 30 says 'failed    lineage'
     lockctl cluster init test --dry-run | grep 'cannot be asked for their leases'
 }
@@ -454,10 +456,11 @@ never_sealed() {
     never_sealed
 }
 
-# Prints a number that rises by one with each round of checks that requests have to wait
-# for, because only such a round asks for etcd's status once more than for the member list.
-# The arbiter also asks for the status every two seconds, to learn the size of the database;
-# those calls are subtracted.
+# Prints a number that rises by one with each full round of checks for lost data. A full
+# round is one that requests have to wait for, unlike a periodic round. The number is etcd's
+# count of Status calls minus its count of MemberList calls, because only a full round makes
+# one more Status call than MemberList calls. The arbiter also calls Status every two
+# seconds, to learn the size of the database; those calls are subtracted.
 full_rounds() {
     curl -sS "$(url 0)/metrics" | awk -v n=-$((SECONDS / 2)) '
         /^grpc_server_started_total.*"Status"/ { n += $2 }
@@ -482,9 +485,9 @@ full_rounds() {
     [ "$(full_rounds)" -ge $((before + 3)) ]
 }
 
-# Succeeds once the arbiter has recorded that member in the store. It checks the members
-# every five seconds. If two of them were replaced within that time, half or more would have
-# changed at once, and the store would be sealed.
+# is_recorded MEMBER: succeed if the arbiter has recorded this etcd member in the store. A
+# test must wait for that before it replaces the next member. The arbiter checks the members
+# only every five seconds, and seals the store if half or more of them have changed at once.
 is_recorded() {
     local id
     id=$(member_id "$1") && [ -n "$id" ] &&

@@ -351,7 +351,8 @@ at_most_one() {
     [[ $output != *overdue* ]]
 }
 
-# Each cluster has one member here, which stands for all the printed ones.
+# The manual lists several members for each cluster. The test replaces each list with the
+# one member of a test cluster.
 @test "arbiter(8): the printed shard map sends orders and carts to the entity tier" {
     recipe arbiter.8 'entity_keys:' |
         sed -E "s,http://192.0.2.1:.*,$url_a,; s,http://192.0.2.11:.*,$url_b,

@@ -21,9 +21,10 @@ is_refused() {
     [[ $status == 69 && $output == *"$1"* ]]
 }
 
-# nearly_full QUOTA-OF-ETCD [OPTION...]: check that the arbiter refuses new locks from 80 %
-# of a quota of 8 MiB. It must learn that quota from etcd (QUOTA-OF-ETCD is in MiB) or from
-# an OPTION.
+# nearly_full QUOTA-OF-ETCD [OPTION...]: check that the arbiter refuses new locks once
+# etcd's database has reached 80 % of 8 MiB. etcd is started with a quota of QUOTA-OF-ETCD
+# MiB, and the arbiter with the OPTIONs. One of the two must give the arbiter the quota of
+# 8 MiB.
 nearly_full() {
     local session
     etcd_cluster one 1 --quota-backend-bytes=$(($1 << 20)) --unsafe-no-fsync

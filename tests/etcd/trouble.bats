@@ -75,8 +75,8 @@ begin_with() {
     within 30 answers 201 POST /v1/locks/t/n/other "{\"session\":\"$session\"}"
     socket=$first
     answers 204 DELETE "/v1/locks/t/n/k?token=$token&session=$session&last=true"
-    # The etcd lease of the session must be revoked. If it were reused, another session
-    # would inherit the other key.
+    # The arbiter must revoke the session's etcd lease, which deletes t/n/other too. If it
+    # reused that etcd lease for a new session, the new session would inherit t/n/other.
     within 30 eval '[ -z "$(ctl get --prefix --keys-only /holdfast/ | grep "/hold/\|/more/")" ]'
 }
 

@@ -83,7 +83,7 @@ rule_row() {
     esac
 }
 
-# `read -a` would merge empty fields, but the table has none.
+# each_row would drop empty fields, but rules.tsv has none: it uses "-" for no value.
 @test "marks and tokens are compared by the same rules as in every fence" {
     strict_dash() { [ "$9" != - ] || set -- "${@:1:8}" '' "${10}"; rule_row "$@"; }
     each_row rules.tsv strict_dash

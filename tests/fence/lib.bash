@@ -43,13 +43,14 @@ wait_for() {
 # In CI, skipped tests count as failed (tests/run).
 need_root() { [ "$(id -u)" = 0 ] || skip 'only root may do that'; }
 
-# each_row FILE COMMAND...: call COMMAND FIELD... for each line of tokens.tsv or rules.tsv.
+# each_row FILE COMMAND...: call `COMMAND FIRST REST FIELD...` for each line of tokens.tsv
+# or rules.tsv. FIRST is the first field, REST is the exact text after the first tab, and
+# the FIELDs are all fields of the line. So the first FIELD is $3.
 each_row() {
     local file=$1 line fields
     shift
     while IFS= read -r line; do
-        # This split may drop blanks and empty fields. So COMMAND first gets the first field
-        # and the exact rest of the line, and then all fields.
+        # This split may drop blanks and empty fields, which is why COMMAND also gets REST.
         IFS=$'\t' read -r -a fields <<<"$line"
         "$@" "${fields[0]}" "${line#*$'\t'}" "${fields[@]}" || {
             printf 'row: %s\n' "$line"

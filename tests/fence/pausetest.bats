@@ -40,7 +40,8 @@ pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file
     [[ ${lines[5]} == 'LOSES UPDATES: '* ]]
 }
 
-# Writers check and write under a lock, but the claim does not wait for that lock.
+# In this faulty fence, writers check the token and write under a file lock. But the claim,
+# by which a new holder records its token before it reads, does not take that lock.
 @test "a claim that does not wait for a write under way LOSES UPDATES" {
     echo 0 >mark
     expect 1 lockfence pausetest --verify 'cat f' --read 'echo $LOCK_TOKEN >new; mv new mark' \

@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests that the guard does not get in the way of running a database: dumps, restores,
-# replication, migrations and repeated installations. The role app owns the database and its
-# tables, and postgres owns the marks.
+# Tests that the guard (the SQL functions and triggers that check fencing tokens) does not
+# get in the way of running a database: dumps, restores, replication, migrations and
+# repeated installations. The role app owns the database and its tables. The role postgres
+# owns the marks, which are the highest accepted token of each key.
 
 load lib
 load pg

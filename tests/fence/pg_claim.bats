@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the claim in PostgreSQL: a new holder shuts out the older ones before it reads, and
-# no older holder can keep it out.
+# Tests the claim in PostgreSQL. Before a new holder reads, it claims the key: it records
+# its token in the database, so that older holders can no longer write. No older holder may
+# be able to prevent that claim.
 
 load lib
 load pg
@@ -98,7 +99,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
 }
 
 @test "a write that fails because its snapshot is older than the next claim counts as refused" {
-    # The job's own application_name hides its token, so the claim does not end it.
+    # A claim finds and terminates the sessions of older holders by the token in their
+    # application_name. This job sets its own application_name, so its session survives.
     paused 5 "SET application_name = 'job';" 'BEGIN ISOLATION LEVEL REPEATABLE READ;' \
         'SELECT n FROM t \gset' "$PAUSE" 'UPDATE t SET n = :n + 10;' 'COMMIT;'
     holder 6 true
@@ -169,7 +171,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     [ "$output" = 100 ]
     expect 0 "${shared[@]}" "${shared[@]}" lockfence pg run -- true
     [ -z "$(mark)" ]
-    # An exclusive lock within a shared one is not shared.
+    # A job with an exclusive lock must claim, even if its lockrun has inherited LOCK_SHARED
+    # from an outer job with a shared lock.
     LOCK_SHARED=1 expect 0 lockrun --store="sqlite:$T/store" --key=t/n/k -- lockfence pg run -- true
     [ -n "$(mark)" ]
 }
@@ -230,7 +233,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
 
 @test "the locks of dead hosts that never passed the guard delay the new holder by less than ten seconds" {
     admin -c 'CREATE TABLE unguarded (id int PRIMARY KEY)' -c 'GRANT ALL ON unguarded TO app'
-    # Four connections of one holder: row locks, a key, a table lock and an advisory lock.
+    # Open four connections of an older holder. They will hold row locks, an uncommitted
+    # primary key, a table lock and an advisory lock.
     older=$(holder 5 printenv PGOPTIONS)
     export PGAPPNAME=
     for s in A B C D; do PGOPTIONS=$older session $s; done

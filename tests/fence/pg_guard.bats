@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the guard in PostgreSQL: its rules, at every isolation level, and for every way to
-# write.
+# Tests the guard, the SQL functions and triggers with which PostgreSQL refuses outdated
+# fencing tokens: its rules, at every isolation level, and for every way to write.
 
 load lib
 load pg
@@ -45,7 +45,8 @@ token_row() {
         expect_state LK005 -c "SELECT holdfast.guard('t/n/k', '$quoted')"
         expect 64 lockfence pg write -c 'SELECT 1' -k t/n/k --token="$token"
     fi
-    # In PGOPTIONS a blank would need a backslash, which our tools never write.
+    # Skip tokens that contain a blank. In PGOPTIONS a blank would need a backslash, which
+    # our tools never write.
     case $token in *' '*) return ;; '') state=LK004 ;; *) state=LK005 ;; esac
     [ "$verdict" = refuse ] || state=00000
     with_token "$token" '' expect_state "$state" -c "INSERT INTO t VALUES (1, 'x')
@@ -393,7 +394,7 @@ S
     # Writing to guarded tables needs no privileges on the schema holdfast.
     with_token 6 new expect_state 00000 -c "INSERT INTO t VALUES (1, 'x')"
     with_token 5 old expect_state LK001 -c "INSERT INTO t VALUES (2, 'x')"
-    # Nor does it give the writer any.
+    # The right to write to a guarded table must give no privileges on the schema holdfast.
     for way in "UPDATE holdfast.mark SET token = 1" 'DELETE FROM holdfast.mark' \
         'TRUNCATE holdfast.mark' "INSERT INTO holdfast.mark VALUES ('t/n/x', 1)" \
         "SELECT holdfast.bump('t/n/k', 9)" "$(guard 9 x)" "SELECT setval('holdfast.refusals', 9)" \

@@ -51,7 +51,7 @@ one_line() { [ "$(wc -l <<<"$output")" = 1 ] || { echo "$output"; return 1; }; }
     [ "$(sql -c 'SELECT count(*) FROM free')" = 0 ]
     LOCK_SESSION=other expect 81 lockfence pg run -- psql -q -f "$T/job.sql"
     one_line
-    # Without the check, the tables refuse the writes.
+    # With --no-check, pg run starts the command, and the guarded table refuses the write.
     as_old run lockfence pg run --no-check -- psql -q -v ON_ERROR_STOP=1 -f "$T/job.sql"
     [ "$status" = 3 ]
     contains 'token 5 is stale'
@@ -90,7 +90,8 @@ S
     contains 'Run lockrun with --key=t/n/k.'
     [ ! -e "$T/ran" ]
     [ "$(rows)" = '1|a' ]
-    # If no table is guarded at all, the command may check the key itself.
+    # If no table is guarded at all, pg run accepts any key, because the command may call
+    # the guard itself.
     sql -c "SELECT holdfast.detach('t')"
     LOCK_KEY=t/n/other expect 0 lockfence pg run -- psql -q -c 'SELECT 1'
 }
@@ -303,7 +304,8 @@ set_standbys() {
     sql -c "ALTER SYSTEM SET synchronous_standby_names = '$1'" -c 'SELECT pg_reload_conf()' >/dev/null
 }
 
-# lost HOW...: start a write, and end its wait with the command HOW PID.
+# lost COMMAND...: start a write, and while its COMMIT waits, run `COMMAND PID` with the pid
+# of the write's server process. Leaves the exit status of lockfence in $status.
 lost() {
     claim 6 new # so that the COMMIT which waits is that of the write
     set_standbys nobody
@@ -424,7 +426,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
         env -u LOCK_TOKEN -u LOCK_KEY -u LOCK_SESSION \
             lockrun --store="$store" --key=t/n/k -- "$@"
     }
-    # The holder has written, so both agree.
+    # The holder has written, so the mark in the database equals the holder's token.
     expect 0 held sh -c "lockfence pg write -c 'SELECT 1' && lockfence pg status t/n/k --store $store"
     [[ $output != *'lock store'* && $output != *lower* && $output != *higher* ]]
     # A newer holder has not written yet, or the mark was restored from a backup.
@@ -481,7 +483,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     expect 84 pooled lockfence pg run -- touch "$T/ran"
     contains 'the token does not reach the server'
     [ ! -e "$T/ran" ]
-    # Without the check, the tables refuse the writes.
+    # With --no-check, pg run starts the command, and the guarded table refuses the write.
     expect 3 pooled lockfence pg run --no-check -- psql -v ON_ERROR_STOP=1 -qc \
         '\set VERBOSITY sqlstate' -f - <<<"INSERT INTO t VALUES (1, 'x');"
     contains LK004

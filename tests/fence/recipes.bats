@@ -27,7 +27,8 @@ teardown() { recipe_teardown; }
     follows_the_rules
     takes_only_tokens
 
-    # A variable that was never set is NULL. That must not pass, even without the strict mode.
+    # An SQL variable that was never set is NULL. The claim must refuse a NULL token or
+    # session id, even if MariaDB's sql_mode is not strict.
     holder 20 a recipe_claim
     expect 1 my -e "SET sql_mode = '', @session_id = 'a'; $(<claim.sql)"
     expect 1 my -e "SET sql_mode = '', @token = '20'; $(<claim.sql)"

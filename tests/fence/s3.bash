@@ -3,8 +3,8 @@
 # store, and s3_server.py, which can simulate faults. Load this file after lib.bash.
 . "$HF_SRC/tests/lib/port.bash"
 
-# Succeeds if the S3 fence was built. setup_file uses this directly, because it cannot skip
-# tests.
+# has_s3 succeeds if the S3 fence was built, and need_s3 skips the test otherwise.
+# setup_file must use has_s3, because it cannot skip tests.
 has_s3() { [ -x "$HF_BUILD/lockrun-https" ]; }
 need_s3() { has_s3 || skip 'configured --without-curl'; }
 

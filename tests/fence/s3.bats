@@ -462,7 +462,8 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     expect 80 put late s3://fence/d/o -t 7
     expect 80 get s3://fence/d/o -t 7
     expect 81 put twin s3://fence/d/o -t 8 --session c
-    # The claim is written once, and is not the one write of --strict.
+    # A second read does not write the claim again. The claim also does not count as the
+    # single write that --strict allows for a token.
     expect 0 get s3://fence/d/o -t 8 --session b
     [ "$(requests '^PUT /fence/d/.o.fence')" = 1 ]
     expect 0 put two s3://fence/d/o -t 8 --session b --strict

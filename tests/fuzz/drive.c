@@ -6,10 +6,11 @@
  * machine.
  *
  * usage: fuzz_X [-n CHANGED | -t SECONDS] [-s SEED] [-o NUMBER] FILE...
- *   -n CHANGED  number of changed inputs (default 20000)
- *   -t SECONDS  as many as possible in that time
- *   -s SEED     seed for the changes (default 1)
- *   -o NUMBER   only write that changed input to standard output
+ *   -n CHANGED  run this many mutated inputs (default 20000)
+ *   -t SECONDS  run as many mutated inputs as possible in this time
+ *   -s SEED     the seed for the mutations (default 1)
+ *   -o NUMBER   run nothing, but write the mutated input with this number to
+ *               standard output; use this to see an input that has failed
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -44,9 +44,10 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
         struct hf_buf value;
 
         /*
-         * Skip the free-text fields, which belong to a waiver and would need
-         * escaping. Skip the field `purpose` too, because its value may be
-         * invalid without the waiver.
+         * Skip the free-text fields, because they would need escaping. They
+         * belong to the waiver, which says who accepts the risk of a lock
+         * without a fence. Skip the field `purpose` too, because its value may
+         * be invalid without the waiver.
          */
         if (field->kind == HF_CLASS_FIELD_TEXT ||
             strcmp(field->path, "purpose") == 0)

@@ -104,8 +104,8 @@ static size_t make_key(struct fuzz_input *input, char key[1100])
 
     memcpy(key, root, used);
     /*
-     * Often add nothing, so that the key is exactly one that the service uses.
-     * Only seldom add a long suffix.
+     * Choose the length of the suffix that follows the root. It is often 0, so
+     * that the key is exactly one that the service uses. It is seldom long.
      */
     more = more < 64 ? 0 : more < 192 ? more - 64 : (more - 191) * 16;
     if (used + more > HF_STORE_KEY_BYTES_MAX)

@@ -3,9 +3,10 @@
 package main
 
 // The clients of the gate. There are two kinds: lockrun with a job, and direct users of the
-// HTTP API. The latter are cheap, and rely on a hold for its whole TTL, whatever they are
-// told later. They also do what clients/go refuses to do: they use old tokens, renew late,
-// and choose their arbiter.
+// HTTP API. The direct users are cheap to run. Unlike clients/go, they misbehave on
+// purpose: they use old tokens, renew late, and choose their arbiter. Unless they release a
+// hold, they count as relying on it for its whole TTL, even if an arbiter tells them that
+// it is gone.
 
 import (
 	"bytes"
@@ -105,8 +106,9 @@ func (c *client) ask(wait time.Duration, method, path string, request object) (s
 	return
 }
 
-// acquire returns nil unless the key was granted. While it may wait, it repeats a request
-// that has failed with the same grant id, as lockrun does.
+// acquire asks for a key, and returns the lease, or nil if the key was not granted. Until
+// `wait` has passed, it retries a request that has failed. Like lockrun, it sends the same
+// grant id in each try.
 func (c *client) acquire(key, mode string, ttl, wait time.Duration) *lease {
 	e := event{Who: c.name, What: "acquire", From: now(), hold: hold{Key: key, Mode: mode}, Answer: "unknown"}
 	defer func() { record(e) }()
@@ -205,8 +207,9 @@ func database(ip string, from *host) *sql.DB {
 	return sql.OpenDB(connector)
 }
 
-// write writes to the guarded register in PostgreSQL. It also records the event before it
-// sends it, because the writer may be killed.
+// write writes a random value to the guarded register in PostgreSQL (see schema), and
+// records the result. The writer may be killed before the answer comes, so write also
+// records the event beforehand, with the answer "unknown".
 func write(db *sql.DB, e event) {
 	e.What, e.From, e.Value, e.Answer = "write", now(), 1+rand.Int64N(1<<50), "unknown"
 	record(e)
@@ -256,8 +259,8 @@ func recordGrant(name, asked string) event {
 	return me
 }
 
-// job is the worst job that lockrun can get: it ignores SIGTERM, and goes on writing after
-// its deadline.
+// job is a command for lockrun that behaves as badly as possible: it ignores SIGTERM, and
+// goes on writing to PostgreSQL after its deadline.
 func job(name, asked, work, postgres string) {
 	signal.Ignore(unix.SIGTERM)
 	me := recordGrant(name, asked)

@@ -21,9 +21,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A cluster has all hosts and state of one history. It has its own processes, mounts and
-// network, all of which end with the process that runs it. Its data is in memory, below
-// /run.
+// A cluster has all hosts and state of one history, that is, of one run of the test. It has
+// its own processes, mounts and network, all of which end with the process that runs it.
+// Its data is in memory, below /run.
 type cluster struct {
 	network
 	reader
@@ -129,7 +129,8 @@ func (c *cluster) restartArbiter(a *host) {
 	c.awaitGrant(a)
 }
 
-// open repeats a command of lockctl until the store has an epoch and is not sealed.
+// open repeats a lockctl command that starts an epoch (cluster init or epoch advance),
+// until the command succeeds or an arbiter grants a key.
 func (c *cluster) open(args ...string) {
 	asker := c.client("operator", c.observer, 0)
 	await("lockctl "+strings.Join(args, " ")+" works", func() bool {
@@ -256,8 +257,9 @@ func (c *cluster) servers() []*host { return slices.Concat(c.members, c.arbiters
 
 func (c *cluster) newKey(kind string) string { return fmt.Sprintf("gate/%s/%06d", kind, c.keys.Add(1)) }
 
-// settle waits until every member works, each arbiter grants again, and no long job is behind
-// with its renewals.
+// settle repairs all network links. Then it waits until every etcd member works, each
+// arbiter grants again, and no long job (liveness.go) is behind with its renewals. It fails
+// if a server has exited by itself.
 func (c *cluster) settle() {
 	c.heal()
 	for _, h := range append(c.servers(), c.proxy) {

@@ -2,9 +2,10 @@
 
 package main
 
-// Counters that jobs read and write back through lockfence, one behind each fence. A counter
-// is a text that starts as "0". An increment appends "." and a number of its own, so that
-// each one can be judged.
+// Counters that test the fences for lost updates, one for each kind of fence. Jobs read a
+// counter and write it back through lockfence. A counter is a text that starts as "0". An
+// increment appends "." and a unique number, so the final text shows which increments have
+// taken effect.
 
 import (
 	"errors"
@@ -132,8 +133,8 @@ func (c *cluster) waitingReader(h *host, n counter, ttl time.Duration) (p *proce
 	return
 }
 
-// letWrite tells a waiting job to write. It returns the answer, or "" if the job was killed
-// before.
+// letWrite tells a waiting job to write, and waits until the job has ended. It returns the
+// recorded answer to the write, or "" if the job was killed before it began to write.
 func (c *cluster) letWrite(job event) (answer string) {
 	unix.Kill(job.Pid, unix.SIGUSR1)
 	unix.Kill(job.Pid, unix.SIGCONT)

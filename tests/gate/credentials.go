@@ -123,8 +123,10 @@ func (c *cluster) proxied(first int) string {
 	return fmt.Sprintf("https://%[1]s:%[2]d,https://%[1]s:%[3]d", c.proxy.dnsName(), 7420+first, 7421-first)
 }
 
-// credentialsRotated replaces the CA in the usual three steps. Then all connections end, so
-// a running job needs both its new certificate and the new root.
+// credentialsRotated replaces the CA in three steps: trust the new CA too, issue new
+// certificates, and stop trusting the old CA. Then it restarts the arbiters, which closes
+// their connections. To reconnect, a running job must have loaded both its new certificate
+// and the new CA.
 func credentialsRotated(c *cluster) {
 	step := func(what string, others ...*credential) {
 		note("%s", what)

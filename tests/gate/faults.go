@@ -101,9 +101,9 @@ func leaderKilled(c *cluster) {
 	c.startMember(m)
 }
 
-// leaderCut cuts off etcd's leader as it sends a grant to its followers. Either they do not
-// get the grant, or they do, and the next leader commits a grant that no client was told
-// about.
+// leaderCut cuts off etcd's leader just as it sends a grant to its followers. A random
+// choice decides whether the followers still get the grant. If they do, the next leader
+// commits a grant that no client was told about.
 func leaderCut(c *cluster) {
 	// For ten seconds after a timeout, an arbiter waits longer for etcd, which would
 	// distort the measurement. A lost call can still time out after grants have resumed. So
@@ -206,8 +206,9 @@ func slowFsync(c *cluster) {
 	tracer.end(unix.SIGTERM)
 }
 
-// diskFull fills the disk of a member, which then exits as soon as its database has to
-// grow. After a restart, it takes more than 10 MB of writes to get there.
+// diskFull fills the disk of an etcd member, and writes to the member until it exits. Then
+// it makes room and restarts the member. The member exits only when its database file has
+// to grow, which can take more than 10 MB of writes if the member was restarted earlier.
 func diskFull(c *cluster) {
 	m := pick(c.random, c.members)
 	var disk unix.Statfs_t
@@ -280,7 +281,8 @@ func (c *cluster) idOf(m, via *host) string {
 	return ""
 }
 
-// join adds m, with an empty disk. `all` are the members after that.
+// join adds the member m to the etcd cluster through the member `via`, and starts m with an
+// empty disk. `all` lists the members, including m.
 func (c *cluster) join(m, via *host, all []*host) {
 	check(os.RemoveAll(dataOf(m)))
 	await(m.name+" is added", func() bool {
@@ -288,7 +290,8 @@ func (c *cluster) join(m, via *host, all []*host) {
 		return c.idOf(m, via) != ""
 	})
 	await(m.name+" has joined", func() bool {
-		// it also exits if it has asked a member that did not know of it yet
+		// Start m, and start it again if it has exited. It exits at its start if it
+		// contacts a member that has not yet learned that m was added.
 		if m.daemon.ended.Load() {
 			c.startMember(m, append(identity(m, all), "--initial-cluster-state=existing")...)
 		}
@@ -331,7 +334,9 @@ func rollingUpgrade(c *cluster) {
 	}
 }
 
-// disaster ends all members. `rebuild` brings the cluster back with older data.
+// disaster kills all etcd members, and calls `rebuild`, which must bring the cluster back
+// with older data. Then it checks that nothing is granted or renewed until the epoch is
+// advanced, and that the next token exceeds all earlier tokens.
 func (c *cluster) disaster(rebuild func()) {
 	// The recorder must have seen every grant before etcd loses its data.
 	c.bothWays(c.arbiters, c.members, cut)

@@ -141,9 +141,10 @@ func holderCrashed(c *cluster) {
 	measure(freed, c.takeOver(job.Key)-from-c.TTL.Microseconds())
 }
 
-// endInterrupted cuts an arbiter off while it ends a lease. That takes two steps, and the
-// arbiter does not learn that the first has worked. The key must become free without
-// waiting for the sweep that runs once a minute.
+// endInterrupted cuts an arbiter off from etcd while it ends an expired lease. Ending a
+// lease takes two steps: deleting the lease's record, and then deleting its holds. The
+// first step succeeds, but the arbiter does not get the answer. The key must still become
+// free sooner than the arbiters' sweep, which runs once a minute, would free it.
 func endInterrupted(c *cluster) {
 	var l *lease
 	dead := c.client("dead", c.victim, 0)
@@ -152,9 +153,9 @@ func endInterrupted(c *cluster) {
 		return l != nil
 	})
 	from := now()
-	// so that arbiter0 acts first
+	// Slow down the other arbiter, so that arbiter0 is the first to end the lease.
 	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond})
-	// the protobuf of a delete, up to its 32-byte key
+	// These bytes precede the key in the protobuf encoding of a delete with a 32-byte key.
 	const deleteOp = "\x1a\x22\x0a\x20"
 	c.when(c.arbiters[:1], deleteOp+"/holdfast/lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
 	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
@@ -272,8 +273,9 @@ func readsLate(c *cluster) {
 }
 
 // rivals sends exclusive and shared requests for a free key together, while etcd is slow
-// enough for them to meet in one batch. Then a release is overtaken by its own repetition,
-// and by the next grant.
+// enough for the requests to end up in one batch. Then it sends a release to a slow
+// arbiter. While that release is pending, the other arbiter gets the same release, and
+// grants the key again. The late release must not end the new hold.
 func rivals(c *cluster) {
 	c.oneWay(c.members, c.arbiters, link{delay: 30 * time.Millisecond})
 	var clients []*client

@@ -42,9 +42,9 @@ type strike struct {
 
 func (v verdict) violation() *finding { return cmp.Or(v.audit, v.porcupine, v.gate, v.liveness) }
 
-// trust returns until when each holder relied on its hold: until its last deadline, unless
-// it stopped earlier. A job may be killed at any time, so it counts as stopped at its last
-// event.
+// trust returns, for each hold, the time until which its holder relied on it. That is the
+// holder's last deadline, or the time at which the holder stopped if that is earlier. A job
+// may be killed without a record of that, so it counts as stopped at its last event.
 func trust(events []event) map[hold]int64 {
 	until, stopped := map[hold]int64{}, map[hold]int64{}
 	for _, e := range events {
@@ -94,8 +94,9 @@ func askAudit(events []event, path string) *finding {
 	return result.Violation
 }
 
-// ownFinding returns a violation that a fault has recorded, or a grant that is missing from
-// the store's changes. Without the second check, an empty stream of changes would pass.
+// ownFinding returns a violation that a fault has recorded, or else a grant that a client
+// received but that is missing from etcd's recorded changes, or else nil. Without the check
+// for missing grants, a history would pass if the recording of etcd's changes had failed.
 func ownFinding(events []event) *finding {
 	stored, complete := map[hold]bool{}, int64(0)
 	for _, e := range events {

@@ -13,8 +13,9 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A hold is two operations. It begins at some time during the call that got it, and
-// ends no sooner than its holder stops relying on it.
+// The model represents a hold as two operations, its beginning and its end. The beginning
+// takes effect at some time during the call that acquired the hold. The end takes effect no
+// sooner than the holder stops relying on the hold.
 type lockInput struct {
 	hold
 	ends bool
@@ -46,8 +47,10 @@ var lockModel = porcupine.Model{
 
 type register struct{ mark, value int64 }
 
-// In the model of the register, a write without an answer never returns, so it can also be
-// placed after all others.
+// registerModel describes the fenced register in PostgreSQL, which refuses a token below
+// the highest that it has accepted. A write that got no answer may never have happened. So
+// askPorcupine gives it an infinite return time, which lets Porcupine order it after all
+// other writes.
 var registerModel = porcupine.Model{
 	Init: func() any { return register{} },
 	Step: func(state, input, _ any) (bool, any) {

@@ -28,14 +28,15 @@ const (
 
 var longJobs = []string{"long-direct", "long-proxied", "long-library", "long-go"}
 
-// judgesLiveness is false for mutants that are meant to break safety, so that a lost lock
-// does not end their history early.
+// judgesLiveness reports whether the history must end as soon as a long job loses its lock.
+// It returns false for the mutants (deliberate bugs) that are meant to break safety,
+// because their histories must go on until the violation of safety occurs.
 func (p plan) judgesLiveness() bool {
 	return p.Mutant == "" || slices.Contains(livenessMutants, p.Mutant)
 }
 
-// startLongJobs runs real clients that never release their keys. A client that ends is
-// started again.
+// startLongJobs starts the "long jobs": real clients that each hold a key and never release
+// it. A client that exits is started again, with a new key.
 func (c *cluster) startLongJobs() {
 	for i, name := range longJobs {
 		store := c.direct((int(c.Seed) + i/2) % 2)
@@ -62,7 +63,8 @@ func (c *cluster) startLongJobs() {
 	}
 }
 
-// longJob ends at the first SIGTERM, as most jobs do.
+// longJob is the command that lockrun runs as a long job. It records its deadline every
+// 250 ms, and exits at the first SIGTERM, as most jobs do.
 func longJob(name, asked string) {
 	for e := recordGrant(name, asked); ; time.Sleep(250 * time.Millisecond) {
 		e.What, e.Until = "runs", deadline()
@@ -70,7 +72,7 @@ func longJob(name, asked string) {
 	}
 }
 
-// goHolder holds a key with the Go client until its fence comes.
+// goHolder holds a key with the Go client until the client reports that the lock is lost.
 func goHolder(name, store, key string) {
 	from := now()
 	client := must(holdfast.New(holdfast.Config{Store: store}))
@@ -107,8 +109,8 @@ func (c *cluster) awaitLongJobs(from int64) {
 	}
 }
 
-// recordOutage records an outage that began at `from`, and has used up `cost` of the
-// clients' leases.
+// recordOutage records an outage that began at `from` and ends now. `cost` is the length
+// with which it counts when the gate decides whether a job had to survive it.
 func recordOutage(from int64, cost time.Duration, why string) {
 	record(event{Who: "gate", What: "outage", From: from, Value: cost.Microseconds(), Text: why})
 }
@@ -200,9 +202,10 @@ func (c *cluster) awaitFree(limit time.Duration, isDead func(hold) bool) {
 	}
 }
 
-// awaitDeadClients is the last check of a history: all keys must become free. The
-// exceptions are the keys of steady holders and long jobs that know of their grant and have
-// not lost it. The limit leaves time for the arbiters' slow sweep.
+// awaitDeadClients is the last check of a history: all current holds must end, except those
+// that a client keeps renewing. Such a client is a long job or a "steady holder" (see load)
+// that has received its grant and has not lost it. The time limit is long enough for the
+// arbiters' sweep of leftover holds, which runs once a minute.
 func (c *cluster) awaitDeadClients() {
 	c.awaitFree(c.longestTTL()+80*time.Second, func(h hold) bool {
 		if !strings.HasPrefix(h.Key, "gate/steady/") && !strings.HasPrefix(h.Key, "gate/long/") {
@@ -236,9 +239,10 @@ func blackout(c *cluster) {
 	recordOutage(from, time.Duration(now()-from)*time.Microsecond, "blackout")
 }
 
-// libraryCut cuts a user of libholdfast off from everything, including the name servers.
-// Its resolver waits for longer than the gate does, so if the fence callback waited for the
-// resolver, the gate would fail.
+// libraryCut cuts a program that uses libholdfast off from everything, including the name
+// servers. The library must still call the program's fence callback. The DNS timeouts are
+// set to more than the gate's own time limit, so the gate fails if a DNS look-up blocks the
+// callback.
 func libraryCut(c *cluster) {
 	var p *process
 	var key string

@@ -12,7 +12,8 @@ tests_gate_holder_SOURCES = tests/gate/library/holder.c
 tests_gate_holder_LDADD = libholdfast.so.0
 endif
 
-# A mutant is one patched file, linked before the library that has the original.
+# A mutant is a program with a deliberate bug, which the tests must detect. To build it, one
+# source file is patched, and its object is linked before the library that has the original.
 .PRECIOUS: tests/gate/planted/%/mutant.o
 PLANT = $(MKDIR_P) $(@D) && patch -s -r - -o $(@D)/mutant.c \
 	$(top_srcdir)/$$(sed -n 's|^+++ b/||p' $<) $< && \

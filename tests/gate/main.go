@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The gate runs the real programs under real faults, and has each history judged twice.
-// See docs/gate.md. tests/gate/run builds and starts it.
+// The gate is a fault-injection test of the real programs on real clusters. One run of a
+// cluster, with the record of its events, is called a history. Two independent checkers
+// search each history for violations, such as two holders of one exclusive lock. See
+// docs/gate.md. tests/gate/run builds and starts this program.
 package main
 
 import (
@@ -122,7 +124,8 @@ func plans(seeds int) (all []plan) {
 	return
 }
 
-// attempt runs f. If f calls fail, it returns the message.
+// attempt runs f. It returns the error message if f calls the function fail, and otherwise
+// "".
 func attempt(f func()) (trouble string) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -136,7 +139,8 @@ func attempt(f func()) (trouble string) {
 	return
 }
 
-// carryOut runs a history as the first process of new namespaces, and judges it.
+// carryOut runs one history in a child process, which is pid 1 of new namespaces, and then
+// checks the recorded events.
 func carryOut(ctx context.Context, p plan) verdict {
 	runtime.LockOSThread() // Pdeathsig fires when this thread ends
 	defer runtime.UnlockOSThread()
@@ -151,9 +155,10 @@ func carryOut(ctx context.Context, p plan) verdict {
 	for _, name := range []string{"PATH", "HF_SRC", "HF_BUILD", "HF_PEERS"} {
 		cmd.Env = append(cmd.Env, name+"="+os.Getenv(name))
 	}
-	// The kernel shares the processors among sessions (autogroup, see sched(7)), and each server
-	// has its own. In one session, all histories together would carry their packets with the
-	// share of one server.
+	// Give each history its own session (Setsid). The kernel divides processor time among
+	// sessions (autogroup, see sched(7)), and each server has its own session. The process
+	// of a history forwards all packets of its cluster. If these processes shared a
+	// session, they would together get only as much processor time as one server.
 	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL, Setsid: true,
 		Cloneflags: unix.CLONE_NEWPID | unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWIPC}
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -173,9 +178,10 @@ func (v verdict) passed() bool {
 	return v.violation() == nil && v.trouble == ""
 }
 
-// isTight tells whether a fault leaves the long jobs only about a second for their renewal.
-// On an overloaded machine each answer takes that long, and the manual does not promise
-// that a job survives both at once.
+// isTight reports whether the plan has a fault that leaves the long jobs (liveness.go) only
+// about a second to renew their leases. Such a history needs spare processor time. On an
+// overloaded machine each answer takes about a second too, and the manual does not promise
+// that a job survives the fault and the overload together.
 func (p plan) isTight() bool {
 	return p.Mutant == "" && (slices.Contains(p.Faults, "blackout") || slices.Contains(p.Faults, "answers-slow"))
 }

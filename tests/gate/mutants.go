@@ -10,8 +10,10 @@ import (
 	"strings"
 )
 
-// A mutant is a planted fault, which shows that the gate can fail. Its patch is
-// NAME.patch, in tests/gate/mutants or tests/sim/mutants.
+// A mutant is a bug that is planted on purpose, to show that the gate detects it. `program`
+// is the program that gets the bug, and `fault` is the fault that exposes it. The bug is
+// the patch NAME.patch in tests/gate/mutants, tests/sim/mutants or tests/sim/fleet/mutants.
+// A mutant without a program has no patch, and changes the gate's own setup instead.
 type mutant struct{ name, program, fault string }
 
 var mutants = []mutant{

@@ -82,8 +82,9 @@ func (h *host) do(f func()) {
 var makingSocket sync.Mutex
 
 // dial connects from the host, by replacing Go's socket with one that was created in the
-// host's namespace. Connecting inside of `do` would need a thread for each client of a
-// crowd.
+// host's network namespace. Connecting inside of `do` would be simpler, but would occupy
+// one thread for each connecting client, and the fault "crowd" has up to thousands of
+// clients.
 func (h *host) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: 3 * time.Second, Control: func(_, _ string, c syscall.RawConn) error {
 		makingSocket.Lock()

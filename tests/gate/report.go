@@ -33,7 +33,8 @@ var (
 	refused  = figure{"crowd restarted: renewals refused", 100, 0}
 )
 
-// measure records a value in millionths, such as a difference of two times.
+// measure records one value of the figure f, in millionths of the figure's unit. So a time
+// is given in microseconds.
 func measure(f figure, millionths int64) {
 	record(event{Who: "gate", What: "figure", Text: f.name, Value: millionths})
 }

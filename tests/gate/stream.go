@@ -47,8 +47,8 @@ func (c *cluster) follow(after int64) {
 	})
 }
 
-// watch records the changes that one member reports, and returns when that has been silent
-// for a second.
+// watch records the changes that the member m reports. It returns when m has sent nothing
+// for a second, or for three seconds after its first message.
 func (c *cluster) watch(ctx context.Context, m *host) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -29,10 +29,11 @@ func (c *cluster) leaseAt(keeper int, name, prefix string) (one *client, l *leas
 	return
 }
 
-// withoutTimekeeper injects a fault into the timekeeper of three kinds of holders. One
-// holder dies. One keeps asking its timekeeper, which must not renew a lease that was ended
-// elsewhere. The others move to the other arbiter, and must not be harmed by old timers
-// when the timekeeper is back.
+// withoutTimekeeper disables an arbiter with `strike`, and later brings it back with
+// `repair`. That arbiter is the timekeeper of three kinds of holders. One holder dies. One
+// keeps sending its renewals to the disabled arbiter, which must not renew a lease that the
+// other arbiter has ended. The remaining holders move to the other arbiter, and the old
+// timers of the repaired arbiter must not end their leases.
 func (c *cluster) withoutTimekeeper(strike, repair func(*host)) {
 	var holders sync.WaitGroup
 	keeper := c.random.IntN(2)

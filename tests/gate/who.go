@@ -16,9 +16,9 @@ import (
 
 const (
 	questions = 24
-	// Two times count as near each other if an arbiter has made fewer than nearGrants
-	// consecutive grants between them. That is five seconds, and more on an overloaded
-	// machine.
+	// Two times count as near each other if the gate's probe got fewer than nearGrants
+	// consecutive grants from the arbiter between them. That many grants normally take five
+	// seconds, and longer on an overloaded machine.
 	nearGrants = 20
 	forever    = math.MaxInt64
 )
@@ -26,8 +26,8 @@ const (
 // trailFaults are the only faults after which a trail may lack changes, or their times.
 var trailFaults = []string{"compaction", "restore", "force-new-cluster", "arbiter-clock"}
 
-// A tenure is what the recorder knows of a hold. It did not begin before it was asked for,
-// its holder relied on it from `granted` to `trusted`, and it was over at `ended`.
+// A tenure has the recorded times of one hold. The hold began no earlier than `asked`, its
+// holder relied on it from `granted` to `trusted`, and it was over by `ended`.
 type tenure struct {
 	hold
 	asked, granted, trusted, ended int64

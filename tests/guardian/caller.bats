@@ -27,7 +27,8 @@ teardown() {
     started=$!
     pids+=("$started")
     within 20 has_guardian "$started" &
-    # lockrun itself still has them open, so the reader does not see the end.
+    # lockrun itself still has the pipe open, so cat is not expected to see the end of the
+    # file.
     timeout 2 cat pipe || [ $? = 124 ]
     wait %%
     guardian=$(guardian_of "$started")

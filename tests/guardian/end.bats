@@ -108,7 +108,8 @@ END
     [ "$(cat "$D/got")" = child ]
 }
 
-# Most handlers reset the signal first, so a second SIGTERM would end the clean-up.
+# Most handlers first reset SIGTERM to its default action, so a second SIGTERM would kill
+# the job during its clean-up.
 @test "SIGTERM to each process does not interrupt a handler that has reset the signal" {
     local n
     cat >"$D/once" <<'END'
@@ -286,7 +287,9 @@ END
     mount -o loop "$D/disk" "$D/mnt" 2>/dev/null || skip 'no loop device here'
     xfs_freeze -f "$D/mnt" || { umount "$D/mnt"; skip 'no file system can be frozen here'; }
     thaw() { xfs_freeze -u "$D/mnt"; umount "$D/mnt"; }
-    # Use a background subshell, because bash ignores failed checks on the left side of ||.
+    # The file system must be thawed if a check fails. `( ... ) || thaw` would not do,
+    # because bash ignores set -e on the left side of ||. So run the checks in the
+    # background, and wait.
     (
         launch hang --ttl 60s --max-run 500ms --grace 200ms -- sh -c 'echo up >"$1"; exec sh -c "echo late >\"\$0/late\"" "$2"' x "$D/up.hang" "$D/mnt"
         appears "$D/up.hang"

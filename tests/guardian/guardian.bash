@@ -30,9 +30,10 @@ furnish() {
     [ -z "${AS-}" ] || chown 65534:65534 "$D" "$D"/*
 }
 
-# each_way COMMAND: run COMMAND as root, where the job has a cgroup, and as a user who
-# cannot create one, where lockrun follows parent processes. Both run in parallel, each
-# in its own directory.
+# each_way COMMAND: run COMMAND twice in parallel, each time in its own directory. One run
+# is as root, so the job gets a cgroup. The other is as a user who cannot create a cgroup,
+# so lockrun must find the job's processes through their parents. If the tests do not run as
+# root, only the second run takes place.
 each_way() {
     local way both=() failed=
     for way in root user; do
@@ -67,7 +68,8 @@ launch() {
     pids+=("$started")
 }
 
-# next NAME ARGUMENT...: run another lockrun on the same key; like runs.
+# next NAME ARGUMENT...: run another lockrun on the key t/n/k in the store NAME, and wait
+# for it. Sets $status and $output.
 next() {
     local store=$1
     shift
@@ -85,9 +87,11 @@ tree_of() {
 }
 is_stopped() { [[ $(cat "/proc/$1/stat" 2>/dev/null) == *') T '* ]]; }
 
-# Creates a job of processes that ignore SIGTERM and hide: setsid, double fork, nohup,
-# stopped. Descriptor 9 of each has a lock on the file WITNESS, so a job that finds it
-# locked overlaps with another one, and writes to WITNESS.two.
+# Creates the script $D/hiding, a job whose processes ignore SIGTERM and try to escape: by
+# setsid, by a double fork, by nohup, and by stopping themselves. All of them share a file
+# lock on WITNESS, through descriptor 9. So a job that finds WITNESS locked overlaps with an
+# earlier job, and reports that in the file WITNESS.two. MARK is a text in the command lines
+# of the job's shells, by which a test can find them.
 # usage: sh hiding WITNESS MARK
 hiding_job() {
     cat >"$D/hiding" <<'END'
@@ -105,7 +109,8 @@ END
 # all_gone WITNESS: succeed if the witness file is not locked, which means that all
 # processes of the job are gone.
 all_gone() { [ ! -e "$1" ] || flock -n "$1" true; }
-# No shell has this text in its command line. (A lockrun that starts one may have it.)
+# no_shell_runs TEXT: succeed if no shell has TEXT in its command line. Only shells count,
+# because the command line of the lockrun that starts such a shell contains TEXT too.
 no_shell_runs() { ! pgrep -f -- "^(ba)?sh .*$1( |\$)" >/dev/null; }
 
 # pause MICROSECONDS: sleep without starting a process.

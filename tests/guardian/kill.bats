@@ -13,8 +13,9 @@ teardown() {
 
 tries=${HF_TRIES:-20}
 
-# Makes one of many tries that run in parallel. The TTL is longer than all waits below, so
-# the next job can only get the key because the first is gone.
+# killed_once N: start a job, kill its lockrun at a random moment, and check that the job
+# ends and that the next job gets the key. Several such tries run in parallel. The TTL is
+# longer than each wait below, so an expired lease cannot be the reason why the key is free.
 killed_once() {
     local n=$1 mark=$D/mark.$1 w=$D/w.$1 limit=20
     launch "s$n" --ttl 60s --grace 200ms -- bash "$D/hiding" "$w" "$mark"

@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests a lockrun that is killed or stopped beyond its lease where no cgroup is available,
-# and in namespaces.
+# Tests that a job does not outlive its lock if lockrun is killed, or is stopped for longer
+# than its lease, or if the guardian (the process that kills the job if lockrun cannot) is
+# killed. The tests run where the job's processes are hard to track: without a usable
+# cgroup, without a usable /proc, and in pid namespaces.
 load guardian
 
 setup() {
@@ -13,7 +15,15 @@ teardown() {
     guardian_teardown
 }
 
-# in_place: create a script that changes the cgroup mounts and then runs a command.
+# in_place: create the script $D/place. `place HOW COMMAND...` changes the mounts and then
+# runs COMMAND. HOW is one of:
+#   hidden      no cgroups are mounted
+#   readonly    the cgroups of version 2 are read-only
+#   one_only    no cgroups of version 2 are mounted
+#   no_proc     /proc shows no processes
+#   other_proc  COMMAND runs without cgroups in a new pid namespace, whose /proc is still
+#               that of the parent namespace. A shell is pid 1, because as pid 1 lockrun
+#               could reach all processes with kill(-1), and would not need /proc.
 in_place() {
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     cat >"$D/place" <<'END'
@@ -56,7 +66,8 @@ exec "$@"
 END
 }
 
-# placed HOW STORE OPTION... -- COMMAND...: like launch --verbose, after that script.
+# placed HOW STORE OPTION... -- COMMAND...: like `launch STORE --verbose` of guardian.bash,
+# but lockrun runs in a new mount namespace that $D/place has set up for HOW.
 placed() {
     local how=$1 store=$2
     shift 2
@@ -137,8 +148,9 @@ guardian_killed_there() {
     [ "$status" = 137 ]
 }
 
-# key_is_kept_for_child NAME: the job has a child that runs for as long as $D/NAME exists.
-# Leaves lockrun's exit status in $status.
+# key_is_kept_for_child NAME: check that the key stays taken after the guardian was killed,
+# and is released once the job's child has exited. That child must run for as long as
+# $D/NAME exists; this function removes the file. Leaves lockrun's exit status in $status.
 key_is_kept_for_child() {
     local name=$1
     within 20 grep -q 'guardian was killed' "$D/err.$name"
@@ -165,7 +177,9 @@ key_is_kept_for_child() {
 @test "if /proc disappears during the run and the guardian is killed, the key is kept too" {
     in_place
     touch "$D/late"
-    # lockrun has used /proc by the time it reports the command's child.
+    # /proc must disappear only after lockrun has used it. So the command's child hides
+    # /proc when lockrun has printed its message about leftover processes, which it finds in
+    # /proc.
     placed hidden late --ttl 60s --grace 200ms -- sh -c '
         trap "" TERM
         (until grep -q "lock is held until" "$2"; do sleep 0.05; done

@@ -19,8 +19,8 @@ stopped_once() {
     pause $(((RANDOM * 32768 + RANDOM) % 120000))
     kill -STOP "$first"
     next "s$n" -w 20 -- bash -c 'exec 9>>"$1"; flock -n 9 || echo "the next one at $EPOCHREALTIME" >>"$1.two"; sleep 0.2' x "$w"
-    # If lockrun was stopped inside a transaction, it blocks the store, and the message says
-    # so.
+    # If the first lockrun was stopped inside a transaction, it blocks the store. The second
+    # lockrun then fails with a message that says so.
     if [ "$status" = 69 ] && [[ $output == *"is stopped, resume or kill it"* ]]; then
         kill -CONT "$first"
         kill -9 "$first"
@@ -37,7 +37,8 @@ stopped_once() {
     [ ! -e "$w.up" ] || ran=yes
     [ ! -e "$w.beat" ] || beats=$(wc -l <"$w.beat")
     kill -CONT "$first" 2>/dev/null || :
-    # If lockrun was stopped before it had the key, it gets the key now.
+    # Check the first lockrun only if its job had started. If it was stopped before it had
+    # the key, it may rightly get the key now and run the job.
     if [ -n "$ran" ]; then
         ended "$first"
         [ "$status" = 79 ] || { echo "try $n: status $status"; cat "$D/err.s$n"; return 1; }
@@ -123,7 +124,8 @@ brought_back() { # NAME STATUS COMMAND...: the job, which creates the file up.NA
     # SIGTERM would be due 13.8 s after the grant, and SIGKILL 16 s later.
     sleep 15
     kill -CONT -- "-$started"
-    # lockrun reports that the job continues; the job has not got SIGTERM before.
+    # Wait for lockrun's message that the job continues. Although SIGTERM is overdue,
+    # lockrun must not have sent it.
     within 20 grep -q . "$D/err.$n"
     : >"$D/go.$n"
     kill -TERM "$started" || :
@@ -351,7 +353,9 @@ gate_is_taken() {
     job=$(cat "$D/up.gate")
     flock "$D/store/gate" sh -c 'while [ -e "$1" ]; do sleep 0.05; done' x "$D/gate" 3>&- &
     pids+=("$!")
-    # A renewal needs the lock only if there is something to repair.
+    # A renewal takes the store's file lock only if the store needs a repair. So wait until
+    # flock has that lock, and then delete the store's file PATH.mark, which makes the next
+    # renewal block.
     while flock -n "$D/store/gate" true; do sleep 0.02; done
     rm "$D/store/gate.mark"
     within 20 gone "$job"
@@ -425,8 +429,9 @@ can_hold_up() {
     each_way file_hangs STOP
 }
 
-# The kernel refuses a script without #!, and lockrun then runs it with a shell. A signal
-# that arrived while the kernel checked the file takes effect between the two.
+# Sends SIGTSTP to the command's process while its execve hangs. The command is a script
+# without #!, so execve fails, and lockrun tries again with a shell. The pending signal
+# stops the process between these two calls of execve.
 stopped_before_it_runs() {
     printf 'touch "$1"\n' >"$D/script"
     chmod 755 "$D/script"
@@ -448,8 +453,9 @@ stopped_before_it_runs() {
     each_way stopped_before_it_runs
 }
 
-# The guardian continues after the deadline, but before another job may take the key. There
-# is time to kill the job, but not to wait for a lockrun that is stopped.
+# Stops lockrun and the guardian, and continues the guardian just after the deadline, but
+# before another job may take the key. The guardian then has time to kill the job, but no
+# time to wait for the stopped lockrun.
 woken_late() {
     cat >"$D/late.py" <<'END'
 import os, re, signal, sys, time

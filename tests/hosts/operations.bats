@@ -50,7 +50,9 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     done
 }
 
-# Root is one identity on all servers, but they are not one owner of the line.
+# The cron line must run on only one machine each minute, although root has the same
+# identity on all servers. After a run, the key is kept for the same user on the same
+# machine only (duplicate_window in holdfast-class(5)).
 @test "cron and a long job start" {
     for name in "${!ip[@]}"; do
         write_job "$name" job :
@@ -115,7 +117,7 @@ has_cron_run() { runs_of job | grep .; }
 }
 
 @test "all data of etcd is destroyed, and restored" {
-    # No job runs any more.
+    # No job runs any more, so shorten the time for which a restore waits for old leases.
     on s1 'sed -i "s/longest_ttl: 10m/longest_ttl: 5s/" /etc/holdfast/clusters.yaml'
     within 120 on s1 'systemctl start holdfast-snapshot.service || { sleep 2; false; }'
     for name in s1 s2 s3; do

@@ -68,9 +68,9 @@ lockaudit check||0|
 END
 }
 
-# Prints the commands that are not tested here. They talk to no arbiter, or only as root on
-# its socket. doctor reports a dead address; see arbiter/setup.bats. For host enroll, see
-# arbiter/join_tokens.bats.
+# Prints the commands that are not tested here. Most of them talk to no arbiter, or only to
+# its Unix socket as root. `lockctl doctor` is meant to report a dead address, and
+# arbiter/setup.bats tests it. arbiter/join_tokens.bats tests `lockctl host enroll`.
 others() {
     printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' 'cluster '{snapshot,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The suite "oidc" tests tokens that no provider would issue. The suite "keycloak" tests
-# lockctl login with a real Keycloak.
+# The suite "oidc" tests logins with a fake provider, which can also issue invalid tokens.
+# The suite "keycloak" tests lockctl login with a real Keycloak.
 EXTRA_DIST += tests/oidc
 if HAVE_OPENSSL
 if HAVE_CURL

@@ -100,8 +100,9 @@ END
     gets 503 'does not have the key' "$(<token)" locks/t/new -d '{}'
     gets 503 'does not have the key' "$(<token)" locks
 
-    # Without the keys the arbiter cannot tell a forged token from a real one, and the
-    # attacker may have read the id of the session earlier.
+    # Without the issuer's public keys, the arbiter cannot tell a forged token from a real
+    # one. An attacker may also have read the id of the session earlier. Without the
+    # session's secret, the attacker must still be unable to end the session or its hold.
     forged=$(sign two) guess=$(printf %032d 7)
     ask GET /v1/locks/t/job >hold
     session=$(member session <hold)

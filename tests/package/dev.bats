@@ -4,9 +4,9 @@
 
 setup() { cd "$BATS_TEST_TMPDIR"; }
 
-# A copy of ./dev that installs and builds nothing. The file "asked" lists the packages
-# that it wants, "servers" the calls of tests/peers, and "ran" the arguments of tests/run.
-# It knows the real suites.
+# Creates a copy of ./dev that knows the real suites, but calls stubs and so installs and
+# builds nothing. The stubs write three files: "asked" lists the packages that ./dev wants,
+# "servers" the scripts of tests/peers that it calls, and "ran" the arguments of tests/run.
 copy_dev() {
     mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb,kubernetes,drivers,clients,previous}
     cp "$HF_SRC/dev" .

@@ -10,7 +10,8 @@ setup_file() {
     need_packages
 }
 
-# inside LINE: run it in the root. Its processes and mounts end with it.
+# inside LINE: run a shell line in the bare Debian at $root. Its processes and mounts end
+# with it.
 inside() {
     unshare --mount --net --pid --fork --kill-child sh -ec '
         ip link set lo up
@@ -57,7 +58,8 @@ inside() {
     alone /opt/bin/lockaudit --version
 }
 
-# The static tools come from the packages' build directory, with another prefix.
+# The static tools are built in the same directory as the Debian packages, after configure
+# has run again with /usr/local as the prefix instead of /usr.
 @test "configuring another prefix leaves no old path in the programs" {
     cd "$BATS_TEST_TMPDIR"
     tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz

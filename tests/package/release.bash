@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for the suites that install our packages. Each thing is made once in a run.
+# Helpers for the suites that install our packages. The packages are built only once in a
+# run of tests/run.
 
-# once NAME COMMAND...: unless it has succeeded in this run of tests/run. A caller who comes
-# meanwhile waits for it.
+# once NAME COMMAND...: run COMMAND, unless a call with the same NAME has already succeeded
+# in this run of tests/run. If such a call is in progress, wait for it first.
 once() (
     local stamp=$HF_BUILD/tests/$1.made lock
     exec {lock}>"$stamp.lock"
@@ -12,13 +13,15 @@ once() (
     echo "${HF_RUN_MARK-}" >"$stamp"
 )
 
-# Sets $packages. HF_PACKAGES names a directory with files that are already built.
+# Builds the packages if necessary, and sets $packages to their directory. HF_PACKAGES can
+# name a directory with packages that are already built.
 need_packages() {
     export packages=${HF_PACKAGES:-$HF_BUILD/package}
     [ -n "${HF_PACKAGES-}" ] || once packages "$HF_SRC/debian/build-packages" "$HF_BUILD"
 }
 
-# debian FOLDER OPTION...: a bare Debian from the mirror that this machine uses.
+# debian FOLDER OPTION...: install a bare Debian in FOLDER, from the mirror that this
+# machine uses. The OPTIONs are those of mmdebstrap.
 debian() {
     local mirror
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)

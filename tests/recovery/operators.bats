@@ -3,7 +3,8 @@
 # Tests a restore while a second operator advances the epoch, or restores another snapshot.
 load ../etcd/restore
 
-# begin_restore: start a restore, and return when it waits. Sets $pid; its output is in $D/out.
+# begin_restore: start a restore in the background, and return when it has begun to wait for
+# the old leases to end. Its pid is in $pid, and its output in $D/out.
 begin_restore() {
     timeout 120 lockctl cluster restore --yes >"$D/out" 2>&1 3>&- &
     pid=$!

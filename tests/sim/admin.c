@@ -74,10 +74,10 @@ bool sim_admin_may_skip_deadlines(const struct sim_run *run)
 }
 
 /*
- * Must the admin advance the epoch? A store that is sealed grants nothing. A
- * server store stays sealed until the admin advances the epoch. A local store
- * ends that state by itself, unless it was sealed by an advance that has not
- * finished.
+ * Return whether the admin must advance the epoch. A server store needs that
+ * whenever it is sealed, which means that it grants nothing until its epoch is
+ * advanced. A local store ends a seal by itself, so it needs the admin only if
+ * an advance was begun and has not finished.
  */
 static bool is_needed(const struct sim_run *run)
 {

@@ -106,9 +106,10 @@ struct hf_time sim_audit_wake_at(const struct sim_run *run)
 }
 
 /*
- * Must WATCH report every event? The answer is no if the plan makes the store
- * drop changes from its own watches. The service then misses some changes, and
- * cannot determine the causes of the remaining changes.
+ * Return whether WATCH must report every event. It need not if the plan has the
+ * fault `watch_lost`, with which the store omits changes from the watches that
+ * the service sends to it. The service then misses some changes, and cannot
+ * determine the causes of the remaining changes.
  */
 static bool must_be_whole(const struct sim_run *run)
 {

@@ -161,8 +161,9 @@ static void turn_space(struct sim_run *run)
 }
 
 /*
- * Can the guarantees survive this restore? After a cluster is restored, the
- * admin sets the epoch to the snapshot's epoch plus one. If the epoch was
+ * Return whether the guarantees of locks can survive this restore. They can,
+ * except in one case. After a cluster is restored (HF_SIM_RESTORE_NEW_LIFE),
+ * the admin sets the epoch to the snapshot's epoch plus one. If the epoch was
  * already advanced after the snapshot was taken, the new epoch has been used
  * before. Only witnesses, which record the epoch outside the cluster, can
  * prevent this reuse. This simulator has no witnesses, so it skips such
@@ -204,7 +205,10 @@ static void end_faults(struct sim_run *run)
     struct hf_sim_faults calm = {.delay_max = run->plan.store.faults.delay_max};
 
     if (calm.delay_max.ns > quick.ns)
-        /* With longer delays, requests could time out forever. */
+        /*
+         * Limit the delays to a quarter of the time limit for an answer. With
+         * longer delays, every retry of a request could time out too.
+         */
         calm.delay_max = quick;
     run->control->calm = true;
     hf_sim_world_faults(run->world, &calm);

@@ -492,9 +492,11 @@ static void note_sessions(struct sim_oracle *oracle)
 }
 
 /*
- * Check that each hold is attached to the lease of its session. An advance of
- * the epoch must be able to find that lease, so the session must also have a
- * record, unless the store can show all its leases.
+ * Check that each hold is attached to the lease of its session. Also check that
+ * the session has a record in the store, because an advance of the epoch finds
+ * the leases through those records. The record may be missing only if the store
+ * has the trait `shows_all_leases`, which lets the advance ask the store about
+ * all leases.
  */
 static void check_attachment(struct sim_run *run)
 {

@@ -103,8 +103,9 @@ void sim_oracle_granted(struct sim_run *run, struct sim_process *process)
             sim_process_name(process));
     if (grant->restores != run->oracle->restores)
         /*
-         * The store has been restored since the grant, so skip the comparison.
-         * sim_oracle_renewed checks the hold at the next renewal.
+         * The store has been restored since the grant, so do not compare what
+         * the process was told with the recorded grant. sim_oracle_renewed
+         * checks the hold at the next renewal.
          */
         return;
     if (grant->token != process->token || grant->key != process->key ||
@@ -167,9 +168,9 @@ static bool must_have_stopped(const struct sim_run *run,
     if (run->now.ns <= other->deadline.ns)
         return true;
     /*
-     * The job is past its deadline. That is excused only if nothing could kill
-     * it, because its process has died or is paused. The fence still checks the
-     * writes of such a job.
+     * The job is still running after its deadline. That is a violation, unless
+     * the process that should have killed the job has died or is paused. The
+     * fence still checks the writes of such a job.
      */
     return !other->crashed &&
            !(client->process == other && client->paused_until.ns > 0);

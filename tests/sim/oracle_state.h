@@ -31,13 +31,16 @@ struct row {
     bool restored; /* The row was brought back by a restore. */
 };
 
-/* Is the row an exclusive or a shared hold? */
+/* Return whether the row is an exclusive or a shared hold. */
 static inline bool sim_row_is_grant(const struct row *row)
 {
     return row->kind == ROW_HOLD || row->kind == ROW_SHARE;
 }
 
-/* Can a key have only one row of this kind? Its path then has no grant id. */
+/*
+ * Return whether a key can have only one row of this kind. The path of such a
+ * row has no grant id.
+ */
 static inline bool sim_row_is_single(const struct row *row)
 {
     return row->kind == ROW_HOLD || row->kind == ROW_FLOOR;

@@ -105,8 +105,9 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->expires_by_itself = server;
     store->first_revision = 1 + hf_sim_random_below(random, 1 << 20);
     /*
-     * Revisions usually rise in steps of one, so that they are likely to repeat
-     * after a restore. Some local stores take larger steps.
+     * In most runs, revisions rise in steps of one. If a restore sets the
+     * revision back, the same revisions are then issued again. One local store
+     * in three takes larger steps.
      */
     if (!server && hf_sim_random_below(random, 3) == 0)
         store->revision_step_max = 1 + hf_sim_random_below(random, 9);

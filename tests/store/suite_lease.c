@@ -150,8 +150,8 @@ static void show_returns_the_remaining_time(void **state)
     kit_pass_ms(kit, 5000);
     show(kit, kit->b, lease, &request);
     /*
-     * Only the handle that runs the lease's timer knows the exact remaining
-     * time.
+     * In some stores, only the handle that runs the lease's timer knows the
+     * exact remaining time. If `b` has returned only an upper bound, ask `a`.
      */
     if (request.is_upper_bound) {
         assert_int_equal(request.remaining_ms, TTL_MS);
@@ -190,8 +190,10 @@ static void a_version_does_not_outlast_a_disturbance_or_its_guard(void **state)
 
     put(kit, kit->a, "k", "v", lease);
     /*
-     * Either handle can disturb the lease (see `disturbs` in store.h), and
-     * either handle can renew it. Try all four combinations.
+     * A transaction disturbs a lease if it makes a change that the lease's
+     * client must learn of (see `disturbs` in store.h). Either handle can
+     * disturb the lease, and either handle can renew it. Try all four
+     * combinations.
      */
     for (int i = 0; i < 4; i++) {
         struct hf_store *renewer = i / 2 ? kit->b : kit->a;

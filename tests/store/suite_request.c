@@ -40,7 +40,7 @@ static void an_answered_request_can_be_cancelled_too(void **state)
     assert_non_null(watch);
     watch_begin(watch, "k", before - 1);
     kit_submit(kit, kit->b, watch);
-    /* After this long, every store has the answer ready. */
+    /* After 2 s, every kind of store has the answer to this watch ready. */
     kit_pass_ms(kit, 2000);
     watch_begin(&second, "k", before - 1);
     kit_submit(kit, kit->b, &second);

@@ -219,9 +219,10 @@ static void send_only(struct hf_store *store)
 }
 
 /*
- * After the deletion of a lease's record has been sent, a later read might
- * reach etcd first and still find the record. So from then on, only a write may
- * confirm a renewal of that lease.
+ * Once the timekeeper has sent the deletion of a lease's record, it must not
+ * confirm a renewal of that lease with a read. The read might reach etcd before
+ * the deletion, and still find the record. From then on, only a write may
+ * confirm a renewal.
  */
 static void no_read_renews_a_lease_whose_end_was_sent(void **state)
 {
@@ -284,8 +285,9 @@ static void revocations_by_clients_hold_up_no_expiry(void **state)
 }
 
 /*
- * Many unused etcd leases accumulate when one client identity closes many
- * sessions that hold no keys.
+ * The store keeps at most 4,096 unused etcd leases for reuse, and revokes the
+ * others one at a time. Unused leases accumulate when one client identity
+ * closes many sessions that hold no keys.
  */
 static void many_unused_leases_are_revoked_one_by_one(void **state)
 {
@@ -317,8 +319,10 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
 }
 
 /*
- * While the cache of keys is being refilled, the store does not know how many
- * keys a lease has, and assumes 100 (KEYS_UNKNOWN in lease.c).
+ * The store limits the revocations in flight by the number of keys that they
+ * delete. While its cache of keys is being refilled, the store does not know
+ * how many keys a lease has, and assumes 100 (KEYS_UNKNOWN in lease.c). So it
+ * may send only a few revocations at a time.
  */
 static void few_leases_of_unknown_size_are_revoked_at_once(void **state)
 {

@@ -1,5 +1,6 @@
-# Tests force-release, in which two people end a hold. Each client is a person and an
-# operator, and has its own service.
+# Tests forced releases: one operator asks that a hold be ended, and a second operator
+# approves. Each client counts as a different person who is an operator, and has its own
+# lock service.
 
 chapter an_advisory_key_is_free_when_its_holder_has_stopped
 store shared

@@ -1,5 +1,6 @@
-# Tests freezes. c9 freezes t/n/. Each client has its own service, which does not know of
-# the freeze yet.
+# Tests freezes, with which an operator stops new grants of all keys that have a prefix. The
+# client c9 freezes the prefix t/n/, which all keys of a story have. Each client has its own
+# lock service, and the services of the other clients do not know of the freeze at first.
 
 chapter a_grant_that_was_decided_before_the_freeze_does_not_commit
 c1 open 60s -> done

@@ -1,5 +1,5 @@
 # Tests several clients of one service that wait for the same key. Only the first of them
-# watches and polls the store, and that must make no difference to the others.
+# watches and polls the store, but the others must be served as if they did so too.
 
 chapter the_clients_of_one_service_are_served_in_order
 one service

@@ -125,7 +125,7 @@ int64_t story_duration_ms(struct story *story, const char *text)
 /* ---- the world ------------------------------------------------------------
  */
 
-/* Does another client share the service of this client? */
+/* Return whether another client shares the service of this client. */
 static bool is_used(const struct story *story, const struct client *client)
 {
     for (size_t i = 0; i < CLIENTS_MAX; i++) {

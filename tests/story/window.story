@@ -1,5 +1,6 @@
-# Tests the duplicate window of the class batch: for 30 s from a grant, only the owner of
-# that grant may run the cron line again.
+# Tests the duplicate window of the class batch: for 30 s after a grant, only the owner of
+# that grant may get the key again. Any other client gets the answer "duplicate". This keeps
+# several hosts with the same line in their crontabs from each running the job.
 
 chapter another_host_is_a_duplicate_during_and_after_the_job
 store shared

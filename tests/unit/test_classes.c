@@ -89,7 +89,10 @@ static void the_built_in_class_costs_one_open_and_one_lstat(void **state)
 
     assert_int_equal(hf_classes_need(&bed->classes, "batch", &bed->error),
                      HF_ERR_OK);
-    /* The lstat checks for a file with the wrong extension, batch.yml. */
+    /*
+     * The two system calls are an open of batch.yaml, and an lstat that checks
+     * for a file with the wrong extension, batch.yml.
+     */
     assert_int_equal(bed->fake.count[FAKE_ANY], 2);
     assert_int_equal(bed->fake.count[FAKE_OPEN], 1);
     assert_int_equal(bed->classes.known.count, 1);

@@ -166,9 +166,10 @@ static void many_idle_waiters_poll_as_often_as_few(void **state)
 }
 
 /*
- * The test only pretends that 8,000 keys have waiters, by setting the core's
- * count of such keys. The simulated store would be too slow for that many real
- * waiters.
+ * With 8,000 keys that have waiters, each key must be polled a quarter as often
+ * as a single key. The test only pretends that there are so many keys, by
+ * setting the core's count of them. The simulated store would be too slow for
+ * that many real waiters.
  */
 static void waiters_for_many_keys_share_2000_polls_a_second(void **state)
 {

@@ -27,9 +27,10 @@ static void times_for_a_ttl_of_a_minute_are_as_documented(void **state)
 }
 
 /*
- * Is the job killed before the store lets its lease expire, if the client's
- * clock is slower than the store's by `ppm`? In the worst case the store starts
- * the TTL at the moment when the renewal was sent.
+ * Return whether the job is killed before the store lets its lease expire, if
+ * the client's clock is slower than the store's by `ppm`. This assumes the
+ * worst case, in which the store starts the TTL at the moment when the renewal
+ * was sent.
  */
 static bool is_dead_in_time(int64_t ttl_ns, int64_t ppm)
 {

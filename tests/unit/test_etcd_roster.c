@@ -68,8 +68,9 @@ static void an_empty_store_learns_how_many_there_were(void **state)
 
 /*
  * An arbiter's place is a hash of its host name and the path of its state file.
- * Arbiters in two containers may have the same host name and the same path, and
- * so the same place.
+ * An arbiter that joins the roster normally replaces the others that have the
+ * same place. But arbiters in two containers may have the same host name and
+ * the same path. If the replaced arbiter joins again, both must count.
  */
 static void two_live_arbiters_in_one_place_both_count(void **state)
 {

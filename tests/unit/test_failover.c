@@ -401,7 +401,10 @@ static void every_request_gets_past_a_dead_address(void **state)
     (void)state;
     for (enum hf_request_kind kind = 0; kind < HF_REQUEST_COUNT; kind++) {
         if (kind == HF_REQUEST_JOB || kind == HF_REQUEST_SESSION_OPEN)
-            /* A client never sends these two kinds over the network. */
+            /*
+             * Skip these two kinds. The remote transport does not send JOB to
+             * an arbiter, nor a SESSION_OPEN that names no key.
+             */
             continue;
         for (enum fault fault = REFUSES; fault <= OVERLOADED; fault++) {
             struct hf_request request = {.kind = kind, .session.id = "1"};

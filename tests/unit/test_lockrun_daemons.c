@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests daemons_only when processes start or exit between its two lists of the
- * job. The processes are real. The lists come from a replacement for
- * src/job/tree.c, so that each test can choose the moment of the change.
+ * Tests daemons_only (job/daemons.h), which tells whether all running processes
+ * of a job are daemons. A process that is not a daemon is called a worker. The
+ * function lists the processes of the job twice, and the tests let processes
+ * start or exit between the two lists. The processes are real. The lists come
+ * from a replacement for src/job/tree.c, so that each test can choose the
+ * moment of the change.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -45,7 +48,11 @@ static void start_daemon(void)
         setsid();
         dup2(ends[1], STDOUT_FILENO);
         close(STDERR_FILENO);
-        /* Run another program, because valgrind keeps a copy of the output. */
+        /*
+         * Run another program. Under valgrind, this process has an extra copy
+         * of the test's output descriptor, and a process that has the output
+         * open does not count as a daemon.
+         */
         execl("/bin/sh", "sh", "-c", "exec sleep 60 >&-", (char *)NULL);
         _exit(127);
     }

@@ -28,8 +28,12 @@ static pid_t parent; /* The parent that the process `listed` really has now. */
 static char state;
 static bool is_pinned; /* A pidfd has been opened for the process `listed`. */
 static bool was_looked_at_early;
-/* The simulated /proc also lists this many hidden children, whose pids follow
- * HIDDEN_BASE. No real process has such a pid. */
+/*
+ * The simulated /proc also lists this many hidden children. A hidden process
+ * appears among the children of its parent, but its own entry in /proc cannot
+ * be read. The pids of these children follow HIDDEN_BASE. No real process has
+ * such a pid.
+ */
 static int hidden_count;
 enum { HIDDEN_BASE = 1 << 23 };
 static int searches;       /* how often our children were listed */
@@ -241,7 +245,12 @@ static void signal_hidden_job(int count, int left)
     hidden_count = hidden_left = 0;
 }
 
-/* With a search for each process, SIGKILL would come after the lease's end. */
+/*
+ * Before lockrun signals a hidden process, it searches the job again to confirm
+ * that the process still belongs to the job. One search must confirm many
+ * processes. A separate search for each could delay SIGKILL until after the
+ * lease has ended.
+ */
 static void many_hidden_processes_take_few_searches(void **state_)
 {
     (void)state_;

@@ -99,8 +99,8 @@ static void one_program_has_one_absolute_path(void **state)
 }
 
 /*
- * This is the situation after `cd current`, where `current` is a symbolic link
- * to the directory of a release.
+ * After `cd current`, where `current` is a symbolic link to the directory of a
+ * release, program_folder must return the path with the link, as $PWD has it.
  */
 static void the_working_directory_keeps_its_links(void **state)
 {
@@ -441,7 +441,10 @@ static void a_file_that_is_too_long_marks_the_set_as_incomplete(void **state)
     assert_true(pids_add_file(&pids, AT_FDCWD, path));
     assert_int_equal(pids.count, 2);
     assert_false(pids.is_incomplete);
-    /* The first 64 KiB end in the middle of this number. */
+    /*
+     * Pad the next number so that it straddles the end of the first 64 KiB of
+     * the file. The truncated number must not be taken for a pid.
+     */
     fprintf(file, "%65533d ", 456789);
     fclose(file);
     assert_true(pids_add_file(&pids, AT_FDCWD, path));

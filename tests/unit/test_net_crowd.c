@@ -38,7 +38,7 @@ static int teardown(void **state)
 
 /* ---- too many clients --------------------------------------------------- */
 
-/* Is the connection still open, with nothing to read? */
+/* Return whether the connection is still open, and has nothing to read. */
 static bool is_open(int fd)
 {
     return !*net_lab_received(fd, text);
@@ -105,8 +105,10 @@ static void the_least_important_connection_is_closed_first(void **state)
 }
 
 /*
- * The server sees the idle client's request and the new connection in the same
- * turn of its loop.
+ * All connections are in use, and idle. In the same iteration of its loop, the
+ * server sees a new connection and a new request from the client that has been
+ * idle longest. The server must answer that request, and close another idle
+ * connection to make room.
  */
 static void an_idle_client_that_asks_again_is_kept(void **state)
 {

@@ -96,7 +96,10 @@ static void revisions_rise_although_the_clock_falls(void **state)
     before = owner_put(lab, "3", 0);
     owner_restart(lab);
     assert_true(owner_put(lab, "4", 0) > before);
-    /* The largest wall-clock time, in the year 2262. */
+    /*
+     * Even at the largest wall-clock time, in the year 2262, the revision must
+     * fit into 48 bits.
+     */
     lab->fake.wall.ns = INT64_MAX;
     assert_true(owner_put(lab, "5", 0) < UINT64_C(1) << 48);
 }
@@ -115,7 +118,11 @@ static void a_stopped_process_ends_no_lease(void **state)
     (void)owner_put(lab, "k", lease);
     (void)owner_put(lab, "brief", brief);
     owner_pass_ms(lab, 100);
-    /* Even this short suspension is long compared with a TTL of 1 s. */
+    /*
+     * Suspend the process for 950 ms, which takes the lease `brief` past its
+     * TTL of 1 s. The store must notice even such a short suspension, and not
+     * let the lease expire because of it.
+     */
     sys_fake_pass(&lab->fake, hf_span_ms(950));
     owner_pass_ms(lab, 900);
     assert_true(owner_has(lab, "brief"));
@@ -642,8 +649,10 @@ static void an_operator_sees_the_pause_and_can_end_it(void **state)
 
 /*
  * The new epoch must exceed every epoch that was used after the copy was taken.
- * If all files were replaced, the store can only add a safety margin. If the
- * commit record has survived, the store knows the last epoch exactly.
+ * If all files were replaced, the store does not know those epochs, and can
+ * only add a safety margin to the epoch in the copy. If the commit record (the
+ * file in which the store notes its last commit) has survived, the store knows
+ * the last epoch exactly.
  */
 static void the_epoch_rises_above_those_after_the_copy(void **state)
 {

@@ -76,10 +76,10 @@ static void the_time_of_rows_follows_a_drift_but_not_a_step(void **state)
     assert_int_equal(hf_audit_time_ms(offset_ms, now, ahead), NOON_MS);
     assert_int_equal(hf_audit_time_ms(offset_ms, now, behind), NOON_MS);
     /*
-     * The first argument is the wall clock's offset from the monotonic clock
-     * when earlier rows were written. 0 means that this offset is unknown. A
-     * step of the wall clock cannot be detected then, so the wall clock is used
-     * as it is.
+     * The first argument is how far the wall clock was ahead of the monotonic
+     * clock when earlier rows were written, or 0 if that is unknown. With 0,
+     * hf_audit_time_ms cannot detect a step of the wall clock, and so returns
+     * the wall-clock time unchanged.
      */
     assert_int_equal(hf_audit_time_ms(0, now, ahead), ahead.ns / 1000000);
 }

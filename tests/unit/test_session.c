@@ -232,8 +232,9 @@ static void renewal_is_asked_for_at_a_third_of_the_ttl(void **state)
 }
 
 /*
- * A regression test. After a blocking call, the session once kept using the
- * time from before that call as the current time.
+ * After a call that blocks, the session must use the time at which that call
+ * returned as the current time, and not the time from before the call. This is
+ * a regression test.
  */
 static void time_spent_in_a_call_counts_afterwards(void **state)
 {

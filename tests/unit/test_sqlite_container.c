@@ -172,7 +172,8 @@ static void a_hold_counts_in_every_container(void **state)
 
 /*
  * The monotonic clocks of the container and of the host differ by far more than
- * the TTL.
+ * the TTL. A process in the container must not conclude from this that a lease
+ * of the host has expired.
  */
 static void a_clock_with_an_offset_ends_no_lease(void **state)
 {

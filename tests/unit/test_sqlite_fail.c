@@ -230,7 +230,10 @@ static void lose_it(struct lab *lab, struct hf_store *store, hf_lease_id lease)
     assert_true(lab_take(lab, other, "one", 0));
     assert_int_equal(lab_release(lab, other, "one"), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
-    /* This read removes the key from the handle's cache. */
+    /*
+     * This read removes the key from the handle's cache of the keys of its
+     * lease. The renewal must still be refused afterwards.
+     */
     assert_false(lab_exists(lab, store, "one"));
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
     lab_close(other);
@@ -327,8 +330,9 @@ static bool cut_repair(struct lab *lab, unsigned int n)
 }
 
 /*
- * A dead holder's session file is the proof of its death. So a repair must
- * delete the holder's keys first, and the session file only afterwards.
+ * A dead holder's session file, the file that describes its lease, is what
+ * proves to other processes that the holder is dead. So a repair must delete
+ * the holder's keys first, and the session file only afterwards.
  */
 static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
 {
@@ -424,9 +428,9 @@ static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
 }
 
 /*
- * Simulates an outage, in which all system calls fail from the nth one on. The
- * outage ends when the handle releases the store lock. That is the file lock
- * that guards each transaction.
+ * The state of a simulated outage, in which all system calls fail from the nth
+ * one on. The outage ends when the handle releases the store lock, the file
+ * lock that guards each transaction.
  */
 static struct {
     struct lab *lab;
@@ -467,7 +471,8 @@ static bool put_in_outage(struct lab *lab, struct hf_store *holder,
     (void)lab_try_take(lab, holder, "held", lease, NULL, NULL);
     was_cut = end_outage(lab);
     /*
-     * This request takes the store lock, but does not update the cache of keys.
+     * This request makes the holder take the store lock again, but does not
+     * update the holder's cache of the keys of its lease.
      */
     (void)lab_proof(lab, holder, lease);
     (void)lab_try_take(lab, other, "held", 0, &held, &revision);

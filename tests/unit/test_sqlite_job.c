@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests how other processes see the job of a lease in the embedded store: what
- * they can learn from the session file alone, and which cgroup the next holder
- * kills.
+ * they can learn from the lease's session file (see sqlite_lab.h) alone, and
+ * which cgroup the next holder kills.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -138,8 +138,9 @@ static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                             struct hf_span limit)
 {
     /*
-     * Each attempt takes two locks, so the sixth lock belongs to the third
-     * attempt.
+     * Each attempt of the other handle to take the key takes two file locks. So
+     * the sixth call belongs to the third attempt. Report at that point that
+     * the job is gone.
      */
     if (++late.locks == 6)
         must(!hf_sqlite_job_phase(sys, late.fd, HF_PHASE_GONE));
@@ -148,7 +149,9 @@ static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
 
 /*
  * The guardian is the process that kills a job whose lease is lost. On a busy
- * machine, it may still be killing the job when the lease expires.
+ * machine, it may still be killing the job when the lease expires. So the next
+ * holder waits until the job is reported as gone, but takes the key anyway
+ * after a limited number of attempts.
  */
 static void
 the_next_holder_waits_for_a_running_job_but_not_forever(void **state)

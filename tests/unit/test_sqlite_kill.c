@@ -41,8 +41,8 @@ static struct board *board_new(void)
 }
 
 /*
- * Is the process gone or a zombie? A killed process may keep its pid for a
- * moment, but it runs no more code.
+ * Return whether the process is gone or a zombie. A killed process may keep its
+ * pid for a moment, but it runs no more code.
  */
 static bool is_dead(int pid)
 {

@@ -193,9 +193,10 @@ static void a_commit_record_held_too_long_is_named_itself(void **state)
 }
 
 /*
- * The next two functions report every file as being on another device. The
- * store then sees a lock on a file that has the inode number of its database,
- * but seems to be on a different file system.
+ * The next two functions report every file as being on another device. When the
+ * store looks for the process that has locked its database, it then finds a
+ * lock on a file with the right inode number, but seemingly on a different file
+ * system. The store must not name the owner of that lock in its error message.
  */
 static struct sys_fake elsewhere;
 

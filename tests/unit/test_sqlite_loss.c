@@ -2,7 +2,9 @@
 /*
  * Tests how the embedded store repairs itself when its files are deleted or
  * replaced with older copies. If holds may have been lost, the store has a
- * grace period in which it grants no new locks.
+ * grace period in which it grants no new locks. sqlite_lab.h lists the files of
+ * the store: the database, the superblock, the commit record and the session
+ * files.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -84,8 +86,9 @@ static void the_holder_itself_finds_the_copy_moved_there(void **state)
 }
 
 /*
- * According to the old copy the lease has expired, but it was renewed after the
- * copy was taken.
+ * The lease was renewed after the copy of the database was taken. According to
+ * the restored copy the lease has expired, but the key must stay taken until
+ * one TTL after the renewal.
  */
 static void an_older_copy_knows_of_no_renewal_and_frees_nothing(void **state)
 {

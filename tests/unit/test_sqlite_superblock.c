@@ -376,9 +376,10 @@ static void a_superblock_that_cannot_be_raised_stops_no_job(void **state)
 }
 
 /*
- * All files are lost and no process survives, so the clock is the only source
- * of revisions. The reboots must not have pushed the revisions ahead of the
- * clock.
+ * All files are lost and no process survives, so the store can derive the next
+ * revision only from the clock. That revision must be above all earlier ones.
+ * So the 30 reboots before the loss must not have pushed the revisions ahead of
+ * the clock.
  */
 static void after_the_loss_of_everything_tokens_still_rise(void **state)
 {
@@ -474,7 +475,11 @@ static void a_state_from_before_a_raise_raises_it_again(void **state)
     lab_close(store);
 }
 
-/* Older copies of all files are restored soon after a boot. */
+/*
+ * Older copies of the database, the superblock and the commit record are
+ * restored soon after a boot. The next revision must still be above all earlier
+ * ones, whether or not the wall clock is trusted.
+ */
 static void revisions_never_stand_still(void **state)
 {
     static const char *const files[][2] = {

@@ -91,8 +91,9 @@ static bool finds_it_busy(struct lab *lab)
 }
 
 /*
- * Does the message give safe advice? It must never suggest another store for
- * just this one job, which would then run without exclusion.
+ * Return whether the error message gives safe advice. The message must never
+ * suggest another store for just this one job, because the job would then no
+ * longer exclude the jobs that use the original store.
  */
 static bool has_advice(const char *text)
 {
@@ -155,7 +156,8 @@ static void check_group_store(struct lab *lab)
         assert_true(does(lab, turns[i], 0, runs_a_job));
         /*
          * Let hours pass, so that each user in turn has to write the
-         * superblock.
+         * superblock, the file with the upper bound for revisions. The store
+         * raises that bound about once an hour.
          */
         sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
     }

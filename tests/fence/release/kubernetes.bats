@@ -40,7 +40,8 @@ manifest() {
     denied 'no token' kubectl patch configmap report --type=json \
         --patch='[{"op": "replace", "path": "/data/value", "value": "late"}]'
     denied 'no token' kubectl annotate configmap report holdfast.example/mark-
-    # A stale holder that reads the object gets the newer holder's mark with it.
+    # A stale holder that reads the object gets the newer holder's mark with it. Writing the
+    # object back with that mark unchanged must still be denied.
     kubectl get configmap report --output=json | sed 's/"value": "0"/"value": "late"/' >read.json
     denied 'no token' kubectl replace -f read.json
     manifest >without.json
@@ -65,7 +66,8 @@ manifest() {
     value_is 0
     remove_label 10 new
     kubectl delete configmap report
-    # Without the object there is nothing to claim, and a fenced one needs a mark from the start.
+    # A claim fails if the object does not exist. An object with the label "fenced" cannot
+    # be created without a mark.
     expect 1 holder 11 next recipe_claim
     contains NotFound
     manifest >without.json

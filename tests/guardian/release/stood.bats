@@ -1,9 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests a run that is stopped beyond its lease, at the nth system call of lockrun or its
-# guardian. Wherever that is, two jobs must never overlap, every exit status must have its
-# reason, and the job must continue if nobody took the key meanwhile. With HF_EVERY=N only
-# every Nth system call is tried; `make long` tries all.
+# Tests a run that is stopped for longer than its lease, at the nth system call of lockrun
+# or its guardian. For every n, two jobs must never overlap, and lockrun must either run the
+# job to its end or exit with 79 and say why. If everything was stopped and nobody took the
+# key meanwhile, the job must continue. With HF_EVERY=N only every Nth system call is tried;
+# `make long` tries all.
 load ../guardian
 
 every=${HF_EVERY:-3}
@@ -37,8 +38,9 @@ judge() { # STATUS WITH TAKEN
         # second job runs.
         [ "$whose" != command ] || [[ $order != *'second begin'*'first begin'*'second end'* ]] ||
             { echo 'it began beside the second'; return 1; }
-        # If everything was stopped, the job runs for a moment when it continues. Only a
-        # fence helps then; stop.bats checks how long that takes.
+        # Allow an overlap if the guardian was stopped too: the job then runs for a moment
+        # before it is killed. Only a fence at the resource can stop its writes in that
+        # moment. stop.bats checks how long the moment lasts.
         [ "$2" = all ] || [[ $order != *'second begin'*'first '*'second end'* ]] ||
             { echo 'two at once'; return 1; }
     elif [ "$2" = all ] && [ -s "$at/had_begun" ] && [ "$1" != 0 ]; then
@@ -71,9 +73,10 @@ stood_once() { # WHOSE NTH WITH TAKEN
     echo "$* ${AS:+user}: status $status, $(paste -s -d ' ' "$at/turns")"
     [ "$status" != 200 ] || { : >"$D/last.$1"; return 0; }
     judge "$status" "$3" "$4" || { verdict=$?; cat "$at/err"; }
-    # After a stall, the guardian waits between 25 ms and a second for lockrun, and here 80
-    # of them continue at the same time. So it may kill a job that could have continued.
-    # That is safe, and counts as a failure only if it happens again.
+    # After a stall, the guardian waits between 25 ms and a second for lockrun to renew the
+    # lease, and then kills the job. Here up to 80 lockruns continue at the same time, so a
+    # lockrun may be too slow, and its job is killed although it could have continued. That
+    # is safe. So repeat the try, and fail only if it happens again.
     [[ $verdict == 2 && -z ${again-} ]] || return "$verdict"
     again=.again stood_once "$@"
 }
@@ -115,8 +118,8 @@ stood() {
 @test "a run ends properly if only the guardian stops at any of its system calls" {
     each_way stood guardian one
 }
-# This runs without a cgroup. With one, the new process is started by vfork, and the next
-# holder would kill it.
+# The next test runs only without a cgroup. With a cgroup, the new process would be started
+# by vfork, and the next holder would kill it.
 @test "a new process that is stopped before execve does not start the command beside the next job" {
     local every=1 least=5
     AS='setpriv --reuid 65534 --regid 65534 --clear-groups'

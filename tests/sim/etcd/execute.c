@@ -233,7 +233,10 @@ static bool any_writes_key(Hf__Op *const *ops, size_t count,
     return false;
 }
 
-/* Can `op` put or delete `key`? Both branches of a nested transaction count. */
+/*
+ * Return whether `op` may put or delete `key`. Both branches of a nested
+ * transaction count.
+ */
 static bool writes_key(const Hf__Op *op, ProtobufCBinaryData key)
 {
     switch (op->is_case) {
@@ -251,8 +254,8 @@ static bool writes_key(const Hf__Op *op, ProtobufCBinaryData key)
 }
 
 /*
- * Can `op` put a key that `other` puts or deletes? If `other` is NULL: can `op`
- * put any key?
+ * Return whether `op` may put a key that `other` may put or delete. If `other`
+ * is NULL, return whether `op` may put any key.
  */
 static bool puts_key_of(const Hf__Op *op, const Hf__Op *other)
 {
@@ -287,8 +290,9 @@ static bool side_has_duplicate(Hf__Op *const *ops, size_t count)
 }
 
 /*
- * Can the transaction write a key twice? The success branch and the failure
- * branch may write the same key, since only one of them is executed.
+ * Return whether the transaction may write a key twice. The success branch and
+ * the failure branch may write the same key, since only one of them is
+ * executed.
  */
 static bool has_duplicate(const Hf__TxnRequest *txn)
 {
@@ -318,8 +322,8 @@ static bool holds_for(const Hf__Compare *compare, const Hf__KeyValue *kv)
 }
 
 /*
- * Does the comparison hold for all keys in its range? An empty range is
- * compared like one key whose version and revisions are 0.
+ * Return whether the comparison holds for all keys in its range. An empty range
+ * is compared like one key whose version and revisions are 0.
  */
 static bool holds(const struct execution *run, const Hf__Compare *compare)
 {

@@ -48,8 +48,8 @@ struct etcd_data {
 /* Return the index in data->keys of the first key that is not below `key`. */
 size_t history_find(const struct etcd_data *data, ProtobufCBinaryData key);
 /*
- * Is `key` in the range that an etcd request describes with the key `from` and
- * the range_end `end`?
+ * Return whether `key` is in the range that an etcd request describes with the
+ * key `from` and the range_end `end`.
  */
 bool history_in_range(ProtobufCBinaryData key, ProtobufCBinaryData from,
                       ProtobufCBinaryData end);

@@ -85,8 +85,9 @@ void auditor_job_ends(const struct run *run)
         task_is_killed() || hf_result_has_failed(&run->result);
     /*
      * The job held the key until now or until its deadline, whichever is
-     * earlier. This is not certain if the job ran without a lock, or if an
-     * operator may have ended the hold without the client noticing.
+     * earlier. That is not certain if the job ran without a lock, or if an
+     * operator may have ended the hold without the client noticing. In those
+     * cases `held_until` is not extended.
      */
     if (!run->is_unlocked && run->asked_at > run->line->may_stop_until &&
         run->asked_at > run->line->may_overlap_until)
@@ -112,9 +113,10 @@ static bool names(const struct hf_spans *spans, uint64_t token)
 }
 
 /*
- * Could the holder of `token` have held `key` at the time `at`? If no exclusive
- * job with this key and token is recorded, return true. The token may then
- * belong to a job that never started, or to several shared holders.
+ * Return whether the holder of `token` may have held `key` at the time `at`,
+ * allowing for TOLERANCE. Also return true if no exclusive job with this key
+ * and token is recorded. The token may then belong to a job that never started,
+ * or to several shared holders.
  */
 static bool may_have_held(const char *key, uint64_t token, int64_t at)
 {
@@ -293,9 +295,10 @@ static void check_job(const char *key, const struct truth *truth,
 }
 
 /*
- * Must `jobs --check` report a failure? It must if three things are true. The
- * last run has failed. The tool shows no later run. And either the failed run
- * has released its key, or the tool does not show the job as running.
+ * Return whether `jobs --check` must report a failure, given the entry `job`
+ * that `lockctl jobs` has printed. It must if three things are true. First, the
+ * last run has failed. Second, `job` shows no later run. Third, either the
+ * failed run has released its key, or `job` is not shown as running.
  */
 static bool must_raise_alarm(const struct truth *truth, const json_t *job)
 {

@@ -47,7 +47,8 @@ struct line lines[LINES_MAX];
 /* ---- until when a key may be taken ---- */
 
 /*
- * Record that from now on a lease that nobody renews may hold the line's key.
+ * Record that a lease which nobody renews may hold the line's key, from now
+ * until the lease's TTL and LEASE_SLACK have passed.
  */
 static void abandon(struct line *line)
 {
@@ -67,9 +68,9 @@ static bool has_asking_run(const struct line *line)
 }
 
 /*
- * Does this run set a duplicate window, and respect those of other hosts? A
- * duplicate window is a period after a grant in which other hosts must not
- * start the same job.
+ * Return whether this run sets a duplicate window, and respects those of other
+ * hosts. A duplicate window is a period after a grant in which other hosts must
+ * not start the same job.
  */
 static bool uses_window(const struct run *run)
 {
@@ -157,8 +158,10 @@ void checker_grant_sent(const char *path)
 }
 
 /*
- * If this waiting client is killed now, will its arbiter notice the death
- * before granting the key to the client?
+ * Return whether the arbiter of this client, which is being killed now, is sure
+ * to notice the death before it grants the key to the client. That is so if the
+ * client is still requesting the key, there has been no fault since it began to
+ * ask, and no recent grant of the key is on its way to a client.
  */
 static bool is_death_noticed_in_time(const struct run *run)
 {
@@ -288,9 +291,9 @@ void checker_begin(void)
 /* ---- running jobs ---- */
 
 /*
- * Does the job count as running? A job on a host that is suspended past the
- * deadline does not: it is killed as soon as the host resumes, and only a fence
- * can reject what it writes in that instant.
+ * Return whether the job counts as running. A job does not count if its host is
+ * suspended and its deadline has passed. That job is killed as soon as the host
+ * resumes, and only a fence can reject what it writes in that instant.
  */
 static bool is_job_running(const struct run *run)
 {
@@ -362,9 +365,10 @@ void checker_advanced(const struct cluster *cluster, uint32_t epoch,
 
 /*
  * Fail if the job starts within the minimum hold or duplicate window of the
- * previous run, and record the new hold or window. A window does not apply to
- * the host that owns it. The previous hold or window is measured from when its
- * client requested the key, because it cannot have begun earlier.
+ * previous run. Otherwise record the hold or window that this run sets. A
+ * window does not apply to the host whose run has set it. The checker does not
+ * know exactly when the previous hold or window began. So it uses the earliest
+ * possible time, which is when the previous run requested the key.
  */
 static void check_min_hold(const struct run *run)
 {

@@ -69,8 +69,9 @@ struct run {
 struct line {
     const struct line_plan *plan;
     /*
-     * The key. In CLASS_NAMED it is the command's path, from which the key is
-     * made.
+     * The key of the line. In CLASS_NAMED, which makes its keys from a
+     * template, this is instead the command's path that is inserted into the
+     * template.
      */
     char key[32];
     TAILQ_HEAD(, run) runs;
@@ -84,8 +85,8 @@ struct line {
     /* Runs that began before this time may be stopped. */
     int64_t may_stop_until;
     /*
-     * Runs that began before this time may overlap until this time plus one
-     * TTL.
+     * A run that began before this time may overlap with other runs, until one
+     * TTL after this time.
      */
     int64_t may_overlap_until;
 

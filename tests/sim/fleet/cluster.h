@@ -79,8 +79,8 @@ void member_stop(struct member *member);
 /* Undo one member_stop. The member runs again when all of them are undone. */
 void member_start(struct member *member);
 /*
- * Can this member reach a leader that has a majority, using only links whose
- * delay is at most `delay_max`?
+ * Return whether this member can reach a leader that can reach a majority. Only
+ * links whose delay is at most `delay_max` count.
  */
 bool member_has_quorum(const struct member *member, int64_t delay_max);
 

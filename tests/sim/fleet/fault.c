@@ -291,8 +291,9 @@ static void kill_arbiter(struct fault *fault)
 }
 
 /*
- * Unlike a kill, a power loss closes no connection. The peers notice nothing
- * until the machine has booted and resets their connections.
+ * Simulate the loss of power on a server. Unlike a kill, a power loss closes no
+ * connection. The peers notice nothing until the machine has booted and resets
+ * their connections.
  */
 static void power_off(struct fault *fault)
 {

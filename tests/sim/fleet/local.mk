@@ -3,7 +3,7 @@
 EXTRA_DIST += tests/sim/etcd tests/sim/fleet
 if HAVE_ETCD
 FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
-# The real `lockctl jobs`; tools.c stands in for the rest of that program.
+# The objects of the real `lockctl jobs`. tools.c replaces the rest of lockctl.
 FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,locks/hold.o report/history_reader.o \
 	report/jobs.o report/refused.o)
 FLEET_LIBS = $(FLEET_TOOLS) obj/libhf_node.a src/audit/libhf_audit.a $(HF_LOCAL_LIBS) \
@@ -21,7 +21,7 @@ jobs_fleet = idle
 suite_fleet = tests/sim/fleet/check
 needs_fleet = tests/sim/fleet/simulate
 
-# For tests/sim/plant.
+# Prints the objects and libraries of the simulator, for tests/sim/plant.
 print-link-tests/sim/fleet:
 	@echo $(tests_sim_fleet_simulate_LDADD)
 

@@ -156,7 +156,8 @@ static void advance_until_done(struct hf_sim_random *random,
 
 /*
  * Tell the checker that any job may be stopped from now until
- * finish_ending_holds is called.
+ * finish_ending_holds is called. If `may_overlap` is true, jobs that exclude
+ * each other may also run at the same time.
  */
 static void begin_ending_holds(bool may_overlap)
 {
@@ -645,8 +646,10 @@ void operator_force(struct fault *fault)
         line = run->line;
         SAY("asks to force the release of %s", run->name);
         /*
-         * Only in a fenced class does a forced release end the hold before the
-         * job has stopped, so only there may jobs overlap.
+         * In a fenced class, a forced release ends the hold before the job has
+         * stopped, so that job may overlap with the next one. In any other
+         * class the hold lasts until the job has stopped, and jobs must not
+         * overlap.
          */
         if (line->plan->class == CLASS_FENCED)
             line->may_overlap_until = NEVER;

@@ -15,7 +15,7 @@
  * clusters, the task also writes the shard map to both.
  */
 void operator_set_up(void);
-/* Has the task of operator_set_up finished? */
+/* Return whether the task of operator_set_up has finished. */
 bool operator_has_set_up(void);
 
 /* Apply a policy in which a key template or a quota has changed. */

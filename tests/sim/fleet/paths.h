@@ -61,13 +61,13 @@ int64_t paths_promised_since(const struct host *host, enum allowance allowance);
  */
 int64_t paths_fault_free_since(void);
 /*
- * Was some arbiter connected to all clusters at the last sample, and is the
- * allowance MAY_STOP_JOBS not in effect?
+ * Return true if paths_is_connected was true for some server at the last
+ * paths_sample, and the allowance MAY_STOP_JOBS is not in effect.
  */
 bool paths_has_working_server(void);
 /*
- * Is the arbiter on `server` running, with a fast disk, and able to reach a
- * quorum of every cluster?
+ * Return whether the arbiter on `server` is running, has a fast disk, and can
+ * reach a quorum of every cluster.
  */
 bool paths_is_connected(const struct server *server);
 

@@ -112,7 +112,7 @@ struct plan {
 void plan_draw(struct plan *plan, uint64_t parts);
 /* Return the set of the parts that the plan contains, one bit for each. */
 uint64_t plan_parts(const struct plan *plan);
-/* Does the plan contain a fault of this kind? */
+/* Return whether the plan contains a fault of this kind. */
 bool plan_has(const struct plan *plan, enum fault_kind kind);
 /*
  * Return the kind that has this name in fault.def, such as "RESTORE", or

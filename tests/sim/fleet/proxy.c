@@ -52,11 +52,11 @@ static void await_answer(struct socket *socket)
 }
 
 /*
- * Can the arbiters recognize this duplicate as stale? They can if they have
- * seen the job of the original request end, because they remember such jobs.
- * They are sure to have seen the end if the job's result was reported more than
- * RESULT_DELAY_MAX ago, and there has been no fault since the run requested its
- * key.
+ * Return whether the arbiters are sure to recognize this duplicate as stale.
+ * Arbiters remember the jobs that they have seen end, and so recognize a
+ * duplicate of such a job's request. They are sure to have seen the end if the
+ * job's result was reported more than RESULT_DELAY_MAX ago, and there has been
+ * no fault since the run requested its key.
  */
 static bool is_known_to_be_late(const struct copy *copy)
 {
@@ -89,9 +89,10 @@ static void repeat(void *argument)
 }
 
 /*
- * The proxy duplicates a request only if the arbiters could recognize the copy
- * as a duplicate. An ACQUIRE without a grant id is indistinguishable from a new
- * request.
+ * Return whether the arbiters could recognize a copy of this request as a
+ * duplicate. The proxy copies no other requests. The result is false only for a
+ * POST without a grant id, because a copy of such an ACQUIRE is
+ * indistinguishable from a new request.
  */
 static bool can_be_recognized(const struct hf_buf *request)
 {

@@ -37,7 +37,7 @@ void task_kill_all(void);
  * Return the running task, or NULL while an event is handled outside of tasks.
  */
 struct task *task_current(void);
-/* Is there a current task, and does it run on `machine`? */
+/* Return whether there is a current task, and it runs on `machine`. */
 bool task_runs_on(const struct machine *machine);
 
 /*
@@ -49,7 +49,7 @@ bool task_runs_on(const struct machine *machine);
 void task_wait(int64_t until);
 /* Wait for `duration`. task_wake does not end this wait. */
 void task_sleep(int64_t duration);
-/* Has the current task been killed? */
+/* Return whether the current task has been killed. */
 bool task_is_killed(void);
 
 #endif

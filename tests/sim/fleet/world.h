@@ -109,7 +109,7 @@ double seconds(int64_t span);
  * cancels the event.
  */
 void event_set(struct event *event, int64_t at);
-/* Is the event scheduled? */
+/* Return whether the event is scheduled. */
 bool event_is_set(const struct event *event);
 
 /*

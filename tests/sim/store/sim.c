@@ -286,8 +286,8 @@ struct hf_store_identity hf_sim_world_identity(const struct hf_sim_world *world)
 /* ---- handles ---- */
 
 /*
- * Can this kind of request change keys, or grant, renew or revoke a lease? Only
- * such requests are lost or answered with UNKNOWN.
+ * Return whether this kind of request can change keys, or grant, renew or
+ * revoke a lease. Only such requests are lost or answered with UNKNOWN.
  */
 static bool changes_something(enum hf_store_kind kind)
 {

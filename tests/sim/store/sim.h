@@ -161,7 +161,8 @@ enum hf_sim_restore {
     HF_SIM_RESTORE_NEW_ID,
     /*
      * Like a store that cannot tell which revisions it has issued. Revisions
-     * continue from that of the snapshot, and epoch_min is raised.
+     * continue from that of the snapshot, and epoch_min, the lowest epoch that
+     * the store allows, is raised.
      */
     HF_SIM_RESTORE_EPOCH,
     /*

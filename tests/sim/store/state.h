@@ -163,9 +163,9 @@ enum hf_lease_proof sim_lease_proof(const struct sim_state *state,
 int64_t sim_lease_remaining_ms(const struct sim_state *state,
                                const struct sim_lease *lease);
 /*
- * May `process` remove the lease? The store must be one that leaves the removal
- * to its clients. The lease must belong to another process, and either the
- * lease has expired or its holder is provably dead.
+ * Return whether `process` may remove the lease. It may if the store leaves the
+ * removal of leases to its clients, the lease belongs to another process, and
+ * either the lease has expired or its holder is provably dead.
  */
 bool sim_lease_may_be_removed(const struct sim_state *state,
                               const struct sim_lease *lease, uint32_t process);

@@ -67,8 +67,9 @@ static void answer_memory(struct hf_store_request *request)
 }
 
 /*
- * Is this entry reported to the watch? Call this only once for each entry,
- * because it draws the fault `watch_lost` at random.
+ * Return whether this entry is to be reported to the watch. Call this only once
+ * for each entry: the function decides at random whether the fault `watch_lost`
+ * drops the entry, so a second call could give another result.
  */
 static bool is_reported(struct sim_state *state, struct sim_op *op,
                         const struct sim_entry *entry)

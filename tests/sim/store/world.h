@@ -46,7 +46,10 @@ void sim_answer_later(struct hf_sim_world *world, struct sim_op *op);
 /* Fill in the store's current revision and identity in the request's answer. */
 void sim_stamp_answer(const struct sim_state *state,
                       struct hf_store_request *request);
-/* Does the store have the identity in request->expect, if that is set? */
+/*
+ * Return true if request->expect is not set, or matches the identity of the
+ * store.
+ */
 bool sim_is_expected(const struct sim_state *state,
                      const struct hf_store_request *request);
 /* Answer the request with FAILED, and with this error. */
