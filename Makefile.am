@@ -10,7 +10,7 @@ ARFLAGS = cr
 CLEANFILES = tests/suites.list last-port-*
 MAINTAINERCLEANFILES =
 bin_PROGRAMS =
-# Programs that the others start when they need a large library.
+# Helper programs, which the main programs start when they need a large library.
 helperdir = $(libexecdir)/holdfast
 helper_PROGRAMS =
 noinst_LIBRARIES =
@@ -31,12 +31,13 @@ EXTRA_DIST = \
 	docs \
 	src/LAYERS
 # The names of the test suites that CI runs, and of those that run only before a release.
-# suite_NAME lists the items of each (tests/local.mk).
+# The variable suite_NAME lists the tests that make up the suite NAME (see tests/local.mk).
 SUITES =
 RELEASE_SUITES =
 
-# $(call objects,PATTERNS[,NAMES]): the objects of all sources that match, except for
-# those whose file name is one of NAMES, which may have a *. They are built in obj/.
+# $(call objects,PATTERNS[,NAMES]) expands to the object files of all sources that match
+# PATTERNS. It leaves out the sources whose file name is in NAMES; a name may contain a *.
+# The object files are built in obj/.
 objects = $(patsubst $(top_srcdir)/%.c,obj/%.o,$(foreach file,\
 	$(sort $(wildcard $(addprefix $(top_srcdir)/,$(1)))),\
 	$(if $(filter $(subst *,%,$(2)),$(notdir $(file))),,$(file))))
@@ -46,7 +47,8 @@ obj/%.o: $(top_srcdir)/%.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(COMPILE) -MMD -MP -c -o $@ $<
 -include $(wildcard obj/*/*.d obj/*/*/*.d obj/*/*/*/*.d obj/*/*/*/*/*.d)
 
-# From the lowest layer up: a directory may use those above it in this list.
+# The directories are listed from the lowest layer to the highest. A directory may use the
+# directories that come before it in this list.
 include src/base/local.mk
 include src/store/local.mk
 include src/cli/local.mk
@@ -72,7 +74,8 @@ include examples/local.mk
 
 # --- tests -----------------------------------------------------------------
 
-# One line per suite: its name, how many items may run in parallel, the items.
+# This file has one line for each suite, with the name of the suite, the number of its tests
+# that may run in parallel, and those tests.
 tests/suites.list: Makefile
 	$(AM_V_GEN)$(MKDIR_P) tests && { $(foreach s,$(SUITES) $(RELEASE_SUITES),\
 	    echo '$(s) $(or $(jobs_$(s)),0) $(suite_$(s))';) } >$@
@@ -86,7 +89,7 @@ check-local: all-am tests/suites.list
 print-ci-suites:
 	@echo $(SUITES)
 
-# Builds what ./dev check needs; it runs the suites itself.
+# Builds what ./dev check needs. This target runs no tests, because ./dev runs them itself.
 check-build: all-am $(check_PROGRAMS) tests/suites.list
 
 # build-SUITE builds only what that suite needs. check-SUITE also runs the suite.
@@ -98,8 +101,9 @@ build-%: $$(filter $$(check_PROGRAMS),$$(suite_$$*) $$(needs_$$*)) \
 check-%: build-%
 	$(RUN_TESTS) $*
 
-# The same tests in special builds, each in its own directory, and checks of the
-# sources. Each is a script that also works without make.
+# Some of these targets run the tests again in a special build, such as one with a
+# sanitizer, which has a directory of its own. The other targets check the sources. Each
+# target runs the script of the same name in tests/quality, which also works without make.
 QUALITY = asan ubsan valgrind analyzer cppcheck check-format
 $(QUALITY):
 	HF_SRC='$(abs_srcdir)' HF_BUILD='$(abs_builddir)' \

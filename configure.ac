@@ -100,7 +100,8 @@ m4_foreach_w([hf_flag],
      -Wdate-time -Wendif-labels -Wimplicit-fallthrough=5 -Wlogical-op
      -Wduplicated-cond -Wlogical-not-parentheses -fno-plt],
     [HF_TRY_CFLAG([HF_CFLAGS], hf_flag)])
-# snprintf truncates on purpose; whether gcc warns depends on inlining.
+# Turn off the warning about truncation. We let snprintf truncate on purpose, and whether
+# gcc warns about a call depends on what gcc has inlined.
 HF_TRY_CFLAG([HF_CFLAGS], [-Wno-format-truncation])
 AS_IF([test "$enable_werror" = yes], [HF_CFLAGS="$HF_CFLAGS -Werror"])
 
@@ -162,7 +163,8 @@ AS_IF([test "$with_curl" != no], [
         [AC_MSG_ERROR([curl/curl.h is missing (on Debian: apt-get install libcurl4-openssl-dev; without the S3 fence: --without-curl)])])
     AC_CHECK_LIB([curl], [curl_easy_perform], [CURL_LIBS=-lcurl],
         [AC_MSG_ERROR([cannot link -lcurl (on Debian: apt-get install libcurl4-openssl-dev; without the S3 fence: --without-curl)])])
-    # For signatures and certificates. libcurl has loaded OpenSSL anyway.
+    # The programs that link libcurl also need OpenSSL, for signatures and certificates.
+    # That adds no library at run time, because libcurl has loaded OpenSSL anyway.
     AC_CHECK_HEADER([openssl/evp.h], [],
         [AC_MSG_ERROR([openssl/evp.h is missing (on Debian: apt-get install libssl-dev; without the S3 fence: --without-curl)])])
     AC_CHECK_LIB([ssl], [SSL_CTX_set_cert_verify_callback],
@@ -172,15 +174,15 @@ AS_IF([test "$with_curl" != no], [
 AC_SUBST([CURL_LIBS])
 AM_CONDITIONAL([HAVE_CURL], [test "$with_curl" != no])
 
-# The archives of lockaudit need these two libraries, and libzstd.
+# The archives of lockaudit need libzstd, in addition to libcurl and OpenSSL.
 ZSTD_LIBS=
 AS_IF([test "$with_curl" != no], [
     AC_CHECK_LIB([zstd], [ZSTD_getFrameContentSize], [ZSTD_LIBS=-lzstd],
         [AC_MSG_ERROR([cannot link -lzstd (on Debian: apt-get install libzstd-dev; without archives and S3: --without-curl)])])])
 AC_SUBST([ZSTD_LIBS])
 
-# libpq is used in the same way. Debian has its headers in a directory of
-# their own.
+# Like libcurl, libpq is always a shared library. Debian has the headers of libpq in a
+# directory of their own, which pg_config reports.
 PQ_CPPFLAGS=
 PQ_LIBS=
 AS_IF([test "$with_postgresql" != no], [
@@ -198,7 +200,7 @@ AC_SUBST([PQ_CPPFLAGS])
 AC_SUBST([PQ_LIBS])
 AM_CONDITIONAL([HAVE_PQ], [test "$with_postgresql" != no])
 
-# The arbiter uses OpenSSL in the same way.
+# The arbiter links OpenSSL, which like libcurl is always a shared library.
 OPENSSL_LIBS=
 AS_IF([test "$with_openssl" != no], [
     AC_CHECK_HEADER([openssl/ssl.h], [],
@@ -210,7 +212,8 @@ AS_IF([test "$with_openssl" != no], [
 AC_SUBST([OPENSSL_LIBS])
 AM_CONDITIONAL([HAVE_OPENSSL], [test "$with_openssl" != no])
 
-# For the arbiter's store on etcd: HTTP/2, and the messages of etcd.
+# To talk to etcd, the arbiter needs libnghttp2 for HTTP/2, and protobuf-c to encode and
+# decode the messages of etcd.
 ETCD_LIBS=
 AS_IF([test "$with_etcd" != no], [
     AS_IF([test "$with_openssl" = no],
@@ -231,15 +234,16 @@ AS_IF([test "$with_etcd" != no], [
 AC_SUBST([ETCD_LIBS])
 AM_CONDITIONAL([HAVE_ETCD], [test "$with_etcd" != no])
 
-# The arbiter checks the tokens of logins with libjose. It passes objects of jansson to
-# it, so both must use the same, shared jansson.
+# The arbiter verifies login tokens with libjose. The arbiter passes JSON objects of the
+# library jansson to libjose, so the arbiter and libjose must use the same, shared jansson.
 JOSE_LIBS=
 AS_IF([test "$with_openssl" != no], [
     AC_CHECK_LIB([jose], [jose_jws_ver], [JOSE_LIBS="-ljose -ljansson"],
         [AC_MSG_ERROR([cannot link -ljose (on Debian: apt-get install libjose-dev; without the arbiter: --without-openssl --without-etcd)])])])
 AC_SUBST([JOSE_LIBS])
 
-# The allocator of the arbiter. A sanitizer brings its own.
+# The arbiter allocates memory with jemalloc, except in a build with a sanitizer, because a
+# sanitizer has its own allocator.
 JEMALLOC_LIBS=
 AS_IF([test "$with_openssl" != no && test "$enable_sanitizer" = no], [
     AC_CHECK_LIB([jemalloc], [mallctl], [JEMALLOC_LIBS=-ljemalloc],
@@ -283,7 +287,8 @@ AS_IF([test "$enable_static_lockrun" != no], [
         [AC_MSG_RESULT([yes])],
         [AC_MSG_RESULT([no])
          AC_MSG_ERROR([the static C library is missing (on Debian: apt-get install libc6-dev; without it: --disable-static-lockrun)])])
-    # With packed relocations the random address costs almost nothing at start.
+    # A static-pie program relocates itself each time it starts. With packed relocations,
+    # that takes almost no time.
     HF_TRY_LDFLAG([hf_static], [-Wl,-z,pack-relative-relocs])
     LDFLAGS=$hf_outer
     HF_LOCKRUN_LDFLAGS="$hf_static $HF_HARDEN_LDFLAGS -Wl,--fatal-warnings"

@@ -61,7 +61,8 @@ groups:
       summary: Renewals at {{ $labels.instance }} take more than a second.
       description: Jobs with short leases may be stopped. Check the disks and the network of the store.
   - alert: HoldfastLeaseLost
-    # The series is created by the first 410 answer, so increase() misses that answer.
+    # The time series does not exist before the first renewal is answered with 410, so
+    # increase() misses that first answer.
     # The second part of the expression catches a series that is new.
     expr: |
       increase(holdfast_requests_total{request="renew",code="410"}[10m]) > 0

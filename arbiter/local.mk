@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every .c file of these directories is built; none needs to be listed.
 
-# The decisions of the arbiter, which do no I/O. The simulator links them too.
+# This library has the modules of the arbiter that do no I/O of their own. The
+# simulator links it too.
 noinst_LIBRARIES += obj/libhf_node.a
 obj_libhf_node_a_SOURCES =
 obj_libhf_node_a_LIBADD = $(call objects,$(addprefix arbiter/,$(addsuffix /*.c,\
@@ -30,7 +31,8 @@ sbin_arbiter_SOURCES =
 sbin_arbiter_DEPENDENCIES = $(ARBITER_OBJS) $(ARBITER_LIBS)
 sbin_arbiter_LDADD = $(sbin_arbiter_DEPENDENCIES) $(JEMALLOC_LIBS) \
 	$(ETCD_LIBS) $(OPENSSL_LIBS) $(JOSE_LIBS) $(SQLITE_LIBS) $(YAML_LIBS)
-# Put it beside the tools, unless this is a build among the sources.
+# Link sbin/arbiter into the top of the build directory, beside the other tools.
+# Skip this when building in the source tree, where "arbiter" is a directory.
 all-local: sbin/arbiter
 	@test -d arbiter || test arbiter -ef sbin/arbiter || ln -f sbin/arbiter arbiter
 

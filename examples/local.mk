@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# fenced.crontab expects the scripts in this directory.
+# The directory in which the example scripts are installed. fenced.crontab looks for them
+# there.
 exampledir = $(docdir)/examples
 nobase_dist_doc_DATA = \
 	examples/README.md \

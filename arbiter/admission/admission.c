@@ -18,8 +18,10 @@
 #include "arbiter/identity/identity.h"
 #include "core/record.h"
 
-/* The budget of each priority. Each priority gets a share of the time. If
- * urgent requests always came first, the renewals of one identity could keep
+/* The budget of each priority: its time in each turn of the event loop, the
+ * most seats that its requests may occupy together, and the most seats that one
+ * identity may occupy. Every priority gets some time in every turn. If urgent
+ * requests always came first instead, the renewals of one identity could keep
  * all other identities from getting a lock. */
 static const struct {
     int64_t share_ms; /* its time in each turn of the event loop */
@@ -50,8 +52,8 @@ enum {
     /* A WATCH counts as this many requests toward the limit of its identity,
      * because it can buffer a megabyte of changes. */
     WATCH_WEIGHT = 50,
-    /* The arbiter counts as loaded if non-urgent requests ask for this many
-     * seats within DEMAND_WINDOW. */
+    /* The arbiter counts as busy (has_load) if the non-urgent requests that
+     * arrive within DEMAND_WINDOW cost at least this many seats together. */
     DEMAND_MIN = 100,
     /* A renewal is slow if it takes at least SLOW_MIN, and also at least its
      * session's TTL divided by this number. */
@@ -61,9 +63,9 @@ enum {
 #define SLOW_MIN hf_span_ms(250)
 #define DEMAND_WINDOW hf_span_ms(2000)
 #define QUEUE_LIMIT hf_span_ms(5000)
-/* A request gives up its seats after this time. Otherwise the requests for one
- * unreachable cluster would occupy all seats, and block those for the other
- * clusters. */
+/* A request that is still running after this time gives up its seats. Otherwise
+ * the requests for one unreachable etcd cluster would occupy all seats, and
+ * block the requests for the other clusters. */
 #define SEAT_LIMIT hf_span_ms(1000)
 #define QUEUE_POLL_EVERY hf_span_ms(10)
 #define FORGET_EVERY hf_span_ms(10000)
@@ -348,9 +350,10 @@ enum hf_err admission_check(struct admission *admission,
     if (account->is_exempt)
         return HF_ERR_OK;
     /*
-     * Limit a session to HF_SESSION_HOLDS_MAX holds. A renewal could not check
-     * more holds than that. Also, deleting more holds at once when the session
-     * ends would stall the store.
+     * Limit a session to HF_SESSION_HOLDS_MAX holds. The first reason is that
+     * one renewal could not check more holds than that. The second is that all
+     * holds are deleted at once when the session ends, and deleting a larger
+     * number would stall the store.
      */
     if (request->kind == HF_REQUEST_ACQUIRE && request->session.id[0] &&
         usage_session_is_full(&admission->usage, &account->usage,
@@ -371,8 +374,9 @@ enum hf_err admission_check(struct admission *admission,
     if (request->kind != HF_REQUEST_RELEASE)
         return refuse_over_limit(admission, request->caller.identity, limit,
                                  error);
-    /* A release is never refused. We only skip recording the outcome of its
-     * job. */
+    /* A RELEASE is never refused. But its identity may add no more records, so
+     * remove the outcome of the job from the request. The key is then released
+     * without storing that outcome. */
     request->in.hold.result.ending = HF_ENDING_UNKNOWN;
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
                        "%s has reached its limit of records, so the outcome "
@@ -513,9 +517,10 @@ static void classify(const struct admission *admission,
 
 /*
  * Return the per-identity limit that this request exceeds, or NULL. An identity
- * that has reached its limit of connections can still renew and release on
- * further connections, but each such connection is closed after the answer. The
- * connections of a proxy are not counted against any identity.
+ * that has reached its limit of connections can still send urgent requests,
+ * such as renewals and releases, on further connections. Each of those further
+ * connections is closed after the answer. The connections of a proxy are not
+ * counted against any identity.
  */
 static const struct identity_limit *
 exceeded_limit(const struct admission *admission,
@@ -645,15 +650,18 @@ static void unseat_waiting(struct level *level, struct hf_time now)
                                    now)) {
             /*
              * For a query or a costly request, keep counting the seats against
-             * the identity. Otherwise, an identity could run more requests at
-             * once by making them slower.
+             * the limit of the identity, although other identities may now use
+             * them. Otherwise an identity could exceed its limit by sending
+             * requests that run for longer than SEAT_LIMIT.
              */
             if (ticket->priority == HF_PRIORITY_QUERY || ticket->is_costly)
                 ticket->overdue_seats = ticket->seats;
             unseat(level, ticket);
         } else if (ticket->priority == HF_PRIORITY_URGENT) {
-            /* No later ticket can lose its seats: they are all younger than
-             * this one, and urgent requests never wait for a key. */
+            /* Stop the search, because no later ticket in the list can lose its
+             * seats. The later tickets are younger, so they have not reached
+             * SEAT_LIMIT either. They are also urgent, and urgent requests
+             * never wait for a key. */
             return;
         }
     }

@@ -14,7 +14,9 @@ enum {
     LAG_MS = 1000,
     /* During that lag, the store's count may be too high by this many holds. */
     LAG_HOLDS = 16,
-    /* How long an overdue item stays charged while its store has no counts. */
+    /* How long a session or record that should have expired still counts
+     * against its identity, if the store cannot tell whether it still exists.
+     * See recheck_overdue. */
     NO_COUNTS_MS = 30000
 };
 /* How long the outcome of a job stays in the store; see core/last_run.h. */
@@ -81,14 +83,17 @@ static int64_t count_keys(const struct usage *usage, hf_lease_id lease)
 }
 
 /*
- * Ask the item's store about an item that should have expired by `now`. Returns
- * true if the item stays charged.
+ * The item of `charge` should have expired by `now`. Ask its store whether the
+ * item's lease still has keys. Returns true if the item must still count
+ * against its identity.
  *
- * An etcd store has no counts while it cannot reach its cluster, and while it
- * reads all keys afterwards. etcd is often late with ending leases just then,
- * so the item stays charged. But it does so only for NO_COUNTS_MS, because a
- * limit covers all clusters together: the items of a dead cluster would keep
- * their identity out of the healthy clusters for the whole outage.
+ * An etcd store cannot tell while its cluster is unreachable, nor while it
+ * reads all keys again afterwards. Leases often end late at exactly those
+ * times, so we assume that the item still exists. We assume so for at most
+ * NO_COUNTS_MS, because an identity's limit covers all clusters together.
+ * Without this bound, the items in an unreachable cluster could keep the
+ * identity at its limit for the whole outage, and so block its requests to the
+ * healthy clusters.
  */
 static bool recheck_overdue(struct charge *charge, struct hf_time now)
 {
@@ -176,9 +181,10 @@ static struct charge *extend_charge(struct usage *usage,
     return charge;
 }
 
-/* Return the id of the charge for the outcome that this request records. The id
- * depends on the key, because overwriting the outcome of the same key adds no
- * record. */
+/* This request stores the outcome of a job. Return the id of the charge for
+ * that record. The id is derived from the lock key, so that a later outcome for
+ * the same key gets the same charge: the later outcome overwrites the record,
+ * and does not add one. */
 static uint64_t record_id(const struct usage *usage,
                           const struct usage_account *account,
                           const struct hf_request *request)

@@ -157,8 +157,8 @@ char *arbiter_person(const struct arbiter_member *list, size_t count,
             (strcmp(list[i].identity, identity) != 0 &&
              !(names && hf_names_match(list[i].identity, names))))
             continue;
-        /* Two people match, for example one by the user's name and one by the
-         * uid. The result is ambiguous. */
+        /* If two different people match, for example one by the user name and
+         * the other by the uid, we cannot tell who the client is. */
         if (found && strcmp(found, list[i].person) != 0)
             return NULL;
         found = list[i].person;

@@ -39,8 +39,9 @@ struct daemon {
     struct arbiter_expiry expiry;
     int worker_event; /* an eventfd that worker threads use to wake the loop */
     bool is_draining;
-    /* Counts the reloads after SIGHUP, and those automatic reloads of
-     * certificates that failed. */
+    /* The number of attempts to reload the classes, the certificates or the
+     * credentials for etcd; one SIGHUP can cause several. An automatic reload
+     * of changed certificate files is counted only if its failure is logged. */
     uint64_t reloads;
     uint64_t reload_failures; /* reloads that failed and changed nothing */
 };

@@ -210,8 +210,9 @@ static const char *check_login_claims(const struct arbiter_oidc_options *rules,
     return check_lifetime(claims, now_s);
 }
 
-/* Check that the token names a user. Logging in again would not correct these
- * faults, so each reason ends with what to do first. */
+/* Check that the token names a user. Returns the reason for refusing the token,
+ * or NULL. Logging in again would not be enough to correct these faults, so
+ * each reason also tells the user what to fix before the next login. */
 static const char *check_user(const struct arbiter_oidc_options *rules,
                               const json_t *claims)
 {

@@ -57,9 +57,11 @@ static bool is_state_in_use(const struct arbiter_options *options,
     return false;
 }
 
-/* Fail if the folder has state files of etcd clusters, but none for a cluster
- * in the settings. One matching file is enough, because the files of removed
- * clusters may remain after keys have been moved. */
+/* An arbiter keeps one state file for each etcd cluster that it has served.
+ * Fail with CONFIG if `folder` has such files, but none of them is for a
+ * cluster in the settings. One matching file is enough, because the file of a
+ * cluster may remain after its keys were moved away and the cluster was removed
+ * from the settings. */
 static enum hf_err check_state_files(const struct arbiter_options *options,
                                      const char *folder, struct hf_error *error)
 {
@@ -257,8 +259,9 @@ static enum hf_err open_cluster(struct hf_sys *sys,
 #endif
 
 /* An empty marker file NAME.used shows that the database NAME has existed. One
- * marker is next to the database. The other is in the CA's folder, which
- * operators tend to restore even if they give up the database. */
+ * marker is next to the database. A second marker is in the CA's folder,
+ * because an operator who has lost the database is still likely to restore that
+ * folder from a backup. */
 static const char *const marker_folders[] = {"", "tls/", NULL};
 
 enum { MARKER_SIZE = PATH_MAX + sizeof("tls/.used") };

@@ -23,9 +23,9 @@
  */
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error);
-/* Open the store that `options` name. `ttl_max_ms` is as in struct
- * hf_owner_options. Errors: CONFIG, and those of hf_owner_open and
- * hf_etcd_open. */
+/* Open the store that `options` name. `ttl_max_ms` is the longest TTL that a
+ * job may have; see struct hf_owner_options. Errors: CONFIG, and those of
+ * hf_owner_open and hf_etcd_open. */
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
                                int64_t ttl_max_ms, struct hf_store **store,
@@ -59,8 +59,10 @@ enum { ARBITER_TRAIL_PATH_SIZE = PATH_MAX + 64 };
 void arbiter_trail_path(const struct arbiter_options *options,
                         char to[ARBITER_TRAIL_PATH_SIZE]);
 
-/* These two call hf_etcd_reload and hf_etcd_certificate_expires. The store must
- * be on etcd. */
+/* The first function reads the arbiter's credentials for etcd again
+ * (hf_etcd_reload). The second returns when the arbiter's certificate for etcd
+ * expires (hf_etcd_certificate_expires). For both, the store must be on
+ * etcd. */
 enum hf_err arbiter_cluster_reload(struct hf_store *store,
                                    struct hf_error *error);
 int64_t arbiter_cluster_certificate_expires(const struct hf_store *store);

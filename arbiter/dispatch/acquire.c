@@ -30,12 +30,13 @@
  * other arbiters. If the waiter comes back, we do not send it away for slowness
  * again during STAY_TIME.
  *
- * If all arbiters are slow, the waiter should end up here again, because this
- * arbiter holds its place in the key's queue. But the other arbiters follow the
- * same rule. An arbiter that has sent the waiter away remembers it for
- * FAILOVER_LIMIT, and keeps it if it returns within that time. So STAY_TIME
- * must be longer than FAILOVER_LIMIT: the other arbiters have then forgotten
- * the waiter by the time we next send it away.
+ * If all arbiters are slow, each of them sends the waiter away in turn. The
+ * waiter should then end up here again, because this arbiter holds its place in
+ * the key's queue. But the other arbiters follow the same rule as we do: each
+ * remembers the waiter for FAILOVER_LIMIT after sending it away, and lets the
+ * waiter stay if it returns within that time. So STAY_TIME must be longer than
+ * FAILOVER_LIMIT. When we next send the waiter away, the other arbiters have
+ * then forgotten it, and do not let it stay.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -93,8 +94,9 @@ static void close_own_session(struct dispatcher *dispatcher,
 }
 
 /* If the arbiter has opened a session for this ACQUIRE, close the session and
- * undo any grant to it. This arbiter has not told the client of such a grant.
- * For `unless_adopted`, see pending_take_back. */
+ * undo any grant to it. Call this only if this arbiter has not told the client
+ * of a grant. With `unless_adopted`, the session stays open if another arbiter
+ * has meanwhile given it to the client. */
 static void take_back_own_session(struct dispatcher *dispatcher,
                                   struct pending_request *pending,
                                   bool unless_adopted)
@@ -147,8 +149,10 @@ static void begin_poll(struct dispatcher *dispatcher,
 static void reply_still_waiting(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
 {
-    /* The lock service may already have stored an answer in the request without
-     * having returned it. Restore that answer after sending BUSY. */
+    /* The body of a 202 is that of the answer BUSY, so set that answer
+     * temporarily. Restore the previous value afterwards, because the lock
+     * service may already have stored its real answer in the request without
+     * having returned the request yet. */
     enum hf_answer answer = pending->box.request->answer;
 
     pending->box.request->answer = HF_ANSWER_BUSY;
@@ -193,8 +197,10 @@ void acquire_disconnected(struct dispatcher *dispatcher,
     set_timer(dispatcher, pending, RECONNECT_LIMIT);
 }
 
-/* Might the client's next poll just be late? We assume so for a while if its
- * connection is still open. */
+/* Return whether to keep the wait of a client that has not sent its next poll
+ * in time. The wait is kept if the connection of the last poll is still open,
+ * and that poll ended less than a third of the session's TTL ago. If the TTL is
+ * unknown, LATE_POLL_LIMIT is used instead. */
 static bool may_poll_late(const struct dispatcher *dispatcher,
                           const struct pending_request *pending)
 {
@@ -475,9 +481,10 @@ static void handle_session_opened(struct dispatcher *dispatcher,
     submit_acquire(dispatcher, pending);
 }
 
-/* Is it certain that the ACQUIRE has not been granted? After an outage it is
- * not: a key can be handed to a waiter while the waiter's arbiter cannot reach
- * the store. */
+/* Return true if it is certain that the ACQUIRE has not been granted. A wait
+ * that has failed because of an outage of the store gives no such certainty:
+ * another arbiter can hand the key to the waiter while this arbiter cannot
+ * reach the store. */
 static bool is_surely_not_granted(const struct hf_request *request)
 {
     enum hf_err code = request->error.code;

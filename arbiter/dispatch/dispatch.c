@@ -48,9 +48,10 @@ size_t dispatch_count(const struct dispatcher *dispatcher)
 /* ---- requests ------------------------------------------------------------ */
 
 /*
- * Refuse to answer from our copy of the policy if we have lost contact with
- * etcd. To describe a class, contact with any cluster is enough: outdated rules
- * do no harm, because a grant checks them again. To say that a class does not
+ * Fail if the request would be answered from our copy of the policy, and we
+ * have lost contact with etcd, so that the copy may be outdated. To describe or
+ * list classes, contact with any cluster is enough: outdated rules do no harm,
+ * because every grant checks the rules again. To answer that a class does not
  * exist, we need contact with the cluster that stores the policy.
  */
 static enum hf_err check_contact(const struct dispatcher *dispatcher,
@@ -234,8 +235,9 @@ static void end_polls_of_revoked(struct dispatcher *dispatcher)
             continue;
         if (!pending->exchange) {
             /* The client is between two polls, and its next poll will be
-             * refused. So do not extend its wait on account of its open
-             * connection. */
+             * refused. Normally a wait is kept longer while the connection of
+             * its last poll is open. Forget that connection, so that the wait
+             * is cancelled when its timer next expires. */
             pending->last_poll_connection = 0;
         } else if (identity_authenticate(dispatcher->context, policy,
                                          pending->exchange, identity,

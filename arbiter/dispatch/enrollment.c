@@ -180,8 +180,10 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
     return HF_ERR_OK;
 }
 
-/* Has the built-in CA signed this client's certificate? For a client behind a
- * proxy we cannot tell, and return false. */
+/* Return whether this arbiter can renew the client's certificate. The arbiter
+ * must use its built-in CA, which is then the only CA that it trusts, and the
+ * certificate must name a host. The client must also be connected directly:
+ * behind a proxy, we cannot tell which CA has signed its certificate. */
 static bool is_renewable(const struct dispatcher *dispatcher,
                          const struct pending_request *pending)
 {

@@ -30,9 +30,9 @@ enum pending_stage {
     PENDING_OPENING,   /* a session is being opened for an ACQUIRE */
     /* An ACQUIRE has been granted, but its client has not been told yet. */
     PENDING_GRANTED,
-    /* The client of an ACQUIRE was told to try other arbiters before the
-     * request was submitted. The request starts only if the client comes
-     * back. */
+    /* The ACQUIRE has not been submitted to the lock service, because the store
+     * is slow and the client was told to try other arbiters. The ACQUIRE is
+     * carried out only if the client comes back and repeats it. */
     PENDING_DEFERRED
 };
 
@@ -60,8 +60,9 @@ struct pending_request {
     bool was_sent_away;
     struct hf_session_ref opened;
     int64_t ttl_ms; /* the TTL of the session, or 0 if unknown */
-    /* The input of the ACQUIRE, saved while the request is being used for the
-     * SESSION_OPEN. */
+    /* To open a session, the arbiter temporarily turns the ACQUIRE into a
+     * SESSION_OPEN. Meanwhile this member saves the input of the ACQUIRE. At
+     * other times it is NULL. */
     struct hf_acquire_in *asked;
     struct hf_timer timer; /* ends the long poll, or cancels the wait */
     /* The connection on which the last 202 was sent, and when.

@@ -8,10 +8,11 @@
 #include "arbiter/identity/identity.h"
 #include "base/array.h"
 
-/* With --allow-unsafe-etcd, refuse a lock if two holders at once would do
- * damage and the guarded resource does not check fencing tokens. The lock's
- * class states both facts. An old version of etcd can grant a lock twice, and
- * only a check of the tokens would prevent the damage. */
+/* Return true, and set `error`, if an ACQUIRE must be refused because the
+ * arbiter runs with --allow-unsafe-etcd. That option permits old versions of
+ * etcd, which can grant a lock twice. So a lock is refused if its class says
+ * both that two holders at once would do damage, and that the guarded resource
+ * does not check fencing tokens. */
 static bool is_too_risky(const struct arbiter_context *context,
                          const struct hf_classes *classes,
                          const struct hf_request *request,
@@ -30,8 +31,8 @@ static bool is_too_risky(const struct arbiter_context *context,
                         class->name);
 }
 
-/* Return the uid that a client on another host claims to have. The arbiter
- * cannot verify it. */
+/* Return the uid that a client on another host claims to have, or 0 if this
+ * kind of request contains no uid. The arbiter cannot verify the claim. */
 static uint32_t claimed_uid(const struct hf_request *request)
 {
     if (request->kind == HF_REQUEST_ACQUIRE ||

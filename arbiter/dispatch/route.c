@@ -10,9 +10,10 @@
 
 #include "api/page.h"
 
-/* Must the request go to every cluster? A freeze, which blocks grants below a
- * key prefix, is stored in all clusters. So a key stays frozen when it moves to
- * another cluster. */
+/* Return whether the request must go to every cluster. This applies to the
+ * requests about freezes, except for a read that names a key. A freeze blocks
+ * grants below a key prefix. It is stored in all clusters, so that a key stays
+ * frozen when it moves to another cluster. */
 static bool is_for_all(const struct hf_request *request)
 {
     const struct hf_request_row *row = hf_request_row(request);
@@ -80,11 +81,12 @@ static struct shard *by_name(struct shard_list *shards, const char *name,
 }
 
 /*
- * Does any cluster have a shard map that differs from ours? If so, our map may
- * be outdated, and we must grant nothing. We must not even grant in a cluster
- * whose map equals ours, because that cluster may have been restored from a
- * snapshot with the old map. This function ignores sealed clusters, which
- * refuse all grants.
+ * Return true, and set `error`, if any cluster has a shard map that differs
+ * from this arbiter's map. Our map may then be outdated, so we must grant
+ * nothing. We must not even grant in a cluster whose map equals ours, because
+ * that cluster may have been restored from a snapshot with the old map. Sealed
+ * clusters, which refuse all grants because they may have lost data, are
+ * ignored.
  */
 static bool has_other_map(const struct shard_list *shards,
                           struct hf_error *error)
@@ -100,10 +102,11 @@ static bool has_other_map(const struct shard_list *shards,
     return false;
 }
 
-/* If no shard recognizes a session, can we conclude that the session does not
- * exist? We cannot if a cluster is unreachable. We also cannot while keys are
- * being moved between clusters, because the new shard map may have clusters
- * that this arbiter does not know. */
+/* Return true if a session that no shard recognizes certainly does not exist.
+ * Otherwise set `error` and return false. There is no certainty while a cluster
+ * is unreachable. There is also none while keys are being moved between
+ * clusters, because the new shard map may have clusters that this arbiter does
+ * not know. */
 static bool can_check_all_sessions(const struct shard_list *shards,
                                    struct hf_error *error)
 {

@@ -232,9 +232,11 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
             return HF_ERR_OK;
         return hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     }
-    /* A reader may still renew, release and close a session. Readers cannot
-     * open sessions, so the session dates from before the identity was made a
-     * reader, and its job should keep its lock. */
+    /* A reader may send every request that does not write, which includes
+     * renewals. It may also release a key and close a session. Readers cannot
+     * open sessions, so any session that a reader has was opened before the
+     * identity was made a reader. The job of that session should be able to
+     * keep its lock and end normally. */
     if (hf_request_row(request)->effect != HF_EFFECT_WRITES ||
         kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_SESSION_CLOSE ||
         !arbiter_is_reader(policy->members, policy->member_count, identity))

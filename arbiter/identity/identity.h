@@ -24,9 +24,9 @@
 enum hf_err identity_read_pod_token(const struct arbiter_context *context,
                                     struct hf_exchange *exchange,
                                     struct hf_error *error);
-/* May a pod send this kind of request while its token cannot be verified
- * (HF_POD_UNCHECKED)? If so, the secret of the pod's session has to prove its
- * identity instead. */
+/* Return whether a Kubernetes pod may send this kind of request while its token
+ * cannot be verified (HF_POD_UNCHECKED). For such a request, the pod proves its
+ * identity with the id and the secret of its session instead. */
 bool identity_is_proved_by_session(enum hf_request_kind kind);
 /* Is this an https client that has neither a certificate nor a verified
  * token? */

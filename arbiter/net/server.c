@@ -397,8 +397,9 @@ static void poll_all(struct hf_server *server, struct hf_time now)
             hf_listener_accept(server, events[i].data.ptr, now);
 }
 
-/* Enforce the time limits and the limit of buffered output, and end a pause in
- * accepting. Returns true if this gave an idle server new work. */
+/* Enforce the time limits and the limit of buffered output, and resume
+ * accepting clients if a pause in accepting is over. Returns true if no
+ * connection had work to do before this call, and some connection has now. */
 static bool enforce_limits(struct hf_server *server, struct hf_time now)
 {
     bool was_busy = has_ready(server);
@@ -424,8 +425,8 @@ struct hf_exchange *hf_server_next(struct hf_server *server, struct hf_time now)
     for (;;) {
         conn = next_ready(server);
         if (!conn) {
-            /* Poll before enforcing the time limits, so that a client whose
-             * data arrived in time is not closed. */
+            /* Poll before enforcing the time limits, so that a connection does
+             * not time out although its data has arrived in time. */
             if (server->polls < TURN_POLLS) {
                 poll_all(server, now);
             } else if (!enforce_limits(server, now)) {

@@ -57,13 +57,15 @@ struct hf_conn {
 };
 
 /*
- * Each connection that has work to do waits in one of these queues. A TLS
- * handshake costs as much as a hundred requests, and happens before we know who
- * the client is. To keep handshakes from starving other clients, each queue has
- * its own budget in every turn of the event loop. KNOWN is for connections that
- * have sent a request, and NEW for those that have not. If one user or IP
- * address has HF_CROWD or more connections that have not sent a request, those
- * connections go to CROWD instead of NEW.
+ * Each connection that has work to do waits in one of three queues, according
+ * to its rank. KNOWN is for connections that have sent a request, and NEW for
+ * those that have not. If one user or IP address has HF_CROWD or more
+ * connections that have not sent a request, those connections go to CROWD
+ * instead of NEW.
+ *
+ * Each queue has its own budget in every turn of the event loop, so that TLS
+ * handshakes cannot starve the other clients. A handshake costs as much as a
+ * hundred requests, and happens before we know who the client is.
  */
 enum hf_conn_rank { HF_RANK_KNOWN, HF_RANK_NEW, HF_RANK_CROWD, HF_RANKS };
 enum { HF_CROWD = 16 };

@@ -25,10 +25,12 @@
 /*
  * OWN_DAYS, the lifetime of the arbiter's certificate, is long because rotation
  * would not help: whoever can steal the arbiter's key can also steal the CA's
- * key from the same folder. HOST_DAYS, the lifetime of a certificate from
- * "arbiter enroll", is long because an expired certificate stops all jobs of a
- * host. That is worse than the theft of a host's key, which only lets the thief
- * take locks.
+ * key from the same folder.
+ *
+ * HOST_DAYS, the lifetime of a certificate from "arbiter enroll", is long
+ * because an expired certificate stops all jobs of a host. A shorter lifetime
+ * would limit how long a stolen key can be used, but that is the smaller risk:
+ * a host's key only lets the thief take locks.
  *
  * CA certificates, arbiter certificates and the certificates for etcd are
  * backdated by EARLY_SECONDS, so that machines whose clocks are behind accept

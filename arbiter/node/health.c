@@ -23,10 +23,11 @@ bool health_can_grant(const struct arbiter_node *node, struct hf_error *why)
     return !policy_require(node->policy, why) && !health_check_load(node, why);
 }
 
-/* One healthy shard is enough. If this arbiter cannot reach a cluster, the
- * other arbiters probably cannot either. If that made all arbiters fail this
- * check, a load balancer would have nowhere to send the renewals for the
- * healthy clusters. */
+/* The check passes if at least one shard can renew sessions. If this arbiter
+ * cannot reach one of its clusters, the other arbiters probably cannot reach
+ * that cluster either. So if the check required all shards, all arbiters would
+ * fail it together, and a load balancer would have nowhere to send the renewals
+ * for the healthy clusters. */
 bool health_can_renew(const struct arbiter_node *node, struct hf_error *why)
 {
     for (size_t i = 0; i < node->shards.count; i++) {

@@ -73,8 +73,9 @@ static void print_times(const struct counters *counters, struct hf_buf *to)
     }
 }
 
-/* Print the metrics about waivers, waits and namespaces. Class names and valid
- * keys contain no characters that need escaping in a label. */
+/* Print the metrics about waits, namespaces and waivers (see struct hf_waiver).
+ * Label values are printed unescaped, because class names and valid keys
+ * contain no characters that need escaping. */
 static void print_reports(const struct arbiter_node *node, struct hf_buf *to)
 {
     const struct counters *counters = &node->replier.counters;
@@ -219,8 +220,8 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
                        values[TRAIL_GAPS]);
 }
 
-/* lockctl doctor compares these ids to check that all arbiters use the same
- * stores. */
+/* Print the id of each shard's store. lockctl doctor compares these ids to
+ * check that all arbiters use the same stores. */
 static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
 {
     metrics_head(to, "store_info", "gauge",
@@ -235,8 +236,9 @@ static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
     }
 }
 
-/* Print the labels of a job. Any client may read the metrics, so a reserved key
- * is replaced by its alias, which does not reveal the key. */
+/* Print the labels of a job that runs with --expect-every. If a class reserves
+ * the key of the job, the key is confidential, but any client may read the
+ * metrics. So print a keyed hash (`alias`) in place of a reserved key. */
 static void print_job_labels(const struct arbiter_node *node,
                              const char *cluster,
                              const struct hf_expectation *job,

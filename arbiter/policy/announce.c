@@ -15,11 +15,11 @@
 
 #define EPOCH_PATH HF_PATH_ROOT "epoch"
 
-/* The phases of an announcement, in order. The CHECK phases look for locks in
- * classes whose keys would change. Only the check after the stamp is reliable,
- * because the stamp stops new grants in those classes. The check before the
- * stamp avoids stopping grants for a "policy apply" that would be refused
- * anyway. */
+/* The phases of an announcement, in order. CHECK_FIRST and CHECK both look for
+ * locks in the classes whose keys would change. Only CHECK is reliable, because
+ * it runs after the stamp has stopped new grants in those classes. CHECK_FIRST
+ * runs before the stamp, so that grants are not stopped for a "policy apply"
+ * that would be refused anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
 /* The kinds of records that are scanned, in order. A client's records change in
  * the same order: a waiter becomes a holder, and a holder leaves a minimum hold
@@ -31,7 +31,8 @@ struct announcement {
     const struct arbiter_context *context;
     const struct shard_list *shards;
     struct hf_stamp stamp;
-    /* The names of the classes whose keys may get different names. */
+    /* The names of the classes that must have no locks, because the same job
+     * may get a different key under the new policy. */
     char (*renamed)[HF_CLASS_NAME_SIZE];
     size_t renamed_count;
     bool is_dry;
@@ -231,10 +232,10 @@ bool announcement_has_stamped(const struct announcement *announcement)
     return announcement->has_stamped;
 }
 
-/* Find the classes to stamp, and the classes that must not be in use. Removing
- * a class is allowed even while the class is in use. Its locks are looked for
- * only if a later policy adds a class of the same name. Returns false if out of
- * memory. */
+/* Compare the two policies. Add every changed class to the stamp. Add the
+ * classes that must have no locks to `renamed`: these are the new classes, and
+ * the classes that form their keys differently than before. A removed class may
+ * still have locks. Returns false if out of memory. */
 static bool compare_classes(struct announcement *announcement,
                             const struct policy_document *before,
                             const struct policy_document *after)

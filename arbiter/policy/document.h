@@ -64,8 +64,10 @@ bool policy_document_fill(struct policy_document *to,
 /* Return the class with this name, or NULL. */
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name);
-/* Does `class` form its keys differently from the document's class of the same
- * name? Returns false if the document has no such class. */
+/* Return whether a job could get a different key under `class` than under the
+ * document's class of the same name. That is so if the key template, the scope
+ * or the settings for slots differ (hf_class_key_digest). Returns false if the
+ * document has no class of that name. */
 bool policy_document_renames_keys(const struct policy_document *document,
                                   const struct hf_class *class);
 /* Return the revocation of this identity, ignoring case, or NULL if the

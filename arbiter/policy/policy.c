@@ -20,8 +20,9 @@
 #include "core/record.h"
 
 #define ROUND_EVERY hf_span_ms(1000)
-/* How long a request may wait for the policy to be read. This is less than
- * QUEUE_LIMIT in admission.c, after which the request would be refused. */
+/* How long a request may stay queued while the policy is being read from the
+ * store. This is less than QUEUE_LIMIT in admission.c, because a request that
+ * has been queued for QUEUE_LIMIT is refused. */
 #define AWAIT_LIMIT hf_span_ms(4000)
 /* If a "policy apply" has stamped a cluster (see announce.h) and has not
  * written its policy after this time, we assume that its arbiter has died. */
@@ -79,8 +80,9 @@ struct policy {
     struct hf_buf text;
     struct hf_buf head;
 
-    /* The time in the newest stamp that we have seen, and when to stop waiting
-     * for the policy that this stamp announces. */
+    /* A "policy apply" writes a stamp to announce a new policy (announce.h).
+     * These members are the timestamp of the newest stamp that we have seen,
+     * and the time at which to stop waiting for the announced policy. */
     int64_t stamp_ms;
     struct hf_time stamp_expires;
 
@@ -351,8 +353,10 @@ static enum hf_err set_up(struct policy *policy, struct hf_durable_file *former,
                     error->text);
         err = HF_ERR_OK;
     }
-    /* Until a policy has been applied, use the local class files to decide
-     * which keys are hidden from clients. */
+    /* If there is no saved policy, take the classes from the local class files
+     * for the time being. They are not in force, because the version stays 0.
+     * But they say which keys are reserved, and so must be hidden from
+     * clients. */
     if (!err && !current->classes)
         err = read_files(policy, current, error);
     publish_classes(policy);
@@ -561,12 +565,14 @@ static bool is_store_behind(const struct policy *policy)
 }
 
 /*
- * An apply has announced its change with a stamp (announce.h), which blocks
- * grants in the changed classes, but has not written its policy. Write the
- * current rules again, with a later time than the stamp's, so that these
- * classes can be granted again. That apply may still be running, and may write
- * its policy at the same time. Both writes are a compare-and-swap on the head
- * record, so only one of them succeeds.
+ * A "policy apply" has announced its change with a stamp (announce.h), which
+ * blocks grants in the changed classes. But it has not written its policy
+ * within STAMP_LIMIT. So write the current rules again, with a later time than
+ * the stamp's, to let keys of these classes be granted again.
+ *
+ * The "policy apply" may still be running, and may write its policy at the same
+ * time. Both writes are a compare-and-swap on the head record, so only one of
+ * them succeeds.
  */
 static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
 {
@@ -911,9 +917,10 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
                              : policy->checked_at.ns >= asked_at.ns;
     enum hf_request_kind kind;
 
-    /* If the arbiter has a copy of the policy, requests wait only until it has
-     * read the store's policy once. Without a copy, each request waits for a
-     * read that began after the request arrived. */
+    /* If a policy is in force, for example from the state file, requests wait
+     * only until the first round has completed. If no policy is in force, each
+     * request waits for a round that began after the request arrived, because a
+     * policy may just have been applied at another arbiter. */
     if (has_read ||
         hf_time_reached(hf_time_add(since, AWAIT_LIMIT),
                         policy->context->now) ||

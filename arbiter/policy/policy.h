@@ -45,11 +45,11 @@ enum hf_err policy_open(const struct arbiter_context *context,
  * be NULL. */
 void policy_close(struct policy *policy);
 /*
- * Read the class files again and put them into force. This is only for an
- * arbiter with its own database. If the files change how a class forms its
- * keys, they are not applied now, but by the next round. If the class is in use
- * at that time, the round keeps the old classes and logs an error. The errors
- * are those of the platform's read_policy_files, and leave the policy
+ * Read the class files again and put them into force. Call this only in an
+ * arbiter with its own SQLite database. If the files change how a class forms
+ * its keys, they are not applied now, but by the next round. If that class has
+ * locks at that time, the round keeps the old classes and logs an error. The
+ * errors are those of the platform's read_policy_files, and leave the policy
  * unchanged.
  */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
@@ -81,11 +81,12 @@ bool policy_must_wait(struct policy *policy,
 bool policy_take_new_revocations(struct policy *policy);
 
 /*
- * Take over the request if the policy has to handle it: a POLICY_APPLY, a
- * REVOKE, or, on etcd, an EPOCH_ADVANCE that has to wait until the policy has
- * been written to the store. policy_next_done later returns the request.
- * `shard` is the shard that the request was routed to. Returns false for all
- * other requests.
+ * If this module has to handle the request, take the request over and return
+ * true; policy_next_done later returns it. Otherwise return false. The module
+ * handles POLICY_APPLY and REVOKE. On etcd, it also holds back an EPOCH_ADVANCE
+ * until a round has tried to bring the stored policy up to date. It does so if
+ * `shard`, to which the request was routed, is the shard that stores the
+ * policy, or if there is no policy yet.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);

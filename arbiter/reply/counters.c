@@ -63,8 +63,9 @@ void counters_add_acquire(struct counters *counters,
      * are not counted. */
     if (!class || class->entity)
         return;
-    /* Any client may read the metrics, but the names of reserved keys are
-     * confidential. So such keys are counted under the name of their class. */
+    /* Any client may read the metrics, but a key that its class reserves is
+     * confidential, and the namespace is a part of the key. So count a reserved
+     * key under the name of its class instead of its namespace. */
     if (hf_names_match(class->reserves, request->key))
         (void)snprintf(name, sizeof(name), "class %s", class->name);
     else

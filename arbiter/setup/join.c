@@ -486,11 +486,14 @@ static enum hf_err check_own_data(const struct join *join, bool is_removed,
 }
 
 /*
- * Find out whether the cluster is running, and whether this server is a member.
- * A member that has lost its data must not rejoin under its old id, because it
- * has forgotten its Raft votes. We do not remove such a member automatically,
- * since the command may have been run on the wrong machine. Each line of
- * etcdctl's list is "ID, STATUS, NAME, PEER, CLIENT, LEARNER".
+ * Find out whether the etcd cluster is running, and whether this server is a
+ * member. Each line of etcdctl's list is "ID, STATUS, NAME, PEER, CLIENT,
+ * LEARNER".
+ *
+ * Fail if this server is a member that has lost its data. Such a member must
+ * not rejoin under its old id, because it has forgotten its Raft votes. We
+ * leave its removal to the operator, since the data may be missing only because
+ * "arbiter join" was run on the wrong machine.
  */
 static enum hf_err check_cluster(struct join *join, struct hf_error *error)
 {
@@ -613,8 +616,9 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
     for (enum file i = 0; i < FILES; i++)
         if (check_existing_file(join, i, error))
             return error->code;
-    /* An arbiter that is already running would keep using its old store, in
-     * parallel with the new cluster. */
+    /* Refuse to configure this machine for the first time while an arbiter is
+     * running on it. That arbiter would keep granting locks from its old store,
+     * in parallel with the new cluster. */
     if (!join->exists[ARBITER_YAML] &&
         !run_program(join, ARGV("systemctl", "is-active", "holdfast-arbiter"),
                      error))

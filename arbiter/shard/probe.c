@@ -158,8 +158,9 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         return true;
     }
     /* If the list of jobs with --expect-every cannot be read, keep the old
-     * list. Its jobs then become overdue in the metrics, rather than
-     * disappearing. */
+     * list. The metrics then go on showing these jobs, and report them as
+     * overdue once their time has passed. With an empty list, the jobs would
+     * just disappear from the metrics. */
     if (request->kind == HF_REQUEST_EXPECT_LIST) {
         if (request->answer == HF_ANSWER_DONE) {
             free(probe->report.expected.items);
@@ -175,9 +176,9 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         probe->report.freezes = request->out.freezes.count;
         hf_request_clear(&probe->request);
         /* The LIST request counts the holds and waiters, which takes the store
-         * 1 ms for every 10,000 keys. So count less often in a large store:
-         * after each count, leave LIST out of one round for every 10,000 holds
-         * and waiters. */
+         * 1 ms for every 10,000 keys. So count less often in a large store: if
+         * the last count found N times 10,000 holds and waiters, the next N
+         * rounds leave out LIST. */
         probe->is_submitted = false;
         if (probe->uncounted++ >=
             (probe->report.held + probe->report.waiting) / 10000) {

@@ -22,7 +22,8 @@ struct probe_report {
     /* The cluster has the same shard map as this arbiter, and no keys are being
      * moved between clusters. */
     bool is_settled;
-    /* The map in the cluster's record. During a move, this is the old map. */
+    /* The shard map that the cluster has stored. While keys are being moved
+     * between clusters, this is the map from before the move. */
     struct hf_map map;
     struct hf_store_checks checks;
     bool is_sealed;

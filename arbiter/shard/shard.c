@@ -126,9 +126,10 @@ enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
     if (has_contact(shard) ||
         !hf_time_reached(hf_time_add(shard->connected_at, CONTACT_LIMIT), now))
         return HF_ERR_OK;
-    /* NOSPACE and SUSPENDED mean that etcd answers but must not be used. Pass
-     * these errors on, because UNAVAILABLE would let the jobs of a
-     * "quorum_loss: open" class run without a lock. */
+    /* NOSPACE and SUSPENDED mean that etcd answers but must not be used. Report
+     * these errors unchanged. If we reported UNAVAILABLE, clients would assume
+     * an outage, and the jobs of a class with "quorum_loss: open" would run
+     * without a lock. */
     if (trouble->code == HF_ERR_NOSPACE || trouble->code == HF_ERR_SUSPENDED)
         return hf_error_set(error, trouble->code, "%s%s", shard->label,
                             trouble->text);

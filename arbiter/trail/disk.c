@@ -92,8 +92,10 @@ static enum hf_err trim_file(struct trail_writer *writer,
                              struct hf_error *error)
 {
     const struct hf_follow_store_state *look = &writer->follow.latest;
-    /* Take the earlier of the wall clock and the time derived from the steady
-     * clock, so that a forward jump of the wall clock does not expire rows. */
+    /* Take the earlier of two times: the wall clock, and the time that the wall
+     * clock would show if it had not jumped since the arbiter started.
+     * Otherwise a forward jump of the wall clock would make us delete rows too
+     * early. */
     int64_t now_ms = MIN(look->ms, look->at.ns / 1000000 + writer->offset_ms);
     struct hf_history_trim trim = {.from_ms = now_ms - writer->keep_ms,
                                    .bytes_max = writer->bytes_max};

@@ -79,10 +79,11 @@ static bool has_waited(const struct trail *trail, struct hf_time since,
     return hf_time_reached(hf_time_add(since, span), trail->context->now);
 }
 
-/* Should the writer stop waiting for more changes, and commit? It should after
- * COMMIT_EVERY. It should sooner if a query is waiting for changes that the
- * writer has already read, that is, for a revision up to `after`. Queries
- * cannot cause more than one commit per QUERY_POLL_EVERY. */
+/* Return whether the writer should stop waiting for more changes, and commit
+ * its batch. `after` is the revision up to which the writer has read the
+ * changes. A commit is due COMMIT_EVERY after the batch began. It is due sooner
+ * if a query is waiting for a revision up to `after`, but never sooner than
+ * QUERY_POLL_EVERY after the batch began. */
 static bool is_commit_due(const struct trail *trail, uint64_t after)
 {
     if (!has_waited(trail, trail->batch_began_at, QUERY_POLL_EVERY))
@@ -95,9 +96,10 @@ static bool is_commit_due(const struct trail *trail, uint64_t after)
     return has_waited(trail, trail->batch_began_at, COMMIT_EVERY);
 }
 
-/* Should the parked writer be resumed without an answer from the service?
- * Resuming ends the writer's pause after an error, or cuts its WATCH request
- * short so that the writer commits. */
+/* The writer thread is parked, that is, it waits for the event loop. Return
+ * whether to resume it although the lock service has not answered. Resuming
+ * ends the pause that the writer makes after an error, or cuts its WATCH
+ * request short so that the writer commits. */
 static bool should_resume_writer(const struct trail *trail)
 {
     const struct hf_request *wanted = trail->writer.wanted;

@@ -80,9 +80,10 @@ func (a *acquisition) isWaiting() bool { return now() < a.waitUntil }
 // so that asking again may help.
 func isFailure(err error) bool { return errors.Is(err, ErrUnavailable) && statusOf(err) == 0 }
 
-// attempt asks for the key with one grant id. A Session does not use the leases in avoid for it.
-// isNewLease reports whether a lease was opened for this key. After an error, attempt withdraws
-// the request and leaves the lease.
+// attempt asks for the key with one grant id. If the key is for a Session, attempt joins
+// one of its leases, but none of those in avoid; isNewLease then reports whether a lease
+// had to be opened for this key. After an error, attempt leaves the lease, and withdraws
+// the request unless an arbiter has definitely refused it.
 func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock *Lock, isNewLease bool, err error) {
 	a.grantID = randomID() // S2
 	a.lease = nil
@@ -102,8 +103,8 @@ func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock 
 			return lock, isNewLease, nil
 		}
 	}
-	// The request may have got the key, unless it was sent only once and an arbiter has
-	// definitely refused it. So it must be withdrawn (L5).
+	// Withdraw the request, because it may have got the key (L5). That is unnecessary only
+	// if an arbiter has definitely refused the request and no copy of it is unanswered.
 	if strays || got == nil || got.Unsettled || got.Token != 0 {
 		a.withdraw(0)
 	}
@@ -236,8 +237,9 @@ func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt insta
 	return lock, err
 }
 
-// withdraw tells the arbiters to refuse all copies of the request from now on. If the request
-// has got the key, that hold is released, unless token is the token of that hold.
+// withdraw tells the arbiters to refuse all copies of the request from now on. If the
+// request has already got the key, that hold is released. To keep the hold, pass its token;
+// otherwise pass 0.
 func (a *acquisition) withdraw(token int64) {
 	body := struct {
 		Secret string `json:"secret"`

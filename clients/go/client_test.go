@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What is particular to this package, against a real arbiter from the PATH. The rules of the
-// protocol are in the conformance suite, tests/clients.
+// These tests cover the behaviour that only this package has, against a real arbiter from
+// the PATH. The rules of the protocol, which all clients must follow, are tested by the
+// conformance suite in tests/clients.
 package holdfast_test
 
 import (

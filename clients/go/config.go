@@ -134,8 +134,9 @@ func (f configFile) readCredentials() (ca, certificate, key []byte, err error) {
 	if own == nil || !bytes.Contains(rest, []byte("-----BEGIN CERTIFICATE-----")) {
 		return nil, nil, nil, fmt.Errorf("%s must have a certificate, its CA and its key", f.Credentials)
 	}
-	// The rest has the certificates of the CAs and the key. It can be returned for both, because
-	// the parser for certificates skips keys, and the parser for keys skips certificates.
+	// rest contains the certificates of the CAs and the private key. It can be returned
+	// both as ca and as key, because the parser for certificates skips keys, and the parser
+	// for keys skips certificates.
 	return rest, pem.EncodeToMemory(own), rest, nil
 }
 

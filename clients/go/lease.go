@@ -125,8 +125,9 @@ func (l *lease) notify() {
 	}
 }
 
-// nextRenewal returns when the next renewal is due. If a new lock is waiting for a renewal to
-// confirm its hold, only the pause after a failure delays the renewal.
+// nextRenewal returns when the next renewal is due. Normally that is after a third of the
+// TTL. If a new lock is waiting for a renewal to confirm its hold, the renewal is due at
+// once. In both cases, the pause after a failed renewal must be over first.
 func (l *lease) nextRenewal() instant {
 	for lock := range l.locks {
 		if lock.isVerifying() {

@@ -75,8 +75,8 @@ static struct hf_time now_of(const struct tail *tail)
 }
 
 /*
- * Start afresh with these clusters. An empty list stands for a single store
- * without a name.
+ * Reset the state of copying, and set it up for the clusters that `list` names.
+ * An empty list stands for a single store without a name.
  */
 static void set_clusters(struct tail *tail, const char *list)
 {
@@ -139,7 +139,7 @@ static enum hf_err ask_store(struct hf_follow *follow,
     return error->code;
 }
 
-/* Is it known that the sink has all changes up to this position? */
+/* Whether we know that the sink has all changes up to the position `at`. */
 static bool is_covered(const struct progress *progress,
                        const struct hf_audit_position *at)
 {
@@ -157,8 +157,10 @@ static bool is_covered(const struct progress *progress,
  * Remember that the sink has caught up with the store. With --once, also record
  * that in the sink as a "checkpoint" row. The arbiter's trail may later be
  * wiped and begin anew at this revision. The checkpoint then tells the next run
- * of tail that there is no gap. The checkpoint's index sorts it before any row
- * that an arbiter may still add for this revision.
+ * of tail that there is no gap. Rows of the same revision are ordered by their
+ * index. The checkpoint's index puts it after all changes of its revision, but
+ * before any row about the trail itself that an arbiter may still add
+ * (HF_AUDIT_INDEX_BEHIND in api/row.h).
  */
 static void record_caught_up(struct tail *tail, struct progress *progress,
                              const struct hf_epoch_info *store,

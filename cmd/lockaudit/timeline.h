@@ -47,7 +47,8 @@ bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
 const char *timeline_heading(const struct timeline *timeline, size_t lane);
 /* Return the host and program of a lane, in at most LABEL_BYTES bytes. */
 struct phrase timeline_label(const struct timeline *timeline, size_t lane);
-/* Did this hold end by expiry, by force or by a new epoch? */
+/* Whether the span is a hold that was ended by the expiry of its lease, by a
+ * force-release or by a new epoch. */
 bool timeline_is_lost(const struct hf_audit_span *span);
 
 /*

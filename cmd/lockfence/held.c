@@ -102,13 +102,14 @@ static bool has_folder(const char *path)
 }
 
 /*
- * Answer when the state file is missing. Usually lockrun has removed it because
- * the lease has ended. But a cleanup program may also have removed it; for
- * example, systemd removes a user's files from /dev/shm when the user logs out.
- * So the answer is "cannot tell" in two cases. In the first, we have inherited
- * a descriptor of the deleted file, and the file still shows a valid lease. In
- * the second, we have no such descriptor, and the file's whole directory is
- * gone.
+ * Return the exit status for the case that the state file is missing. Usually
+ * lockrun has removed it because the lease has ended. But a cleanup program may
+ * also have removed it; for example, systemd removes a user's files from
+ * /dev/shm when the user logs out. So the answer is "cannot tell" in two cases.
+ * In the first, we have inherited a descriptor of the deleted file, and the
+ * file still shows a valid lease. In the second, we have no such descriptor,
+ * and the file's whole directory is gone. In all other cases, the answer is
+ * "not held".
  */
 static int answer_without_file(const struct lockfence_run *run,
                                const char *path)

@@ -529,7 +529,9 @@ static const char *word_for(bool has_hole)
     return has_hole ? "ACCEPTED" : "refused ";
 }
 
-/* One round in which the first writer starts only at `moment`. */
+/* Run one round in which the first writer is not started until `moment`, and
+ * print the result with the description `what`. Sets *has_hole if the round has
+ * found a fault in the fence. */
 static enum hf_err start_late(struct test *test, enum moment moment,
                               enum presented_token presented_token,
                               const char *what, bool *has_hole)

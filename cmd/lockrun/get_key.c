@@ -187,8 +187,8 @@ static bool has_waited(const struct run *run)
  * Returns the name of the lock for a message such as "NAME is held by ...". The
  * name is the key if the user chose the key. A key that was derived from the
  * command line contains unreadable hashes, so we return "this job's lock"
- * instead. If an earlier run's minimum hold (HF_MIN_HOLD) blocks such a key, we
- * return "this job".
+ * instead. If such a key is blocked by a minimum hold (the record that keeps a
+ * key locked after its job has ended, as for --hold-min), we return "this job".
  */
 static const char *name_of_lock(const struct run *run,
                                 const struct hf_hold_info *holder)
@@ -307,7 +307,8 @@ static int check_holder_once(struct run *run)
     if (!hf_session_is_local(run->session) && !is_blocked)
         return 0;
     run->has_begun_waiting = true;
-    /* If we run inside the holder's own job, the wait would never end. */
+    /* Keep waiting, unless we run inside the job that holds the key. That job
+     * waits for us, so our wait would never end. */
     if (!nested_find(run, &outer)) {
         say_step(&run->say, "waiting for %s", run->key);
         /* Report the holder that blocked us when we joined the queue. */
@@ -365,8 +366,9 @@ static void drop_outdated_request(struct run *run)
     run->slots = (struct slots){.count = 0};
 }
 
-/* Whether an answer of "busy" ends the run. Otherwise the run asks for a key
- * again, with a new session. */
+/* Whether an answer of "busy" ends the run. If this returns false, the caller
+ * asks for a key again, with a new session. That happens while we search for a
+ * slot, and after we have waited for the job of a killed holder to end. */
 static bool gives_up_when_busy(struct run *run)
 {
     if (run->slots.count)

@@ -420,8 +420,9 @@ static void reap_changes(struct job *job, struct hf_time now)
         guardian_ended(job, now);
 }
 
-/* If the guardian has begun to end the job, the job must end, even if the lease
- * turns out to be still valid. */
+/* Checks whether the guardian has begun to end the job on its own, and if so
+ * makes lockrun treat the job as being ended too. The job must then end even if
+ * the lease turns out to be still valid. */
 static void follow_guardian(struct job *job, struct hf_time now)
 {
     if (job->was_ended_by_guardian || !guardian_has_intervened(&job->guardian))

@@ -87,8 +87,8 @@ static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
  * Whether the recorded pid really is a lockrun. Somebody with a copy of this
  * host's certificate can claim any pid. So for a holder that is identified by a
  * certificate, we require something that a remote attacker cannot arrange:
- * either our LOCK_SESSION names its session, or the process has the same name
- * as ours.
+ * either our LOCK_SESSION names the holder's session, or the process with that
+ * pid has the same name as ours. For any other holder, the result is true.
  */
 static bool is_lockrun(const struct hf_hold_info *info)
 {
@@ -108,8 +108,8 @@ static bool is_lockrun(const struct hf_hold_info *info)
  * environment is no proof of that, because it is easily copied. */
 static bool is_inside_job(const struct hf_hold_info *info)
 {
-    /* The holder must be running: nobody renews the lease of a dead lockrun, or
-     * ends its job in time. */
+    /* The holder's lockrun must be running. If it is dead, nobody renews its
+     * lease, so the command must not run under its hold. */
     return busy_is_here(info) && is_running(info) &&
            is_pid_owned_by_holder(info) && is_lockrun(info) &&
            is_ancestor((pid_t)info->who.pid);

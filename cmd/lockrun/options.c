@@ -100,7 +100,8 @@ static char *shell_of_user(void)
     return shell;
 }
 
-/* The command is either the -c line or the operands. */
+/* Sets options->command, from the shell line of -c or else from the
+ * operands. */
 static enum hf_err read_command(struct lockrun_options *options,
                                 const struct hf_opts *opts,
                                 struct hf_error *error)

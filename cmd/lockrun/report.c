@@ -131,7 +131,8 @@ void report_end(struct run *run, int status)
 
     if (is_silent)
         explain_status(run, status);
-    /* The run may have failed before it asked for its key. */
+    /* If the run failed before it asked for its key, run->key is empty. The log
+     * and the failure hook then get the value of --key, if any. */
     if (!run->key[0] && (run->options->on_failure || run->options->log.index))
         memcpy(run->key, run->options->whole_key, sizeof(run->key));
     if ((has_failed || is_refused) && run->options->log.index != LOG_TO_NONE)

@@ -324,9 +324,12 @@ static void choose_next_request(struct run *run, const struct hf_request *list)
     const struct hf_hold_info *own = find_slot_of_this_host(slots, list);
     unsigned slot = find_free_slot(slots, list, own);
 
-    /* With --one-per-host, another job of this host may keep us from taking a
-     * slot. In that case release TURN_OF_ALL, so that we do not block the jobs
-     * of other hosts that are queued behind us. */
+    /*
+     * With --one-per-host, another job of this host may keep us from taking a
+     * slot. In that case give up our place at the head of the queue that all
+     * hosts share (TURN_OF_ALL), so that we do not block the jobs of other
+     * hosts that are queued behind us.
+     */
     if (needs_turn_of_host(slots) || (own && !slot))
         end_turn(run, &slots->turns[TURN_OF_ALL]);
     if (needs_turn_of_host(slots))

@@ -89,10 +89,11 @@ static struct guardian_limits limits_of(const struct run *run)
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
     /*
-     * Give the guardian no deadline if the job runs without a lock. Do the same
-     * if the job still has its lock but may continue without it (unlocked.h).
-     * If we removed the deadline only after the lease was lost, the guardian
-     * might already have ended the job.
+     * Give the guardian no deadline if the job runs without a lock. Also give
+     * it none if the job still has its lock, but the arbiters are unreachable
+     * and the job's class lets it continue without the lock (unlocked.h). If we
+     * waited until the lease was lost before removing the deadline, the
+     * guardian might already have ended the job.
      */
     if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
@@ -104,8 +105,9 @@ static struct guardian_limits limits_of(const struct run *run)
     };
 }
 
-/* Returns 0 if the job was started, otherwise an exit status; then no process
- * of the job is left. */
+/* Starts the job, in a cgroup of its own if possible. Returns 0 if the job was
+ * started. Otherwise returns an exit status, and no process of the job is
+ * left. */
 static int start_in_cgroup(struct run *run, struct spawn *spawn,
                            size_t words_added)
 {

@@ -16,10 +16,11 @@
     .key = "local/" word "/{command path}"
 
 /*
- * The duplicate window is the time in which other hosts may not repeat a run.
- * In the class `batch` it is 30 s, half of cron's shortest period. So a host
- * that starts the same run up to 30 s late is refused, but a host that starts
- * the next minute's run up to 30 s early gets the key.
+ * The duplicate window is the time after a grant in which other hosts may not
+ * repeat the run. In the class `batch` it is 30 s, half of cron's shortest
+ * period. Suppose that one host has started a cron job on time. Another host
+ * that starts the same run up to 30 s late is then refused. But a host that
+ * starts the next minute's run up to 30 s early still gets the key.
  */
 const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true,
                                         .duplicate_window_ms = 30000};

@@ -58,13 +58,15 @@ struct hf_class {
      * key stays taken, even if the job ends sooner; or 0. */
     int64_t hold_min_ms;
     /*
-     * The duplicate window (core/min_hold.h): a weaker kind of minimum hold. It
-     * ensures that a cron job that is installed on many hosts runs on only one
-     * of them. 0 means no window.
+     * The duplicate window (core/min_hold.h) is a weaker kind of minimum hold:
+     * for this long after a grant, other hosts cannot repeat the job, but the
+     * client that got the grant can. So a cron job that is installed on many
+     * hosts runs on only one of them. 0 means no window.
      */
     int64_t duplicate_window_ms;
-    /* How many jobs may run under one key, or 0 if the class has no slots. A
-     * class with slots locks only slot keys (api/key.h). */
+    /* How many jobs may run at once under one key, or 0 if the class has no
+     * slots. If the class has slots, a job does not lock KEY itself, but one of
+     * KEY/slot-1, KEY/slot-2 and so on (api/key.h). */
     int64_t slots;
     bool one_per_host; /* A host gets at most one slot of a key. */
     /* "tier: entity": the class may lock only keys of the entity tier of
@@ -79,7 +81,8 @@ struct hf_class {
     bool fails_open;
     /* "purpose: correctness": two holders at once would do damage. */
     bool correctness;
-    /* Filled in if and only if hf_class_is_risk is true. */
+    /* A class has a waiver if and only if `correctness` is true and `fenced` is
+     * false (hf_class_is_risk). */
     struct hf_waiver waiver;
     /* The template for the key of a job without --key; see hf_key_expand. */
     char key[HF_CLASS_TEMPLATE_SIZE];

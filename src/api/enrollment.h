@@ -55,7 +55,8 @@ struct hf_join_token {
 struct hf_host {
     char name[HF_HOST_NAME_SIZE];
     uint8_t public_key[HF_PUBLIC_KEY_SIZE];
-    /* The start of validity, which all certificates of the host share. */
+    /* When the host's certificates became valid. A renewed certificate keeps
+     * the start time of the certificate that it replaces. */
     int64_t issued_ms;
     /* When the host's newest certificate expires. */
     int64_t expires_ms;

@@ -150,8 +150,8 @@ static const struct hf_field nothing[] = {HF_FIELD_END};
 #define MAP_MOVE_out nothing
 #define EPOCH_ADVANCE_out EPOCH_SHOW_out
 /*
- * JOB is never sent over HTTP, because it is only for a store on the same
- * machine.
+ * The request JOB has no JSON fields. It is used only with a store on the same
+ * machine, and so is never sent over HTTP.
  */
 #define JOB_in nothing
 #define JOB_out nothing

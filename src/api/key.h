@@ -79,9 +79,10 @@ enum hf_err hf_key_expand(const char *template,
 
 /*
  * At an arbiter, a key below local/IDENTITY/ belongs to that identity. If
- * `template` begins with "local/", modify it in place so that it begins with
- * "local/IDENTITY/{machine}/{user}/". Returns false, and changes nothing, if
- * the result needs more than `room` bytes.
+ * `template` begins with "local/", replace that prefix in place by
+ * "local/IDENTITY/{machine}/{user}/". Any other template stays unchanged.
+ * Returns true in both cases, unless the result needs more than `room` bytes;
+ * the template then stays unchanged too.
  */
 bool hf_key_template_for(char *template, size_t room, const char *identity);
 
@@ -93,8 +94,9 @@ bool hf_key_template_for(char *template, size_t room, const char *identity);
 bool hf_key_is_of_other(const char *key, const char *identity);
 
 /*
- * Return the length of the key without a final "line-HASH" segment. The key
- * without that segment names the command, whatever its arguments.
+ * Return the length of the key without a final "line-HASH" segment (see
+ * `line_hash` in struct hf_key_words), or the whole length if there is no such
+ * segment. The shortened key identifies the command, whatever its arguments.
  */
 size_t hf_key_command_size(const char *key);
 

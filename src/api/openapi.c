@@ -35,8 +35,8 @@ static const struct format {
 /*
  * If `formats` has a pattern for `name`, add that pattern. `is_member` is true
  * for a JSON member or a query parameter, and false for a part of the URL's
- * path. If it is true, the pattern also allows the empty string, which counts
- * as a missing value.
+ * path. With `is_member`, the pattern also allows the empty string, which
+ * counts as a missing value.
  */
 static void add_pattern(struct hf_json *json, const char *name, bool is_member)
 {

@@ -57,8 +57,9 @@ void hf_refusals_add(struct hf_refusals_set *set, const char *key,
     struct hf_refusals_row *row = row_of(set, key);
     uint64_t hour = ms_of(now) / HOUR_MS;
     uint64_t last = row->last_ms / HOUR_MS;
-    /* If the clock was set back, treat that as if no hour had passed. The
-     * existing counts are then attributed to earlier hours than before. */
+    /* `passed` is the number of hours by which to shift the counts. If the
+     * clock was set back, do not shift them. last_ms still moves back, so the
+     * existing counts then appear to belong to earlier hours than before. */
     uint64_t passed = hour > last ? hour - last : 0;
 
     for (size_t i = HF_REFUSALS_HOURS; passed && i > 0; i--)

@@ -257,8 +257,10 @@ struct hf_request *hf_request_remove(struct hf_request_queue *queue,
 
 const char *hf_holder_where(const struct hf_holder *who)
 {
-    /* Never show a claimed host name that has a colon. All identities have one,
-     * so such a name could pose as another client's identity. */
+    /* Use the host name that the client claims only if the client is on the
+     * Unix socket, or has no identity. For a client on the socket, do not use a
+     * name that contains a colon: identities such as "cert:web1" have that
+     * form, so the client could pose as another client. */
     bool is_on_socket = strncmp(who->identity, "unix:", strlen("unix:")) == 0 &&
                         !strchr(who->host, ':');
 

@@ -75,17 +75,20 @@ struct hf_request_row {
         HF_PRIORITY_QUERY,
         HF_PRIORITIES
     } priority;
-    /* Which rules hf_policy_admits checks. A request that writes must have
-     * SESSION or a later value. With OWN and OPERATOR the request names no
-     * class. */
+    /* Which rules hf_policy_admits checks before the request starts. A request
+     * whose effect is WRITES must have HF_RULES_SESSION or a value that is
+     * listed after it. A request with HF_RULES_OWN or HF_RULES_OPERATOR names
+     * no class. */
     enum hf_rules {
         HF_RULES_NO_CLASS,
         HF_RULES_CLASS,   /* The request only reads, and names a class. */
         HF_RULES_SESSION, /* Check who may use the class, and the TTL. */
-        /* Check all rules of the class and the key. The operation itself checks
-         * the state of the store. ACQUIRE may wait, so it checks as it goes
-         * whether the store is sealed, and whether the shard map, freezes and
-         * quotas allow it. EXPECT checks only whether the store is sealed. */
+        /* Check all rules of the class and the key, but leave the checks of the
+         * store's state to the operation. That state can change while an
+         * ACQUIRE waits. So ACQUIRE itself checks, as it proceeds, that the
+         * store is not sealed (refusing grants after a possible loss of data),
+         * and that the shard map, the freezes and the quotas allow the request.
+         * EXPECT checks only that the store is not sealed. */
         HF_RULES_LOCK,
         /* Check all rules of the class and the key. Also check, once before the
          * request starts, that the store is not sealed, and that the shard map,
@@ -106,7 +109,8 @@ struct hf_request_row {
          * needs the answer. */
         HF_RETRIES_PATIENT,
         HF_RETRIES_LEASE, /* Retry until the request's `needed_by`. */
-        /* A long poll: silence only means that nothing has happened. */
+        /* The request is a long poll, so a long time without an answer is no
+         * sign of a failure. It only means that nothing has happened. */
         HF_RETRIES_POLL,
         /* Never resend a request that may have been carried out. */
         HF_RETRIES_ONCE,
@@ -132,8 +136,9 @@ enum {
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex digits and a NUL */
     HF_FORCE_DIGITS_SIZE = 7,
-    /* How long a WITHDRAW blocks delayed copies of its ACQUIRE. This is longer
-     * than TCP retransmits a packet. */
+    /* For this long after a WITHDRAW, a delayed copy of the withdrawn ACQUIRE
+     * cannot take the key. This is longer than TCP keeps retransmitting a
+     * packet. */
     HF_WITHDRAWN_MS = 1200000,
     HF_FORCE_OPEN_MS = 600000, /* How long a force request can be approved. */
     /* For the cursor of a page; see api/page.h. */
@@ -169,8 +174,8 @@ struct hf_min_hold {
     /* A keyed hash of the owner's identity and owner id; 0 if the minimum hold
      * has no owner. */
     uint64_t owner;
-    /* The minimum hold is a duplicate window: it blocks only other owners, so
-     * that they do not repeat the job. */
+    /* The minimum hold is a duplicate window: it keeps other clients from
+     * repeating the job, but does not block its own owner. */
     bool is_window;
     /* This minimum hold has overwritten the duplicate window of an earlier run
      * by the same owner. Other hosts must still be kept from repeating that
@@ -205,7 +210,8 @@ struct hf_holder {
     /* When the key was granted, or the waiter joined the queue, in ms since
      * 1970. This is for display; programs use age_ms in struct hf_hold_info. */
     int64_t since_wall_ms;
-    /* The same moment on the steady clock, for core/age.c. */
+    /* The same moment on the steady (monotonic) clock. For a store on this
+     * machine, core/age.c computes the age of the record from this time. */
     int64_t since_steady_ms;
     struct hf_min_hold min_hold;
     /* For a minimum hold: the token of the grant that it came with. */
@@ -282,8 +288,9 @@ struct hf_hold_info {
     bool is_of_other;
     /* The record's owner may run on a different machine than the client that
      * asks, whatever host name the record claims. The record's pid is then of
-     * no use to that client. This flag equals `is_of_other`, except that it is
-     * false if both clients use the arbiter's Unix socket. */
+     * no use to that client. This flag is set whenever `is_of_other` is set,
+     * except if both clients use the arbiter's Unix socket, and so run on the
+     * same machine. */
     bool is_foreign;
     /* LIST, SHOW: operators have revoked the session, so it is not renewed any
      * more. */
@@ -335,8 +342,9 @@ struct hf_force_summary {
 struct hf_force {
     struct hf_force_summary words;
     struct hf_hold_info hold; /* the hold to end, without age and lease data */
-    /* If set, the approval deletes the hold at once. Otherwise it revokes the
-     * holder's session. */
+    /* The guarded resource refuses outdated tokens, so the approval deletes the
+     * hold at once. If this is false, the approval revokes the holder's session
+     * instead, and the hold ends later. */
     bool fenced;
     char asked_as[HF_IDENTITY_SIZE];
     char approved_as[HF_IDENTITY_SIZE];
@@ -406,9 +414,10 @@ enum hf_event_kind {
     /* The policy was changed, or a host was enrolled or revoked. The event has
      * no key. */
     HF_EVENT_POLICY,
-    /* The last two kinds have the key of a job. Either change can keep a job
-     * that has not run from being reported as overdue. FORGOTTEN means that the
-     * job was retired. */
+    /* The last two kinds have the key of a job that runs with --expect-every.
+     * Each of these changes can keep a job that has not run from being reported
+     * as overdue. FORGOTTEN means that the job is no longer expected to run
+     * (the request FORGET). */
     HF_EVENT_FORGOTTEN,
     /* The interval in which the job must succeed was changed, or a client
      * reported a success that no recorded run confirms. */
@@ -459,7 +468,8 @@ struct hf_epoch_info {
      * after which that epoch began. */
     uint32_t restored_epoch;
     uint64_t restored_after;
-    /* How long an advance would wait for leases to end. */
+    /* How long an advance of the epoch would wait for the existing leases to
+     * end. */
     int64_t longest_lease_ms;
     char name[HF_HOST_SIZE]; /* the name of the cluster */
     uint32_t next;           /* the epoch that an advance would choose */
@@ -506,10 +516,12 @@ struct hf_open_out {
 struct hf_close_in {
     /* These options of SESSION_CLOSE are not on the wire. An arbiter sets them
      * when it closes a session for a client that has gone. */
-    /* The client has not learned of any grant in this session. */
+    /* This arbiter has not told the client of any grant in this session. The
+     * history then does not report the end of the hold as the death of a
+     * job. */
     bool is_take_back;
-    /* Keep the session if another arbiter has adopted it; see
-     * core/op_session.c. */
+    /* Keep the session if another arbiter has adopted it, that is, has given
+     * the session and its grant to the client; see core/op_session.c. */
     bool unless_adopted;
     /* After closing the session, the arbiter also ends the minimum hold of
      * `key`. */
@@ -596,11 +608,16 @@ struct hf_acquire_out {
 };
 
 /*
- * The input of three requests. RELEASE names one hold of `key`; see
- * hf_request_set_hold. WITHDRAW has the grant id and mode of an ACQUIRE, and
- * the token that the client has got, or 0. END_MIN_HOLD identifies the minimum
- * hold by the request's session or, if there is no session, by `token` and
- * `owner_id`.
+ * The input of three requests.
+ *
+ * RELEASE names one hold of `key`; see hf_request_set_hold.
+ *
+ * WITHDRAW keeps delayed copies of an ACQUIRE from taking the key. It has the
+ * grant id and the mode of that ACQUIRE, and the token that the client has got,
+ * or 0.
+ *
+ * END_MIN_HOLD identifies the minimum hold by the request's session or, if
+ * there is no session, by `token` and `owner_id`.
  */
 struct hf_hold_in {
     enum hf_mode mode;
@@ -656,13 +673,13 @@ struct hf_watch_in {
      * of an arbiter's answer. */
     uint32_t skip;
     uint32_t most;
-    /* Also report what an audit trail needs: HF_EVENT_NOT_STARTED, the actions
-     * of operators, and a separate RELEASED event with the result of a holder
-     * that hands its key over. */
+    /* Despite its name, this option adds all the events that an audit trail
+     * needs: HF_EVENT_NOT_STARTED, the actions of operators, and a separate
+     * RELEASED event with the result of a holder that hands its key over. */
     bool not_started;
-    /* This watch feeds the arbiter's own audit trail. Other watches take turns
-     * to decode changes, but this watch never waits for a turn. Not on the
-     * wire. */
+    /* This watch feeds the arbiter's own audit trail, so its changes are
+     * decoded at once. Other watches may be delayed, because together they get
+     * only a fraction of the arbiter's time. Not on the wire. */
     bool is_for_trail;
 };
 struct hf_watch_out {
@@ -692,12 +709,14 @@ struct hf_audit_position {
     uint32_t epoch;
     char lineage[HF_AUDIT_LINEAGE_SIZE]; /* the id of the store, in hex */
     uint64_t revision;
-    /* The order within the revision, where ends come before beginnings. */
+    /* The order of the rows within one revision. A row that ends a hold or a
+     * wait comes before a row that begins one. */
     uint32_t index;
 };
 
 /*
- * Where a page of runs ends. It is meaningful only to the arbiter that made it.
+ * The position at which a page of runs ends. Only the arbiter that returned
+ * this cursor can interpret it.
  */
 struct hf_trail_cursor {
     uint64_t id;
@@ -762,10 +781,11 @@ struct hf_trail_out {
     uint64_t gap_token;
     int64_t began_ms; /* the time of the trail's first row */
     /* `clock_steps` is how often the wall clock has jumped since the `from_ms`
-     * of the input. While the clock was behind, rows got too early a timestamp.
-     * To include those rows, the start of the period is moved back by as much
-     * as the clock may have been behind. The `from_ms` of this answer is that
-     * earlier start. */
+     * of the input. A row that was written while the clock was behind has a
+     * timestamp that is too early, and so may seem to lie before the requested
+     * period. To include those rows, the arbiter moves the start of the period
+     * back by as much as the clock may have been behind. The `from_ms` of this
+     * answer is that earlier start. */
     uint32_t clock_steps;
     int64_t from_ms;
     /* The names of all clusters of the arbiter. Each cluster has its own
@@ -776,8 +796,9 @@ struct hf_trail_out {
 #define HF_EXPECT_MAX_MS (INT64_C(400) * 86400000)
 
 /*
- * When an expected job must succeed (docs/internals/overdue.md). Points in time
- * are in ms since 1970, by the service's clock.
+ * The state of an expected job, which is a job that must succeed at least once
+ * in every interval, and is overdue otherwise (docs/internals/overdue.md).
+ * Points in time are in ms since 1970, by the service's clock.
  */
 struct hf_due {
     /* The interval in which the job must succeed. It is 0 if the job is
@@ -882,8 +903,8 @@ struct hf_advance_in {
     /* The name of the cluster; used only for its first epoch. */
     char name[HF_HOST_SIZE];
     uint32_t above; /* choose a higher epoch than this */
-    /* Advance even if no arbiter remembers which epochs were used before a loss
-     * of data. */
+    /* Advance even if nobody remembers which epochs were used before a loss of
+     * data. The new epoch may then repeat an earlier one. */
     bool unwitnessed;
     bool now; /* do not wait for leases */
 };
@@ -917,8 +938,8 @@ struct hf_revocation {
 };
 
 /*
- * Each write of the policy also puts this head record; see
- * docs/internals/policy.md.
+ * The head record, which describes the last change of the policy. Each write of
+ * the policy also writes this record; see docs/internals/policy.md.
  */
 #define HF_POLICY_PATH "holdfast/policy/"
 #define HF_POLICY_HEAD_PATH HF_POLICY_PATH "head"
@@ -990,8 +1011,9 @@ struct hf_request {
     /* For a remote transport: an answer after this time is useless. 0 means no
      * such time. */
     struct hf_time needed_by;
-    /* For a remote transport: the sender of this ACQUIRE sends a WITHDRAW after
-     * cancelling it, so the cancellation need not wait for an arbiter. */
+    /* For a remote transport: if the sender cancels this ACQUIRE, it will send
+     * a WITHDRAW itself. So the transport need not tell an arbiter of the
+     * cancellation and wait for the answer. */
     bool sender_withdraws;
     struct hf_request_box *box; /* the box that owns the request, or NULL */
 
@@ -1018,7 +1040,8 @@ struct hf_request {
         struct hf_advance_in advance;
         struct hf_policy_in policy;
         struct hf_enrollment_in enrollment;
-        /* MAP_MOVE, which answers NOT_HELD if the step is outdated. */
+        /* The input of MAP_MOVE. The answer is NOT_HELD if the step is
+         * outdated. */
         struct hf_map_step step;
     } in;
 

@@ -139,9 +139,9 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
 
     *row = (struct hf_audit_row){.at.revision = event->revision,
                                  .time_ms = time_ms ? time_ms : seen_ms,
-                                 /* Add 1 ms if a known time happens to equal
-                                  * seen_ms, because equal times mean that the
-                                  * real time is unknown. */
+                                 /* If a known time_ms happens to equal seen_ms,
+                                  * add 1 ms to seen_ms. Equal values would mean
+                                  * that the time of the change is unknown. */
                                  .seen_ms = seen_ms + (time_ms == seen_ms),
                                  .token = event->info.token,
                                  .who = event->info.who,

@@ -20,9 +20,10 @@ enum { HF_AUDIT_LINE_MAX = 16384 };
 enum { HF_AUDIT_SKEW_MS = 1000 };
 
 /*
- * By its own clock, an arbiter knows an earliest and a latest time for a
- * change. The time of the change counts as confirmed only if these bounds are
- * at most this far apart.
+ * An arbiter reads a change some time after the store has made it. So by its
+ * own clock, the arbiter knows only an earliest and a latest time for the
+ * change. The time of the change counts as *confirmed* if these two bounds are
+ * at most this far apart, and as *unconfirmed* otherwise.
  */
 enum { HF_AUDIT_CONFIRM_MS = 3 * HF_AUDIT_SKEW_MS };
 
@@ -106,9 +107,13 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
 /*
  * Correct the time of a row so that it lies between *earliest_ms and the row's
  * seen_ms, and advance *earliest_ms for the next row. An arbiter calls this for
- * each change in order, starting with a time before the first change, or 0. All
- * times of its trail then agree with one clock. Do not use it for the embedded
- * store, where a dead holder's record is deleted only after later changes.
+ * each change in order. Before the first call, *earliest_ms is a time before
+ * the first change, or 0. All times in the arbiter's trail then agree with its
+ * own clock.
+ *
+ * Do not use this function for the embedded store. That store deletes a dead
+ * holder's record only after later changes, so its changes are not in the order
+ * of their times.
  */
 void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
 
@@ -135,7 +140,8 @@ int64_t hf_audit_row_latest_ms(const struct hf_audit_row *row);
 
 /*
  * Return a lower bound for the time at which the store made this change, or 0
- * if none is known. The trail has certainly reached that time.
+ * if none is known. A trail that contains this row has certainly caught up with
+ * the store as far as that time.
  */
 int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row);
 

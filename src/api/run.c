@@ -74,8 +74,9 @@ bool hf_run_is_anonymous(const struct hf_run *run)
 }
 
 /*
- * A run counts as succeeded or failed only if there is evidence for that.
- * Otherwise its state is unknown.
+ * Derive the state of a run. A run that has ended counts as succeeded or failed
+ * only if there is evidence for that. For example, if the key was released
+ * without a report of how the job ended, the state is HF_RUN_UNKNOWN.
  */
 static enum hf_run_state state_of(const struct hf_run *run)
 {

@@ -148,9 +148,10 @@ bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
     const char *lists[] = {from->entity_keys, to->entity_keys};
     char prefix[HF_MAP_LIST_SIZE];
 
-    /* It is enough to check "" and the prefixes in `lists`. In either map, a
-     * key is in the same tier as the longest of these prefixes that matches
-     * it. */
+    /* Instead of every possible key, it is enough to check "" and the entity
+     * prefixes of both maps. For any key, take the longest of these prefixes
+     * that the key begins with: in each map, the key is in the same tier as
+     * that prefix. */
     for (size_t i = 0; i < 2; i++)
         while (hf_map_next(&lists[i], prefix, sizeof(prefix)))
             if (gains_at(from, to, cluster, prefix))

@@ -42,7 +42,9 @@ struct hf_map_record {
     struct hf_map map;
     /* The target of the move in progress; otherwise empty. */
     struct hf_map next;
-    /* The move brings the cluster new keys, so it needs a higher epoch. */
+    /* The move in progress brings the cluster new keys. The cluster must then
+     * advance its epoch, so that the fencing tokens of those keys keep
+     * rising. */
     bool gains;
     uint32_t epoch; /* The cluster's epoch when the last move began. */
     uint8_t ids[8]; /* A hash of the store ids of the clusters in both maps. */

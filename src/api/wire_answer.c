@@ -99,9 +99,11 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
 /* ---- reading ------------------------------------------------------------ */
 
 /*
- * Handle an error response without a known code. A response with an unknown
- * code comes from a newer arbiter, whose refusal must not be mistaken for an
- * outage. A response with no code comes from a proxy or some other server.
+ * Set `error` for an error response that has no error code that we know. A
+ * response with an unknown code comes from a newer arbiter. Its refusal must
+ * not be mistaken for an outage, so the error is DENIED, or OVERLOADED for a
+ * status of 500 or more. A response with no code at all comes from a proxy or
+ * some other server, and gives UNAVAILABLE.
  */
 static void read_unknown_problem(int status, const char *body, size_t size,
                                  struct hf_error *error)

@@ -174,7 +174,8 @@ static enum hf_err archive_last(struct hf_sink *sink, const char *lineage,
 
 /*
  * Write one segment with those of the rows that the archive does not have yet.
- * All rows must have the same epoch and lineage.
+ * All rows must have the same epoch and the same lineage (the id of the store
+ * that they come from).
  */
 static enum hf_err add_segment(struct archive *archive,
                                const struct hf_audit_row *rows, size_t count,
@@ -244,9 +245,12 @@ static bool may_match(const struct hf_sink_query *query,
 }
 
 /*
- * Does this JSON line have a key outside of the query's prefix? Parsing is the
- * slowest part of a query, so this only searches the text. That is safe,
- * because keys need no escapes, and quotes inside other strings are escaped.
+ * Return whether the row in this JSON line has a key that does not start with
+ * the query's prefix. Returns false for a row without a key. Parsing is the
+ * slowest part of a query, so this function searches the raw text for the
+ * member "key" instead. The search is reliable: a lock key has no characters
+ * that JSON escapes, and the searched text cannot occur inside another string,
+ * where its quotes would be escaped.
  */
 static bool has_other_key(const struct hf_sink_query *query, const char *line,
                           size_t size)

@@ -28,7 +28,10 @@ struct hf_covered_store {
     int64_t last_ms;
 };
 
-/* A gap in the rows of a store, or a step of the clock. */
+/*
+ * A break in the coverage: either a gap in the rows of a store, or a step (a
+ * sudden jump) of the wall clock.
+ */
 struct hf_coverage_break {
     size_t store;
     struct hf_audit_position at;
@@ -211,9 +214,10 @@ static bool has_keys(const struct hf_covered_store *store)
 }
 
 /*
- * Return whether the limits of this store's coverage matter. If only other
- * stores have rows about the queried keys, the keys belong to those stores, and
- * the result is false.
+ * Return whether the times that this store does not cover should be reported as
+ * gaps. A store counts as having the queried keys if it has rows about their
+ * holds, or if its rows reach to the present. Returns false if this store does
+ * not have the keys and another store does, and true in all other cases.
  */
 static bool is_relevant(const struct hf_coverage *coverage,
                         const struct hf_covered_store *store)
@@ -258,9 +262,12 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
         int64_t since_ms =
             item->since_ms <= item->until_ms ? item->since_ms : 0;
 
-        /* A hold that begins in one gap and ends in the next leaves no row.
-         * Only an exclusive hold between the two gaps rules out such a hold.
-         * Without one, report the time between the gaps as not covered too. */
+        /*
+         * Report the time between the previous gap and this gap as not covered
+         * too, unless an exclusive hold was seen in that time. A hold that
+         * began in the previous gap and ended in this gap would have left no
+         * row. An exclusive hold in between proves that no such hold existed.
+         */
         if (!item->is_clock && !item->has_hold &&
             item->resumed_ms < item->since_ms &&
             is_relevant(coverage, &coverage->stores[item->store]))
@@ -325,8 +332,8 @@ static bool touches(const struct hf_time_range *window, int64_t first_ms,
  * step and `step`. The clock's newest setting is taken to be right, so the
  * error is the sum of `step` and all later steps.
  *
- * Returns 0 if the window overlaps that period neither in the times that the
- * clock showed, nor in the corrected times.
+ * The error is returned only if `window` overlaps that period, either as the
+ * clock showed it or after correction by the error. Otherwise the result is 0.
  */
 static int64_t error_before(const struct hf_coverage *coverage,
                             const struct hf_coverage_break *step,

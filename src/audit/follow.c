@@ -45,10 +45,13 @@ static int64_t wall_ms_of(const struct hf_follow *follow)
     return hf_audit_time_ms(follow->offset_ms, now_of(follow), wall);
 }
 
-/* Return the revision after which to watch, in order to continue after this
- * row. If the row is a change (rather than a row about the trail itself), its
- * revision may have further changes. The result is then one lower, so that this
- * revision is read again. */
+/*
+ * Return the revision after which a WATCH must start in order to get the
+ * changes that follow this row. For a row about the trail itself, such as a
+ * checkpoint, that is the row's own revision. For a change, it is the revision
+ * before the row's, because the row's revision may have further changes and
+ * must be read again.
+ */
 static uint64_t resume_after(const struct hf_audit_position *row)
 {
     return row->revision - (row->epoch && row->index < HF_AUDIT_INDEX_BEHIND);
@@ -190,7 +193,11 @@ static void correct_time(struct hf_follow *follow,
     if (store->epoch > follow->sealed_epoch &&
         row->at.revision >= store->revision)
         bound_ms = MAX(bound_ms, follow->sealed_ms);
-    /* The bound is useless if our clock was set back during a reboot. */
+    /*
+     * Treat the lower bound as unknown if there is none, or if it is later than
+     * the time at which we saw the change. The second case occurs if our clock
+     * was set back during a reboot.
+     */
     if (!bound_ms || bound_ms > row->seen_ms)
         bound_ms = HF_AUDIT_UNBOUNDED_MS;
     /* Without etcd, the store is this arbiter's own database. The times in all
@@ -243,10 +250,11 @@ static struct hf_audit_row *add_fact(struct hf_follow *follow,
 }
 
 /*
- * If the trail is empty, add a "watching" row. Otherwise, if the cursor has
- * skipped changes, add a "missed" row. The row gets the time `time_ms`, from
- * which the trail is complete. `epoch` is used only if the cursor has no epoch
- * yet.
+ * Add the row that marks where the trail begins or resumes. If the trail is
+ * empty, that is a "watching" row. If the trail has rows and the cursor has
+ * skipped changes, it is a "missed" row. In any other case no row is added.
+ * `time_ms` becomes the time of the row, and is the time from which the trail
+ * is complete. `epoch` is used only if the cursor has no epoch yet.
  */
 static void add_start(struct hf_follow *follow, uint32_t epoch, int64_t time_ms)
 {
@@ -526,7 +534,11 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
     old_offset_ms = follow->offset_ms;
     add_times(follow, &before);
     if (follow->count && store_rows(follow, error)) {
-        /* If the batch had a "clock" row, a later batch must add it again. */
+        /*
+         * The batch was not stored. Restore the old offset of the clocks, so
+         * that a later batch detects the same step of the clock again, if there
+         * was one, and adds its "clock" row.
+         */
         follow->offset_ms = old_offset_ms;
         follow->latest.store.exists = false;
         return error->code;

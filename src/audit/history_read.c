@@ -663,8 +663,9 @@ static void describe_coverage(struct page *page)
         "pi", after, in->from_ms);
 
     /*
-     * If the clock has stepped, rows from the requested period may carry times
-     * before that period. So move the start of the period back.
+     * If the clock has stepped, rows that were written in the requested period
+     * may have timestamps from before that period. So in that case set
+     * `out->from_ms` earlier than the start that the client asked for.
      */
     out->from_ms = in->from_ms;
     if (hf_history_next(history, select))

@@ -81,10 +81,10 @@ static bool trim_start(struct hf_history *history, int64_t count,
 
     resume_gap(history, HF_HISTORY_START_ID, &start);
     /*
-     * An event at revision 0 says that the trail reaches back to the creation
-     * of its store. That stays true until some other row is deleted. So the
-     * search for old rows ignores such events, and they are deleted only
-     * together with another row.
+     * The search for old rows ignores events at revision 0. Such an event says
+     * that the trail reaches back to the creation of its store, which is true
+     * as long as no other row has been deleted. So an event at revision 0 is
+     * deleted only together with another row, however old the event is.
      */
     if (!extend_gap(history,
                     hf_history_query(history,
@@ -144,8 +144,9 @@ static bool trim_busiest(struct hf_history *history, int64_t count)
         return false;
     resume_gap(history, HF_HISTORY_CROWDED_ID, &gap);
     /*
-     * The gap takes the position of the last deleted change, so it cannot
-     * collide with a row that stays.
+     * The event for the gap gets the position of the last change that is
+     * deleted. That position becomes free, so no remaining row has the same
+     * position as the event.
      */
     if (!extend_gap(
             history,

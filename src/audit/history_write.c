@@ -140,8 +140,9 @@ static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
 }
 
 /*
- * Did the run begin after this change? That can happen only in an SQLite sink
- * of lockaudit, which may be given old changes after newer ones.
+ * Return whether the run began after the change `row`. That can happen only in
+ * an SQLite sink of lockaudit, which may be given old changes after newer ones.
+ * For the other kinds of history the result is always false.
  */
 static bool begins_after(const struct hf_history *history,
                          const struct hf_run *run,

@@ -269,7 +269,10 @@ static enum hf_err clickhouse_read(struct hf_sink *sink,
             return report_bad_answer(clickhouse, error);
         at += size + 1;
     }
-    /* The outer SELECT need not keep the order. */
+    /*
+     * Sort the rows, because ClickHouse does not guarantee that the outer
+     * SELECT keeps the order of the inner SELECT.
+     */
     qsort(rows, *count, sizeof(*rows), by_position);
     return HF_ERR_OK;
 }

@@ -77,10 +77,12 @@ static enum hf_err emit_row(struct hf_source *source,
 /* ---- the sink ------------------------------------------------------------ */
 
 /*
- * The sink is read only for the requested keys, but a later row of any key
- * proves that the sink is complete up to that row. Look for such a row beyond
- * the window, at a position between `last` and `limit`, and emit a "checkpoint"
- * for it.
+ * Try to prove that the sink is complete up to the end of the window. We have
+ * read only the rows of the requested keys, and the last of them, `last`, may
+ * be older than that end. But a row of any key proves that the sink is complete
+ * up to that row. So look for a row of any key whose time is after the window
+ * and whose position is between `last` and `limit`. If there is one, emit a
+ * "checkpoint" row with its position and time.
  */
 static enum hf_err prove_coverage(struct reading *reading,
                                   const struct hf_audit_row *last,
@@ -202,7 +204,10 @@ static enum hf_err call_trail(struct hf_sys *sys,
     return HF_ERR_OK;
 }
 
-/* Is the change unconfirmed, and may it lie in the requested period? */
+/*
+ * Return whether the arbiter could not confirm the time of this change (see
+ * api/row.h), and the change may have happened in the requested period.
+ */
 static bool is_unconfirmed_in(const struct hf_audit_row *row,
                               const struct hf_trail_in *in)
 {
@@ -237,7 +242,10 @@ static size_t count_unconfirmed(const struct hf_request *page)
     return count;
 }
 
-/* What is wrong with the answer of a trail. All zero if nothing is. */
+/*
+ * The defects of an arbiter's answer to a TRAIL request. All members are zero
+ * if the answer has no defect.
+ */
 struct defects {
     /*
      * A score: roughly how many ms the trail lacks, plus 1 for each step of the
@@ -443,9 +451,11 @@ static bool request_current_revision(const struct hf_source *source,
 }
 
 /*
- * Read the trails of the arbiter's other clusters, because the keys may have
- * moved from one of them. With a window, the gaps of each trail arrive as rows.
- * For summaries of jobs, the gaps are added to `missing_ms` here.
+ * Read the trails of the arbiter's other etcd clusters, because the keys may
+ * have moved from one of those clusters. If the query has a window, the gaps of
+ * each trail arrive as rows. If the query asks for summaries of jobs
+ * (`source->last`), this function adds the length of the gaps to
+ * `source->missing_ms`.
  */
 static enum hf_err read_other_trails(struct reading *reading,
                                      struct hf_transport *transport,
@@ -696,10 +706,11 @@ static enum hf_err emit_current_hold(struct reading *reading,
     snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
     /*
      * The start time in the store's record may come from another arbiter's
-     * wrong clock, so replace it with the present time if it is not needed. It
-     * is not needed if the token is above `gap_token`, because the hold was
-     * then granted after the trail's last gap. In that case either the trail
-     * has already sent us the hold's start, or the hold began after the window.
+     * wrong clock. So avoid using that time for a hold that was granted after
+     * the trail's last gap, that is, whose token is above `gap_token`. Give
+     * such a hold the present time as its start. Nothing is lost by that:
+     * either the trail has already sent us the hold's real start, or the hold
+     * began after the window.
      */
     if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
         info->token > reading->source->gap_token)
@@ -753,8 +764,9 @@ static enum hf_err read_epoch_and_holds(struct reading *reading,
     reading->epoch.whole = source->is_whole;
     memcpy(reading->epoch.key, source->key, HF_KEY_SIZE);
     /*
-     * Ignore the caller's cluster for a whole key. The arbiter knows the key's
-     * cluster, and any other cluster would report that nobody held the key.
+     * Use the cluster that the caller has named only if the query is for a
+     * prefix. For a single key, let the arbiter choose the cluster that stores
+     * the key, because any other cluster would report that nobody held the key.
      */
     if (source->cluster && !source->is_whole)
         snprintf(reading->epoch.cluster, sizeof(reading->epoch.cluster), "%s",
@@ -797,9 +809,12 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
                                  error))
         return error->code;
     /*
-     * The embedded store can continue the sink only within the same epoch,
-     * because revisions repeat after a restore. An arbiter's trail has already
-     * accounted for restores.
+     * Decide whether the rows after the sink's last row can be read from the
+     * store. If not, set `seam.epoch` to 0, and read only the sink. The
+     * embedded store can supply those rows only if it is still in the epoch of
+     * the sink's last row, because revisions repeat after a restore. An
+     * arbiter's trail has no such limit, because it has already accounted for
+     * restores.
      */
     if (!has_store || (!hf_supports(source->transport, HF_FEATURE_TRAIL) &&
                        (epoch->sealed || reading->seam.epoch != epoch->epoch ||

@@ -165,8 +165,8 @@ static void bound_open_run(const struct hf_spans *spans,
 }
 
 /*
- * Does the grant of this hold lie in a gap, so that its recorded start may come
- * from a wrong clock? If so, *gap is set to that gap.
+ * Return whether the recorded start of this hold may come from a wrong clock,
+ * because its grant lies in a gap of the history. If so, set *gap to that gap.
  */
 static bool is_start_in_doubt(const struct hf_spans *spans,
                               const struct hf_run *run,
@@ -232,8 +232,12 @@ static void add_spans_of_run(void *context, const struct hf_run *run)
     if (!span.end[0])
         bound_open_run(spans, run, &span);
     span.is_bound = span.end[0] && span.sure_ms < span.until_ms;
-    /* Show the recorded time of an unconfirmed end, which is nearly always
-     * right. A gap covers the other times at which the hold can have ended. */
+    /*
+     * If the arbiter could not confirm when the run ended, end the span at the
+     * recorded time anyway, because that time is nearly always right. For a
+     * hold, add_uncertain_times adds a gap that covers the other times at which
+     * the hold can have ended.
+     */
     if (hf_run_is_unconfirmed(run, HF_RUN_ENDED) &&
         ended->time_ms != ended->seen_ms) {
         span.until_ms = MAX(ended->time_ms, span.since_ms);

@@ -5,8 +5,10 @@
 #include <string.h>
 
 /*
- * Is this an exclusive hold of the key that certainly lasted for the whole
- * window? Then the key was held, even if the history has gaps in the window.
+ * Return whether this span is an exclusive hold of the key that certainly
+ * lasted for the whole window. Such a hold proves that the key was held, even
+ * if the history has gaps in the window.
+ *
  * The hold must be certain for more than an instant (sure_since_ms < sure_ms).
  * If the two times are equal, the hold may not have existed at that time at
  * all, because `sure_since_ms` can be merely the time at which the arbiter read

@@ -16,7 +16,10 @@ enum hf_who_answer { HF_WHO_HELD, HF_WHO_FREE, HF_WHO_UNKNOWN };
  * hf_source_read, with `spans` and `needs_certainty` set.
  */
 enum hf_who_answer hf_who_decide(const struct hf_source *source);
-/* May this span have ended before the time in question, or begun after it? */
+/*
+ * Return whether the span may lie wholly outside of the window: it may have
+ * ended before the window, or begun after it.
+ */
 bool hf_who_is_uncertain(const struct hf_spans *spans,
                          const struct hf_audit_span *span);
 

@@ -11,8 +11,9 @@
 #include <stdint.h>
 
 /*
- * Make room for items[count]. The result is false, and nothing has changed, if
- * out of memory. The arguments are evaluated more than once.
+ * Make room for items[count]. The result is true if there is room. If memory
+ * runs out, the result is false and nothing has changed. The arguments are
+ * evaluated more than once.
  */
 #define HF_ARRAY_RESERVE(items, count, capacity)                               \
     ((items) = hf_array_grow(items, count, &(capacity), sizeof(*(items))),     \

@@ -103,7 +103,11 @@ static size_t read_unit(const char **at, size_t first)
 
 enum verdict { RIGHT, MALFORMED, TOO_LONG };
 
-/* Read a number with its unit at *at, and add it to *sum. */
+/*
+ * Read a number with its unit at *at, and add it to *sum in nanoseconds.
+ * *next_unit is the index of the largest unit that is still allowed; it is
+ * advanced past the unit that was read.
+ */
 static enum verdict read_part(const char **at, bool is_first, size_t *next_unit,
                               int64_t *sum)
 {
@@ -115,7 +119,8 @@ static enum verdict read_part(const char **at, bool is_first, size_t *next_unit,
         return MALFORMED;
     if (!read_number(at, &number))
         return is_digit(**at) ? TOO_LONG : MALFORMED;
-    /* Without a unit the number is in seconds, but only if it stands alone. */
+    /* A number without a unit is in seconds. That is allowed only if the number
+     * is the whole text, so "1m30" is malformed. */
     if (**at || !is_first)
         unit = read_unit(at, *next_unit);
     if (unit == UNITS)

@@ -78,9 +78,11 @@ static enum hf_err add_decimal(struct hf_buf *to, uint64_t number)
 }
 
 /*
- * Return how many bytes of `text` to write so that the decoded text fits into
- * `room` bytes. A byte that is not valid UTF-8 is written as an escape, which
- * decodes to two bytes. The cut is never within a character.
+ * Return how many bytes of `text` can be written as JSON so that the text still
+ * fits into `room` bytes when it is decoded again. The decoded text can be
+ * longer than the original, because a byte that is not valid UTF-8 is written
+ * as an escape, which decodes to two bytes. The text is never cut within a
+ * character.
  */
 static size_t size_that_fits(const char *text, size_t size, size_t room)
 {

@@ -49,7 +49,8 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
 /*
  * Detect a reused pid. `age_ms` is the age of a record that names the pid.
  * Returns true if the process started more than a second after that record was
- * written.
+ * written, so that it cannot be the process that the record means. The result
+ * is also true if the clock cannot be read.
  *
  * The process's age includes any time in which the machine was suspended,
  * whereas `age_ms` may leave that time out. So a suspension can hide a reused

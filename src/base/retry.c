@@ -77,8 +77,8 @@ static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
         delay = hf_span_max(delay, share);
     if (retry->sent > 1)
         return hf_time_add(now, delay);
-    /* Wait for twice the recent latency, so that a service that is merely slow
-     * does not get every request twice. */
+    /* Wait for at least twice the recent latency, up to half the timeout, so
+     * that a service that is merely slow does not get every request twice. */
     delay = hf_span_max(delay, hf_span_min(usual, half));
     return hf_time_add(hf_time_add(now, plan->poll), delay);
 }

@@ -46,9 +46,9 @@ struct hf_retry_plan {
      * round begins once all attempts have failed.
      */
     struct hf_span retry_for;
-    /* Begin another attempt after this long without an answer, or later if the
-     * service is known to be slow. HF_SPAN_FOREVER allows only one attempt at a
-     * time. */
+    /* If an attempt has had no answer for this long, begin another attempt in
+     * parallel. The delay is longer if the service is known to be slow.
+     * HF_SPAN_FOREVER allows only one attempt at a time. */
     struct hf_span hedge_after;
     /* Keep trying for at least this long, whatever happens. */
     struct hf_span wait;

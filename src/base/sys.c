@@ -54,8 +54,9 @@ static int64_t read_clock(clockid_t clock)
 }
 
 /*
- * The fixed inode number of the initial time namespace. Most processes are in
- * that namespace, so one stat(2) saves them from reading the file of offsets.
+ * The fixed inode number of the initial time namespace, whose clocks have no
+ * offset. Most processes are in that namespace. They find that out with one
+ * stat(2), and need not read /proc/self/timens_offsets.
  */
 #define FIRST_TIME_NAMESPACE 0xEFFFFFFAU
 
@@ -374,7 +375,10 @@ static int real_try_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode)
         TEMP_FAILURE_RETRY(flock(fd, operation(mode) | LOCK_NB)));
 }
 
-/* The handler only has to exist: then the signal makes flock(2) return. */
+/*
+ * The handler for SIGALRM. It does nothing, but a signal that has a handler
+ * makes a blocked flock(2) return with EINTR.
+ */
 static void interrupt(int signal)
 {
     (void)signal;

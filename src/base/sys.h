@@ -84,7 +84,8 @@ struct hf_sys {
 
     /* `steady` keeps running while the machine is suspended. */
     bool counts_suspension;
-    /* hf_open has opened a store, so the choice of clock is final. */
+    /* hf_open has opened a store. The store relies on `steady`, so
+     * `counts_suspension` must not change any more. */
     bool has_store;
     /* Private to the real implementation: the offset of this time namespace,
      * read when `steady` is first called. */

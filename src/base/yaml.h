@@ -59,11 +59,11 @@ struct hf_yaml {
 };
 
 /*
- * Parse the `size` bytes at `bytes`. `file` is the file name for error
- * messages. On success the caller must clear *yaml; after an error it is empty.
- * `bytes` may be freed afterwards. Errors: CONFIG with "FILE:LINE:COLUMN:
- * sentence"; NOMEM. A file without a document (empty, or only comments) is an
- * error.
+ * Parse the `size` bytes at `bytes`, which may be freed afterwards. `file` is
+ * the file name for error messages. On success the caller must free the tree
+ * with hf_yaml_clear; after an error *yaml is empty. Errors: CONFIG with
+ * "FILE:LINE:COLUMN: sentence"; NOMEM. A file without a document (empty, or
+ * only comments) is an error.
  */
 enum hf_err hf_yaml_parse(struct hf_yaml *yaml, const char *file,
                           const char *bytes, size_t size,

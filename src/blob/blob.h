@@ -52,7 +52,7 @@ struct hf_blob_store {
     const struct hf_blob_ops *ops;
 };
 
-/* Does the URL start with s3://? */
+/* Return whether the URL starts with s3://. */
 bool hf_blob_is_s3(const char *url);
 /*
  * Open the store at `url`, which is the path of a folder or an s3:// URL.

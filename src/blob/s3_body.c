@@ -260,7 +260,7 @@ static void add_zstd(struct hf_buf *to, const char *text)
     hf_buf_add(to, text, size);
 }
 
-/* Does the file start with these bytes? */
+/* Return whether the body's file starts with these bytes (at most 4). */
 static bool begins_with(struct hf_sys *sys, const struct hf_s3_body *body,
                         const char *bytes, size_t size)
 {

@@ -110,8 +110,10 @@ static bool is_word(struct span text, const char *word)
     return text.size == strlen(word) && !memcmp(text.at, word, text.size);
 }
 
-/* Is `line` the section header "[KIND NAME]"? If `kind` is NULL, the header
- * must be "[NAME]" instead. */
+/*
+ * Return whether `line` is the section header "[KIND NAME]" or, if `kind` is
+ * NULL, the header "[NAME]".
+ */
 static bool is_section(struct span line, const char *kind, const char *name)
 {
     struct span inside = trim((struct span){line.at + 1, line.size - 1});
@@ -239,8 +241,9 @@ static struct span services_endpoint(const struct sources *from)
 }
 
 /*
- * Unless *to is already set, set it to a copy of `word`, or else of `found`.
- * Returns false if memory runs out.
+ * Set *to to a copy of `word` or, if `word` is NULL, to a copy of `found`. Does
+ * nothing if *to is already set, or if `word` is NULL and `found` is empty.
+ * Returns false only if memory runs out.
  */
 static bool set_if_unset(char **to, const char *word, struct span found)
 {

@@ -8,8 +8,11 @@
 #include "base/buf.h"
 #include "blob/s3_sign.h"
 
-/* Allow letters, digits, '.', '-' and, for old buckets, '_': nothing that could
- * change the meaning of a URL. */
+/*
+ * Return whether `text` is acceptable as the name of a bucket. It may contain
+ * letters, digits, '.', '-' and '_' (which old buckets may have). Other
+ * characters are refused, because they could change the meaning of a URL.
+ */
 static bool is_bucket(const char *text, size_t size)
 {
     static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -92,8 +92,11 @@ static void parse_command_word(struct line *line, const char *word)
     snprintf(line->name + size, sizeof(line->name) - size, "%s ", word);
 }
 
-/* Parses the words before the incomplete one. Returns the value for `job` in
- * struct hf_completion. */
+/*
+ * Parses the words before the incomplete one. If the tool runs another program
+ * and one of the words is that program's name, returns the position of that
+ * word, counted from 1. Otherwise returns 0.
+ */
 static size_t parse_words(struct line *line, char *const *words, size_t count)
 {
     for (size_t i = 0; i < count; i++) {

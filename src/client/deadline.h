@@ -35,8 +35,8 @@ struct hf_time hf_deadline_retry_at(const struct hf_deadline *deadline,
                                     struct hf_time now);
 /* Return the default grace period: a quarter of the TTL, but at most 10 s. */
 struct hf_span hf_deadline_default_grace(struct hf_span ttl);
-/* Is the grace period short enough to leave time for a renewal and two retries
- * before SIGTERM is due? */
+/* Return whether the grace period is short enough to leave time for a renewal
+ * and two retries before SIGTERM is due. */
 bool hf_deadline_grace_fits(struct hf_span ttl, struct hf_span grace);
 
 #endif

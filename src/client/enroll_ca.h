@@ -8,7 +8,8 @@
 
 #include "api/enrollment.h"
 
-/* Does the PEM text contain the token's CA certificate? */
+/* Return whether the PEM text contains the CA certificate whose fingerprint is
+ * in the join token. */
 bool hf_pem_has_ca(const char *pem, const struct hf_join_line *token);
 /*
  * Fetch the token's CA certificate from any of the token's addresses. Only a

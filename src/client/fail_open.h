@@ -23,17 +23,21 @@ enum hf_failure {
 /* Classify an error code. */
 enum hf_failure hf_failure_of(enum hf_err code);
 
-/* The session has failed before it got the key. May the job of a class with
- * `quorum_loss: open` start anyway? `has_seen_holder` says whether the session
- * has learned of another client that holds the key or waits for it. */
+/*
+ * Call this if the session has failed before it got the key. Returns whether
+ * the job of a class with `quorum_loss: open` may start anyway.
+ * `has_seen_holder` says whether the session has learned of another client that
+ * holds the key or waits for it.
+ */
 bool hf_fail_open_may_start(const struct hf_session *session,
                             bool has_seen_holder);
-/* After the session has failed, must the host delete its cached rules of the
- * class (see client/remote_rules.h)? Once those rules are deleted, every job of
- * the class needs a lock to start. */
+/* Call this after the session has failed. Returns whether the host must delete
+ * its cached rules of the class (see client/remote_rules.h). Once those rules
+ * are deleted, every job of the class needs a lock to start. */
 bool hf_fail_open_is_withdrawn(const struct hf_session *session);
-/* May the running job of a class with `quorum_loss: open` continue past the
- * deadline of its lease? */
+/* Return whether the running job of a class with `quorum_loss: open` may
+ * continue past the deadline of its lease. It may if the last renewal has
+ * failed or is overdue because of an outage. */
 bool hf_fail_open_may_go_on(const struct hf_session *session);
 
 #endif

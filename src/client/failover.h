@@ -58,8 +58,12 @@ void hf_failover_begin(struct hf_failover *failover, struct hf_time now);
  * request has been answered or has finally failed. */
 bool hf_failover_step(struct hf_failover *failover, struct hf_time now);
 /*
- * Describe why there is no answer (yet), with the cause for each address. The
- * code is UNAVAILABLE only if no arbiter has deliberately refused the request.
+ * Set `error` to the reason why the request has no answer (yet), and return its
+ * code. The message lists the cause for each address that was tried. The code
+ * is UNAVAILABLE if all those addresses were merely unavailable. If an attempt
+ * has failed with another code, such as OVERLOADED when an arbiter or a proxy
+ * refuses the request, the result is the first such code in the order of the
+ * addresses.
  */
 enum hf_err hf_failover_error(const struct hf_failover *failover,
                               struct hf_error *error);

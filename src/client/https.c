@@ -201,8 +201,12 @@ static bool load_pem(char **setting)
     return pem || errnum == EFBIG;
 }
 
-/* Do the newly read certificate and key belong together? They might not,
- * because their two files are replaced one after the other. */
+/*
+ * Return whether `fresh`, the configuration that was just read, has a
+ * certificate and a key that belong together. They might not, because their two
+ * files are replaced one after the other. A pair that is the same as in `used`
+ * is accepted without a check.
+ */
 static bool has_usable_pair(const struct hf_config *fresh,
                             const struct hf_config *used)
 {

@@ -44,9 +44,9 @@ bool hf_can_check_spiffe_id(void)
     return library && hf_begins_with(library, ours);
 }
 
-/* Does the certificate have one of these SPIFFE IDs? As the X509-SVID
- * specification requires, the certificate must also have exactly one URI and
- * must not be a CA. */
+/* Return whether the certificate has one of the SPIFFE IDs in the
+ * comma-separated list `ids`. As the X509-SVID specification requires, the
+ * certificate must also have exactly one URI and must not be a CA. */
 static bool has_spiffe_id(X509 *certificate, const char *ids)
 {
     GENERAL_NAMES *names =

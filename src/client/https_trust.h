@@ -9,12 +9,12 @@
 
 #include <stdbool.h>
 
-/* Does the private key match the first certificate? Both arguments are PEM
- * text. */
+/* Return whether the private key matches the first certificate in
+ * `certificate`. Both arguments are PEM text. */
 bool hf_is_key_of(const char *certificate, const char *key);
 
-/* Does libcurl use the same major version of OpenSSL as this program?
- * hf_require_spiffe_id works only if it does. */
+/* Return whether libcurl uses the same major version of OpenSSL as this
+ * program. hf_require_spiffe_id works only if it does. */
 bool hf_can_check_spiffe_id(void);
 /* Make the SSL_CTX `context` accept only a server whose certificate chain is
  * valid and whose SPIFFE ID is in the comma-separated list `ids`. `ids` must

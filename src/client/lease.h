@@ -39,8 +39,8 @@ struct hf_lease {
  * `grace` selects the default. */
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
                     struct hf_span ttl, struct hf_span grace);
-/* Is a renewal already due? The lease must then be renewed before a job is
- * started. */
+/* Return whether a renewal is already due. If so, the lease must be renewed
+ * before a job is started. */
 bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now);
 /* Call this for each answer to a renewal that is sent before the job starts.
  * The renewal counts as slow if the next renewal is already due when the answer
@@ -58,9 +58,10 @@ bool hf_lease_overdue(struct hf_lease *lease);
 void hf_lease_sent(struct hf_lease *lease);
 /* Report that the renewal was cancelled. It becomes due again. */
 void hf_lease_cancelled(struct hf_lease *lease);
-/* Report that the renewal sent at `sent_at` has succeeded. If the verdict is no
- * longer RUN, returns false. Otherwise returns whether the lease was in doubt
- * or SIGTERM was already due. */
+/* Report that the renewal sent at `sent_at` has succeeded. Returns true if the
+ * renewal has saved a lease that was in danger: the lease was in doubt, or
+ * SIGTERM was already due. Always returns false once the verdict is no longer
+ * RUN. */
 bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
                       struct hf_span ttl, struct hf_time now);
 /* Report that the renewal has failed, and schedule a retry. Returns true if the

@@ -53,10 +53,12 @@ static void remove_stale_files(struct hf_sys *sys)
         closedir(folder);
 }
 
-/* The name is random, so no other user can have created the file in advance.
- * Another lockrun may mistake our new file for a stale one before we have
- * locked it. We then find the file locked, or already removed, and create a new
- * file. */
+/*
+ * The file's name is random, so no other user can have created the file in
+ * advance. Another lockrun may mistake our new file for a stale one before we
+ * have locked it. We then find the file locked, or already removed, and create
+ * a new file.
+ */
 int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
 {
     uint8_t random[RANDOM_BYTES];

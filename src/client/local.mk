@@ -4,7 +4,8 @@ src_client_libhf_client_a_SOURCES =
 src_client_libhf_client_a_LIBADD = $(call objects,src/client/*.c,\
 	enroll*.c https*.c login*.c provider.c)
 
-# lockrun has https in a program of its own (src/client/https.h).
+# lockrun links this library, which has no https client. For an https store, lockrun
+# executes a separate program (src/client/https.h).
 noinst_LIBRARIES += src/client/libhf_https_other.a
 src_client_libhf_https_other_a_SOURCES = src/client/https_other.c src/client/login_none.c \
 	src/client/enroll_none.c

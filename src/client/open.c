@@ -24,9 +24,9 @@ struct hf_store_name hf_store_name(const char *given)
     return (struct hf_store_name){NULL, NULL};
 }
 
-/* Does the name begin with a scheme, that is, have a colon before its first
- * slash? A name with an unknown scheme is refused, rather than created as a
- * file. */
+/* Return whether the name of the store begins with a scheme, that is, has a
+ * colon before its first slash. A name with an unknown scheme is refused,
+ * rather than created as a file. */
 static bool has_scheme(const char *store)
 {
     return strcspn(store, ":") < strcspn(store, "/");

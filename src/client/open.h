@@ -37,8 +37,9 @@ struct hf_store_name {
  * of --store, or NULL. The result points to `given` or into the environment. */
 struct hf_store_name hf_store_name(const char *given);
 
-/* Would hf_open connect to an arbiter? This also returns false if the
- * configuration file cannot be read. */
+/* Return whether hf_open would connect to an arbiter. `given` is the value of
+ * --store, or NULL. The result is also false if the configuration file cannot
+ * be read. */
 bool hf_store_is_remote(struct hf_sys *sys, const char *given);
 /*
  * For an https store, hf_open may exec another program (see client/https.h).

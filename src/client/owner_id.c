@@ -31,8 +31,9 @@ static int open_tmpfs(struct hf_sys *sys, const char *path)
     return -1;
 }
 
-/* Is this a regular file that only our user can access? The check is needed
- * because another user could have created the file before us. */
+/* Return whether `fd` is a regular file that only our user can access. The
+ * check is needed because another user could have created the file before
+ * us. */
 static bool is_private(struct hf_sys *sys, int fd)
 {
     struct stat about;

@@ -208,10 +208,12 @@ static void defer_session_open(struct remote *remote,
     hf_request_push(&remote->answered, request);
 }
 
-/* Can the request be completed without the arbiter? That is so in two cases: a
- * JOB, which reports the phase of the job and matters only to a local store;
- * and a SESSION_CLOSE for a session that the arbiter has never opened or has
- * already closed. */
+/*
+ * Return whether the request can be completed without the arbiter. That is so
+ * in two cases: a JOB, which reports the phase of the job and matters only to a
+ * local store; and a SESSION_CLOSE for a session that the arbiter has never
+ * opened or has already closed.
+ */
 static bool is_done_locally(const struct remote *remote,
                             const struct hf_request *request)
 {

@@ -155,8 +155,8 @@ static void pick_random(const struct hf_session *session, size_t from,
 
         to[i] = random[at];
     }
-    /* Mix in the number of the session, so that the ids still differ when the
-     * random bytes are reused. */
+    /* Mix in the number of sessions opened so far, so that the ids still differ
+     * when the random bytes are reused. */
     to[0] ^= (uint8_t)session->openings;
     to[1] ^= (uint8_t)(session->openings >> 8);
 }

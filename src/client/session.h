@@ -157,8 +157,9 @@ const char *hf_session_id(const struct hf_session *session);
  * session is open. */
 const char *hf_session_state_path(const struct hf_session *session);
 int hf_session_state_fd(const struct hf_session *session);
-/* Is the store on this machine? The result is valid once the session has been
- * opened, which happens after the call of hf_session_acquire. */
+/* Return whether the store is on this machine. The result is valid once the
+ * session has been opened, which happens after the call of
+ * hf_session_acquire. */
 bool hf_session_is_local(const struct hf_session *session);
 /* Return the current deadline. Each successful renewal updates its sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
@@ -168,10 +169,10 @@ const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
  * Otherwise return 0.
  */
 struct hf_span hf_session_stall(const struct hf_session *session);
-/* Has the last renewal failed, or is it overdue? */
+/* Return whether the last renewal has failed or is overdue. */
 bool hf_session_in_doubt(const struct hf_session *session);
-/* Has HF_SESSION_TERM or HF_SESSION_KILL occurred? The lease is then lost, or
- * is about to be. */
+/* Return whether HF_SESSION_TERM or HF_SESSION_KILL has occurred. The lease is
+ * then lost, or is about to be. */
 bool hf_session_is_lost(const struct hf_session *session);
 /* Return the reason for the most recent failure, doubt or loss. */
 const struct hf_error *hf_session_error(const struct hf_session *session);

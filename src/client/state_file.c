@@ -10,8 +10,9 @@
 #include "base/fnv.h"
 #include "base/hex.h"
 
-/* This line is written only for a lease from an arbiter. A reader that does not
- * know the line must reject the file, since it would use the wrong clock. */
+/* This line says that the deadline is on CLOCK_BOOTTIME, and is written only
+ * for a lease from an arbiter. A reader that does not know the line must reject
+ * the file, since it would compare the deadline with the wrong clock. */
 #define CLOCK_LINE "clock boottime\n"
 
 /* STATE_BYTES must equal HF_STORE_STATE_BYTES in store/store.h. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An ACQUIRE checks the minimum hold that an earlier job has left, and may
- * create a minimum hold of its own. A new lease for our own minimum hold is
- * created just before each transaction that may grant the key. The store may
- * count the TTL from the lease's creation, so an older lease would end too
- * early.
+ * An ACQUIRE checks the minimum hold (core/min_hold.h) that an earlier job has
+ * left, and may create a minimum hold of its own. A minimum hold ends when its
+ * lease expires, and the store may count the TTL from the lease's creation. So
+ * a new lease is created just before each transaction that may grant the key. A
+ * lease from an earlier attempt would end the minimum hold too early.
  */
 #include "core/acquire_min_hold.h"
 
@@ -95,8 +95,11 @@ void hf_acquire_check_lease(struct hf_op *op)
     if (!lease)
         return;
     acquire->sent_lease = 0;
-    /* After an unknown outcome the lease may be in use, so keep it. If it is
-     * unused after all, it simply expires. */
+    /*
+     * Keep the lease if the transaction has put our minimum hold, or may have
+     * done so (the outcome is unknown). If a kept lease turns out to be unused,
+     * it simply expires. In all other cases revoke the lease.
+     */
     if (outcome == HF_OUTCOME_UNKNOWN ||
         (outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held))
         acquire->used_lease = lease;

@@ -517,8 +517,8 @@ static void report_timeout(struct hf_op *op)
 }
 
 /*
- * Run the timers that are due. A timer that one of their handlers sets runs in
- * a later step, even if it is due at once.
+ * Run the timers that are due. If a handler sets a new timer, the new timer
+ * runs in a later step, even if it is due at once.
  */
 static void take_timer(struct hf_core *core)
 {

@@ -53,9 +53,11 @@ bool hf_is_frozen(const struct hf_op *op);
 enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error);
 
 /*
- * Call this when a request has failed. In a class with "quorum_loss: open", the
- * error UNAVAILABLE makes the client start its job without a lock. If the key
- * is frozen, this replaces that error with FROZEN, so that the job does not
+ * Keep a frozen job from starting during an outage of the store. Call this when
+ * a request has failed. In a class with "quorum_loss: open", the error
+ * UNAVAILABLE for an ACQUIRE or a SESSION_OPEN makes the client start its job
+ * without a lock. If the key is frozen and the client is allowed to see the
+ * key, this function replaces that error with FROZEN, so that the job does not
  * start.
  */
 void hf_freeze_stay_closed(struct hf_op *op);

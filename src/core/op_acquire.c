@@ -268,11 +268,11 @@ static bool looks_free(const struct hf_op *op)
 }
 
 /*
- * Return whether a grant must also put the session record. An advance of the
- * epoch normally finds all leases through the session records. If the store can
- * report on all its leases itself, the advance does not need those records. A
- * session then gets a record only when it waits for a key, or when it must find
- * out whether a write was committed.
+ * Return whether a grant must also put the session record. It must on a store
+ * that cannot report on all its leases at once (shows_all_leases is false),
+ * because an advance of the epoch then finds the leases through the session
+ * records. On other stores, a session gets a record only when it waits for a
+ * key, or when it must find out whether a write was committed.
  */
 static bool grant_puts_session(const struct hf_op *op)
 {
@@ -308,8 +308,11 @@ static void send_grant(struct hf_op *op)
     if (is_too_late(op) || !hf_policy_allows_here(op) ||
         !hf_acquire_need_lease(op) || !hf_acquire_encode(op))
         return;
-    /* Cache the record before it is sent, because a watch may report it before
-     * the answer arrives. */
+    /*
+     * Add the holder record to the cache of decoded records before sending it.
+     * A WATCH may get the new record before the store answers this transaction,
+     * and then finds the record in the cache.
+     */
     (void)hf_holder_cache_put(hf_memo_holders(op->core),
                               hf_bytes_of(acquire->holder_value.text),
                               &op->request->in.acquire.holder);
@@ -337,8 +340,11 @@ static void send_grant(struct hf_op *op)
 }
 
 /*
- * Return whether to try without reading first. A quota needs the read for its
- * count, and a frozen key must not be tried at all.
+ * Return whether to try to put the hold without reading the key first. That is
+ * worthwhile if a failed try costs no commit, or if the key looks free. But
+ * always read first if the class has a quota, because the read counts the
+ * records of the namespace. Also read first if the key is frozen, because the
+ * hold must then not be put at all.
  */
 static bool may_try_at_once(const struct hf_op *op)
 {
@@ -441,10 +447,11 @@ static const char *why_granted(const struct hf_op *op)
 }
 
 /*
- * A release passes the key on without checking whether the waiter is still
- * allowed to have it. So check the current policy before the waiter is told. If
- * the check fails, the request fails with `unsettled` set (it may have taken
- * effect), which makes the arbiter release the key.
+ * Return whether the current policy still allows the client to have the key
+ * that it has just got. Only an arbiter checks this, and only for a client that
+ * has waited: a release passes the key to a waiter without such a check. If the
+ * policy no longer allows the grant, the request fails with `unsettled` set (it
+ * may have taken effect), which makes the arbiter release the key.
  */
 static bool is_still_allowed(struct hf_op *op)
 {
@@ -883,8 +890,11 @@ static void handle_settlement(struct hf_op *op)
     }
     if (store->outcome == HF_OUTCOME_FAILED &&
         store->error.code == HF_ERR_NOSPACE) {
-        /* The store is full. Another try would not help, and the client should
-         * learn the reason. */
+        /*
+         * The store is full, so another try would not help. Fail with the
+         * store's error, which tells the client the reason. Set `unsettled`,
+         * because we still do not know whether the earlier write was committed.
+         */
         if (op->request)
             op->request->unsettled = true;
         hf_op_fail_with(op, &store->error);

@@ -62,7 +62,10 @@ static int64_t now_ms(const struct hf_op *op)
     return op->core->wall.ns / 1000000;
 }
 
-/* Outside an arbiter, fail the operation and return false. */
+/*
+ * Return true if the core runs in an arbiter. Otherwise fail the operation and
+ * return false.
+ */
 static bool needs_arbiter(struct hf_op *op)
 {
     if (op->core->options.in_arbiter)
@@ -414,8 +417,9 @@ static void write_change(struct hf_op *op, const struct change *change)
 }
 
 /*
- * Return whether the epoch record that was read is the cached one. If not, the
- * operation has been started again.
+ * Return true if the epoch record that was read has the revision that the core
+ * has cached. Otherwise drop the cached record, start the operation again, and
+ * return false.
  */
 static bool has_same_epoch(struct hf_op *op)
 {

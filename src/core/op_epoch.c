@@ -368,7 +368,11 @@ static void was_read(struct hf_op *op)
 
     op->u.epoch.identity = op->txn.send.store.identity;
     if (op->u.epoch.is_ours)
-        /* Expect the sealed record that we have written ourselves. */
+        /*
+         * This operation has sealed the store, and so has changed the epoch
+         * record. Expect the revision of that write, not the revision that the
+         * operator was shown.
+         */
         seen = op->u.epoch.revision;
     if (!describe_epoch(op) || !choose_next_epoch(op))
         return;

@@ -162,11 +162,14 @@ static bool runs_job(const struct hf_op *op)
 }
 
 /*
- * Return whether the sender may retire the job. The last test lets an identity
- * retire the jobs below its own local/IDENTITY/. With the dummy name "nobody",
- * that test is true for a key below the prefix of any identity. This is enough,
- * because hf_policy_allows_forget has already refused the keys of all
- * identities except the sender's.
+ * Return whether the sender may retire the job with FORGET. It may if
+ * hf_policy_may_retire_any says so, if it runs the job, or if the key is below
+ * the sender's own local/IDENTITY/.
+ *
+ * The last of the three tests is indirect. With the dummy name "nobody",
+ * hf_key_is_of_other is true for a key below the local/IDENTITY/ of any
+ * identity. That identity must be the sender's, because hf_policy_allows_forget
+ * has already refused the keys of all other identities.
  */
 static bool may_forget(const struct hf_op *op)
 {
@@ -328,9 +331,13 @@ static bool apply_request(struct hf_op *op)
     } else if (job.due.every_ms == in->every_ms && !in->has_succeeded &&
                (!in->was_refused || MAX(job.due.ok_ms, job.due.tried_ms) >
                                         now_ms - in->every_ms / 2)) {
-        /* There is nothing to write. To save writes, a run that did not get its
-         * key is recorded only if half a period has passed since the last
-         * recorded success or refusal. */
+        /*
+         * There is nothing to write: the period is unchanged, and the request
+         * reports no success. The request may report a refusal, that is, a run
+         * that did not get its key. To save writes, a refusal is recorded only
+         * if half a period has passed since the last recorded success or
+         * refusal.
+         */
         return true;
     } else {
         job.due =

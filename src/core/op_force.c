@@ -289,10 +289,10 @@ static void ask(struct hf_op *op)
 /* ---- APPROVE ------------------------------------------------------------ */
 
 /*
- * Return how much longer the force request can be approved. The request's lease
- * starts its TTL again when an arbiter restarts, so it could last too long. The
- * request's age by the wall clock is therefore checked too. Even with a wrong
- * clock, the request ends with its lease.
+ * Return how much longer the force request can be approved, judging by its age
+ * on the wall clock. The request also ends when its lease expires, which limits
+ * the time even if the clock is wrong. But the lease alone could last too long,
+ * because its TTL starts again when an arbiter restarts.
  */
 static int64_t remaining_ms(const struct hf_op *op,
                             const struct hf_force *force)
@@ -320,9 +320,11 @@ static void approved_before(struct hf_op *op)
 }
 
 /*
- * Send the transaction for an approval. It records the event. In a class with a
- * fence it also deletes the hold; in an advisory class it revokes the hold's
- * session instead.
+ * Send the transaction for an approval. It deletes the force request, and
+ * writes the permanent record of the approval (core/force.h). In a class with a
+ * fence, it also deletes the hold. In an advisory class (one without a fence),
+ * it leaves the hold and revokes the hold's session, so that renewals are
+ * refused.
  */
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {

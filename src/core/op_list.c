@@ -110,10 +110,12 @@ static void list_refused(struct hf_op *op)
     for (size_t i = 0; i < out->info_count; i++) {
         char cursor[HF_CURSOR_SIZE];
 
-        /* These counts of refusals are returned as records of the kind
-         * "waiter". So build each record's page cursor (api/page.h) as for a
-         * waiter, with "//" after the key. That suffix affects the order: the
-         * key "a-b" comes before the key "a". */
+        /*
+         * Build the record's page cursor (api/page.h). The counts of refusals
+         * are returned as records of the kind "waiter", and a waiter's cursor
+         * has "//" after the key. The suffix is needed because it affects the
+         * order: "a-b//" sorts before "a//", although "a-b" sorts after "a".
+         */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
         if (hf_policy_shows(op, out->infos[i].key) &&
             strcmp(cursor, request->in.list.after) > 0)

@@ -117,9 +117,12 @@ static void was_read(struct hf_op *op)
     struct hf_map_record record;
     struct hf_error error;
 
-    /* Refresh the cached map if the epoch record has changed. Requests that the
-     * cached map refuses never reach the store, so they cannot tell the core
-     * that a move is over. The core learns it here instead. */
+    /*
+     * If the epoch record has changed, make the core read that record and the
+     * shard map again. The core might otherwise not notice that a move of keys
+     * between clusters is over: it refuses requests according to its cached
+     * map, and a refused request never reads the store.
+     */
     if (!hf_seal_agrees(op->core, epoch))
         hf_seal_forget(op->core);
     if (hf_record_decode_map(hf_txn_record(&op->txn, READ_MAP), &record,

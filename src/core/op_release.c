@@ -279,8 +279,10 @@ static void hand_off(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* After a shared hold was released: if it was the last one, grant the key to
- * the next waiters. */
+/*
+ * Send the transaction that grants the key to the next waiters after a shared
+ * hold was released. It takes effect only if no other share is left.
+ */
 static void pass_on_shared(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
@@ -466,10 +468,13 @@ static void handle_read(struct hf_op *op)
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
-        /* Set session.lease, to tell the caller which lease the hold was on.
-         * But if the request names a session and the caller may close that
-         * session next, leave session.lease alone. The caller needs the
-         * session's own lease to close the session. */
+        /*
+         * Tell the caller which lease the hold was on, by setting the request's
+         * session.lease. Do so if the request names no session or, in an
+         * arbiter, if this is not the session's last hold. In the other cases
+         * the caller may close the named session next, and needs that session's
+         * own lease in session.lease to do so.
+         */
         if (op->request && (!release->session.id[0] ||
                             (op->core->options.in_arbiter && !release->last)))
             op->request->session.lease = hold->lease;
@@ -510,10 +515,18 @@ static void handle_deleted(struct hf_op *op)
 }
 
 /*
- * Return whether this try may have failed only because the store has no room
- * for the last-run record. On SQLite (keeps_epoch) every unknown outcome counts
- * as such a failure, because SQLite reports one only if the disk has refused a
- * write.
+ * Return whether to repeat this failed release without its last-run record,
+ * because the store may have had no room for that record. Returns false if the
+ * request had no such record. Otherwise the result depends on the outcome.
+ *
+ * For UNKNOWN, return true if the error is NOSPACE. On SQLite (keeps_epoch),
+ * return true for every error. There an unknown outcome usually means that
+ * writing to the disk has failed, although it has other causes too, such as a
+ * database file that was replaced.
+ *
+ * For FAILED, return true for every error except UNAVAILABLE. For UNAVAILABLE,
+ * return true only if the store takes no new records for a while (remaining_ms
+ * is set).
  */
 static bool has_no_room_for_result(const struct hf_op *op,
                                    const struct hf_store_request *store)

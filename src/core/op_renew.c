@@ -104,9 +104,11 @@ static size_t page_end(const struct hf_op *op)
 }
 
 /*
- * Return whether the renewal must also read forced/SESSION. A client that lists
- * no holds cannot be told that one of them was force-released, so its whole
- * renewal is refused instead.
+ * Return whether the renewal must also read forced/SESSION, the record that
+ * says that a hold of this session was force-released. That is the case in an
+ * arbiter, if the request lists no holds. The answer to such a request cannot
+ * report a single hold as lost, so the whole renewal is refused if the record
+ * exists.
  */
 static bool lists_no_holds(const struct hf_op *op)
 {

@@ -191,10 +191,12 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
     bool is_decided = op->state == CLOSE_ABANDON &&
                       send->store.outcome == HF_OUTCOME_COMMITTED;
 
-    /* Report the session as taken over by another arbiter, unless our record
-     * abandoned/SESSION was certainly written. Even if the lease is gone now,
-     * another arbiter may have adopted the session earlier, and the job may
-     * have run. */
+    /*
+     * Set `was_adopted`, which says that another arbiter may have taken the
+     * session over, unless our record abandoned/SESSION was certainly written.
+     * This applies even if the lease is gone now: another arbiter may have
+     * adopted the session earlier, and the job may have run.
+     */
     if (op->request && op->state == CLOSE_ABANDON)
         op->request->out.close.was_adopted =
             !is_decided || !op->txn.branch.held;

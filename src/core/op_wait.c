@@ -56,9 +56,11 @@ enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
 
 /*
  * Return the pause before the next poll, normally about a second. The pause
- * depends on a byte of the grant id, so that waiters do not poll in step. The
- * first polls come sooner: if the holder was killed just before we came, its
- * last processes are gone within milliseconds.
+ * depends on a byte of the grant id, so that waiters do not all poll at the
+ * same moment. The first polls of a waiter at the head of the queue come
+ * sooner. They help if the holder was killed just before we began to wait: the
+ * holder's last processes then exit within milliseconds, and the key becomes
+ * free.
  */
 static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
 {
@@ -89,10 +91,11 @@ static void adapt_poll_rate(struct hf_op *op,
 }
 
 /*
- * Return whether to join the queue without reading it. Where commits are
- * expensive, a waiter reads the queue only after it has joined. Many waiters
- * can then join in one group commit, since none of them reads what the others
- * write.
+ * Return whether the transaction that puts our row into the queue omits the
+ * read of the queue. It does on a store where a failed transaction costs a
+ * commit (etcd); the waiter then reads the queue later. The transactions of
+ * many joining waiters can thus be merged into one commit, since none of them
+ * reads what the others write.
  */
 static bool joins_without_reading(const struct hf_op *op)
 {

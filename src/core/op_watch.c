@@ -338,9 +338,12 @@ static void fill_event(const struct hf_request *request,
                                                 is_taken_back(step, seen)};
     if (seen->is_last_run)
         event->info.who.epoch = hf_token_epoch(seen->info.token);
-    /* The option `not_started` also makes a hand-off report the previous
-     * holder's result in a separate RELEASED event. So with that option, the
-     * HANDED_OVER event gets no result. */
+    /*
+     * Add the job's result to the event, except to a HANDED_OVER event if the
+     * request has set `not_started`. Despite its name, that option also makes a
+     * hand-off report the previous holder's result in a separate RELEASED
+     * event, so the result would appear twice.
+     */
     if (kind != HF_EVENT_HANDED_OVER || !request->in.watch.not_started)
         add_result(step, event);
 }
@@ -586,9 +589,11 @@ static void take_turn(struct hf_op *op)
 }
 
 /*
- * The watcher's turn has come. On a busy machine the turns of many watchers can
- * be overdue at once. So check a second backlog, `decoding_until`, which keeps
- * these watchers from all decoding in one burst.
+ * Decode the changes of a watcher whose turn has come, or postpone that once
+ * more. On a busy machine the turns of many watchers can be overdue at once,
+ * and they would all decode in one burst. To prevent that, a second backlog,
+ * `decoding_until`, counts only the decoding that has really begun here. If
+ * that backlog is too large, the watcher sleeps until it has passed.
  */
 static void turn_has_come(struct hf_op *op)
 {

@@ -660,7 +660,9 @@ bool hf_policy_may_retire_any(const struct hf_op *op)
 }
 
 /*
- * Unless the client is an operator, some class must allow it to lock the key.
+ * A client for which hf_policy_may_retire_any is true always passes this check.
+ * Any other client passes only if some class allows it to lock the key, and the
+ * key is not below another identity's local/IDENTITY/.
  */
 bool hf_policy_allows_forget(struct hf_op *op)
 {

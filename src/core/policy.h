@@ -39,7 +39,11 @@ void hf_policy_make_grant_id(const struct hf_op *op,
  */
 void hf_policy_set_identity(const struct hf_op *op, struct hf_holder *who);
 
-/* Set `is_of_other` and `is_foreign` in the records of an answer. */
+/*
+ * In an arbiter, mark the records of an answer that belong to another identity
+ * than the client's, by setting `is_of_other` and `is_foreign` (see
+ * api/request.h). Does nothing outside an arbiter.
+ */
 void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records);
 
 /*

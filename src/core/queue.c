@@ -13,9 +13,9 @@
 #include "core/queue.h"
 
 /*
- * Return whether the row's key fits into a path buffer. If not, Holdfast did
- * not write the row. It still blocks the queue, like any row that cannot be
- * parsed.
+ * Return whether the row's key can be used as a path: it must fit into a path
+ * buffer, and contain no NUL. Holdfast never writes a row that fails this test.
+ * Such a row still blocks the queue, like any row that cannot be parsed.
  */
 static bool is_path(const struct hf_record *row)
 {

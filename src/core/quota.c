@@ -160,8 +160,9 @@ bool hf_quota_begin(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * Our admitted write is no longer in progress. If it was committed, later
- * counts by the store include it.
+ * If the quota has admitted a write of this operation, count that write as
+ * answered (space->answered). It need no longer be added to later counts: if it
+ * was committed, the store includes it in those counts itself.
  */
 static void end_pending_write(struct hf_admission *quota)
 {

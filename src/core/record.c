@@ -211,7 +211,10 @@ static enum hf_err decode(const struct hf_field *fields, struct hf_bytes value,
     enum hf_err err =
         hf_field_decode(fields, value.data, value.size, record, &inner);
 
-    /* Keep NOMEM apart from DAMAGED, because the record may well be valid. */
+    /*
+     * Report a lack of memory as NOMEM and not as DAMAGED, because the record
+     * may well be valid.
+     */
     if (err == HF_ERR_NOMEM)
         return hf_error_set(
             error, err, "out of memory for the %s record in the store", what);

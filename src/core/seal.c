@@ -38,7 +38,10 @@ static void finish(struct hf_op *op)
     hf_op_end(op);
 }
 
-/* The epoch cannot be read; core.c fails all operations that wait for it. */
+/*
+ * Record that the epoch cannot be read, and end this operation. core.c then
+ * fails all operations that wait for the epoch.
+ */
 static void give_up(struct hf_op *op, const struct hf_error *error)
 {
     op->core->seal.failed = true;

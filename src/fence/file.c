@@ -309,8 +309,8 @@ static enum hf_err append_to_fd(struct writing *writing, int fd,
     mark->is_appending = false;
     mark->append_from = mark->append_to = 0;
     /*
-     * If we die before this second write of the mark, the next writer undoes
-     * the append.
+     * Write the mark a second time, to record that the append is complete. If
+     * we die before that, the next writer undoes the append.
      */
     if (!err)
         err = write_mark(writing, error);

@@ -58,8 +58,8 @@ static enum hf_err copy_owner(const struct hf_fence_path *location,
 }
 
 /*
- * Is this attribute a hash of the contents? Such attributes are not copied: the
- * kernel computes them for the new file.
+ * Return whether the extended attribute is a hash of the file's contents. Such
+ * attributes are not copied: the kernel computes them for the new file.
  */
 static bool is_content_hash(const char *name)
 {
@@ -68,9 +68,9 @@ static bool is_content_hash(const char *name)
 }
 
 /*
- * Is this a security label, such as that of SELinux? A security module that
- * uses labels gives one to every file. So we overwrite labels, but never remove
- * them.
+ * Return whether the extended attribute is a security label, such as that of
+ * SELinux. A security module that uses labels gives one to every file. So we
+ * overwrite labels, but never remove them.
  */
 static bool is_label(const char *name)
 {

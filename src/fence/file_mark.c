@@ -79,9 +79,10 @@ static enum hf_err report_damaged(const struct hf_fence_path *location,
 /* ---- one slot ----------------------------------------------------------- */
 
 /*
- * Is the slot unused? An unused slot may begin with "#", and otherwise has only
- * blanks, newlines and NUL bytes (strchr also matches NUL). Any mixture of
- * these is accepted, because an interrupted first write can leave one.
+ * Return whether the slot is unused. An unused slot may begin with "#", and
+ * otherwise has only blanks, newlines and NUL bytes (strchr also matches NUL).
+ * Any mixture of these is accepted, because an interrupted first write can
+ * leave one.
  */
 static bool is_empty(const char bytes[SLOT_SIZE])
 {
@@ -99,8 +100,9 @@ static void make_empty(char bytes[SLOT_SIZE])
     bytes[SLOT_SIZE - 1] = '\n';
 }
 
-/* Are the values plausible? The checksum does not prove that the fence wrote
- * them: anyone who may write the file may write the mark. */
+/* Return whether the members of the mark have valid values. A correct checksum
+ * does not prove that lockfence wrote them, because anyone who may write the
+ * fenced file may also write its mark. */
 static bool is_plausible(const struct hf_fence_file_mark *mark)
 {
     return mark->version == 1 && mark->turn > 0 &&
@@ -277,7 +279,8 @@ static int open_or_create(const struct hf_fence_path *location,
     return fd;
 }
 
-/* Does `name` still refer to the open file `fd`? Returns 1, 0 or -errno. */
+/* Return 1 if `name` still refers to the open file `fd`, 0 if it does not, or
+ * -errno. */
 static int still_has_name(const struct hf_fence_path *location,
                           struct hf_sys *sys, const char *name, int fd)
 {

@@ -133,9 +133,10 @@ static const char *describe_type(mode_t mode)
 }
 
 /*
- * Is the file itself a mount point, as after a bind mount? Then the file also
- * has another path, and writers that use that path would check a different
- * mark. Kernels before 5.8 do not report mount ids; there the rename fails
+ * Return whether the file itself is a mount point, as after a bind mount. Such
+ * a file also has another path, and writers that use that path would check a
+ * different mark. Kernels before 5.8 do not report mount ids. There this
+ * function returns false, and the rename that would replace the file fails
  * instead.
  */
 static bool is_mount_point(const struct hf_fence_path *location)

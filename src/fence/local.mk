@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# libhf_fence needs no third-party library; each of the others does, and is linked
-# into lockfence-helper.
+# libhf_fence needs no third-party library. libhf_pg needs libpq and libhf_s3 needs libcurl,
+# so those two are linked into lockfence-helper.
 noinst_LIBRARIES += src/fence/libhf_fence.a
 src_fence_libhf_fence_a_SOURCES =
 src_fence_libhf_fence_a_LIBADD = $(call objects,src/fence/*.c,pg*.c s3*.c)

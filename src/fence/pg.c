@@ -91,8 +91,8 @@ static const char *field(const PGresult *result, int code)
 }
 
 /*
- * Does this error say that a schema, function or table of the guard
- * (pg_guard.sql) is missing?
+ * Return whether the error says that a schema, function or table of the guard
+ * (pg_guard.sql) is missing.
  */
 static bool is_not_installed(const char *state, const char *text)
 {
@@ -101,7 +101,9 @@ static bool is_not_installed(const char *state, const char *text)
            strstr(text, "holdfast");
 }
 
-/* The server has committed, but a failover may lose the transaction. */
+/* Set and return UNSETTLED for a transaction that the server has committed
+ * without waiting for its synchronous standby. A failover may lose such a
+ * transaction. */
 static enum hf_err report_unreplicated(struct hf_pg *pg, struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_UNSETTLED,

@@ -40,12 +40,14 @@ typedef void (*hf_pg_notice_fn)(const char *text);
 void hf_pg_forward_notices(struct hf_pg *pg, hf_pg_notice_fn on_notice);
 
 /*
- * Was PGOPTIONS ignored? That happens if the connection string or a service
- * file sets options of its own, because those replace PGOPTIONS.
+ * Return whether the connection has ignored PGOPTIONS. That happens if the
+ * connection string or a service file sets options of its own, because those
+ * replace PGOPTIONS.
  */
 bool hf_pg_lost_options(const struct hf_pg *pg);
 
-/* Is the connection broken, so that no more statements can be run? */
+/* Return whether the connection is broken, so that no more statements can be
+ * run. */
 bool hf_pg_is_broken(const struct hf_pg *pg);
 
 /*

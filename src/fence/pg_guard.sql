@@ -3,7 +3,9 @@
 -- later, but no extension and no superuser. The role that runs this script owns
 -- the marks; it should not be the role that writes the tables.
 --
--- Run the script in one transaction, as psql -1 -v ON_ERROR_STOP=1 -f does.
+-- Run the script in one transaction, for example with
+--     psql -1 -v ON_ERROR_STOP=1 -f pg_guard.sql
+--
 -- The script can be run again. It then changes nothing and locks no table, or
 -- upgrades an older version and keeps the marks. holdfast.problem lists the
 -- tables whose triggers are still of the older version.
@@ -15,7 +17,7 @@
 --                         raises an error
 --     holdfast.session_name()
 --                         an application_name that shows key and token to claims
---     holdfast.look()     would guard() accept it? changes and locks nothing
+--     holdfast.look()     refuses a stale token early; changes and locks nothing
 --     holdfast.attach()   guards all writes to a table, with triggers
 --     holdfast.detach()   removes these triggers
 --     holdfast.forget()   for a guarded table that was dropped for good
@@ -44,10 +46,10 @@
 --     LK012  another installation of the guard has not finished in time
 
 -- Run one installation at a time, because concurrent ones would make each other
--- fail. The wait for another installation has its own limit. lockfence pg init
--- sets a short lock_timeout, because other statements queue behind one that
--- waits for a table. Waiting for the advisory lock below delays no such
--- statement.
+-- fail. Wait up to 30 seconds for another installation. The shorter
+-- lock_timeout that lockfence pg init sets is meant for table locks, where a
+-- waiter blocks the other users of the table. Waiting for this advisory lock
+-- blocks none of them.
 DO $serialize$
 DECLARE
     table_timeout CONSTANT text := current_setting('lock_timeout');
@@ -472,8 +474,10 @@ BEGIN
 END
 $guard$;
 
--- Would holdfast.guard accept the token now? Use this to fail early. It is not
--- a fence, because the answer can be outdated immediately.
+-- Raises the error that holdfast.guard would raise now if the token is below
+-- the mark, or equals the mark but has another session id. Otherwise it does
+-- nothing. Use this to fail early. It is not a fence, because the mark can rise
+-- immediately afterwards.
 CREATE OR REPLACE FUNCTION holdfast.look(
     key text, token bigint, grant_id text DEFAULT '')
 RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER
@@ -1254,7 +1258,8 @@ GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
 -- pg_dump fails if it cannot read every table and sequence.
 GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO PUBLIC;
 GRANT SELECT ON ALL SEQUENCES IN SCHEMA holdfast TO PUBLIC;
--- These change nothing, or check the rights of the caller themselves.
+-- Everybody may call these functions, because each of them either changes
+-- nothing or checks the rights of the caller itself.
 GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.parse_token,
     holdfast.claim(text, bigint, text), holdfast.claim(text, text, text),
     holdfast.try_claim, holdfast.blockers, holdfast.note_ended,

@@ -161,8 +161,9 @@ static enum hf_err make_token(const struct hf_fence_words *words,
 }
 
 /*
- * Is the token in use the one in LOCK_TOKEN? Only then do LOCK_SESSION and
- * LOCK_SHARED apply to it.
+ * Return whether the token comes from LOCK_TOKEN, or was given in an option
+ * with the same value as LOCK_TOKEN. LOCK_SESSION and LOCK_SHARED apply only to
+ * such a token.
  */
 static bool is_env_token(const struct hf_fence_words *words)
 {

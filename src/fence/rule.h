@@ -125,7 +125,8 @@ enum hf_err hf_fence_holder_make(const struct hf_fence_words *words,
                                  struct hf_fence_holder *holder,
                                  struct hf_error *error);
 
-/* Is it a valid session id? "" means no id, and is valid too. */
+/* Return whether `session` is a valid session id. "" means no id, and is valid
+ * too. */
 bool hf_fence_session_is_valid(const char *session);
 
 #endif

@@ -30,8 +30,9 @@ static void format_version(const struct hf_s3_object *object,
 }
 
 /*
- * Is the object still the version that the claiming holder read, or a version
- * that the same holder has written since?
+ * Return whether the object is still the version that the claiming holder read,
+ * or a version that the same holder has written since. `claimed` is the claim
+ * object.
  */
 static bool is_unchanged_since_claim(const struct hf_s3_object *object,
                                      const struct hf_s3_object *claimed)
@@ -43,7 +44,8 @@ static bool is_unchanged_since_claim(const struct hf_s3_object *object,
            strcmp(version, claimed->read) == 0;
 }
 
-/* Adapt the holder's flags for a check against the claim object's mark. */
+/* Return a copy of the holder whose flags `rekey` and `strict` are set for a
+ * check against the claim object's mark. */
 static struct hf_fence_holder
 for_claim_object(const struct hf_fence_holder *holder,
                  const struct hf_s3_object *object)

@@ -165,8 +165,9 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
             return give_up(&attempt, outcome, error);
         if (err)
             return hf_error_set(error, err, "%s", head_error.text);
-        /* Did an earlier write of ours succeed? This includes one that was
-         * answered with 412 because libcurl or a proxy had sent it twice. */
+        /* If the object has the id of our put, an earlier write of ours has
+         * succeeded. That is possible even after the status 412, because
+         * libcurl or a proxy may have sent the write twice. */
         if (result->tries && is_our_write(&attempt)) {
             result->was_settled = true;
             memcpy(result->etag, attempt.object.etag, sizeof(result->etag));

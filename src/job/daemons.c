@@ -184,8 +184,9 @@ static bool runs_without_output(const struct daemons *daemons, pid_t pid)
     for (size_t i = 0; !has_output && i < threads.count; i++) {
         pid_t thread = threads.list[i];
 
-        /* Threads share their descriptors, of which there may be thousands. So
-         * we read them all only until we have found a running thread. */
+        /* thread_has_saved_output reads all descriptors of a thread, of which
+         * there may be thousands. Threads share their descriptors, so we stop
+         * calling that function once we have examined a running thread. */
         has_output =
             (!is_running && thread_has_saved_output(daemons, thread)) ||
             thread_has_output(daemons, pid, thread);

@@ -86,8 +86,9 @@ struct guard {
     bool is_delaying_kill;
     bool is_stopped; /* the command is stopped */
     /*
-     * When the command was resumed while its SIGTERM was already due. See
-     * note_resumption; check_pending_stop also sets this time.
+     * The time at which the command was resumed, if its SIGTERM was already due
+     * then. note_resumption and check_pending_stop set this time, and
+     * terminate_at uses it to delay the signal.
      */
     struct hf_time resumed_at;
     int64_t resumed_term_at; /* term_at when note_resumption last acted */
@@ -163,9 +164,11 @@ static void detach_from_caller(const struct guard *guard)
     }
 }
 
-/* Records in the session file that no process of the job is left. With a cgroup
- * this is usually unnecessary, because the next holder can see that the cgroup
- * is empty. We record it nevertheless in three cases.
+/*
+ * Records in the local store's session file that no process of the job is left.
+ * If the job has no cgroup, we always record that. With a cgroup it is usually
+ * unnecessary, because the next holder can see that the cgroup is empty. We
+ * record it nevertheless in three cases.
  *
  * First, lockrun is dead. The cgroup may then vanish before the next holder
  * checks it, because the cgroup may lie inside that of another job.
@@ -174,7 +177,8 @@ static void detach_from_caller(const struct guard *guard)
  * and the next holder may be unable to see the cgroup.
  *
  * Third, processes were deliberately left running in the cgroup. The next
- * holder must not mistake them for the job and kill them. */
+ * holder must not mistake them for the job and kill them.
+ */
 static void record_job_gone(const struct guard *guard)
 {
     if (guard->options->state_fd >= 0 &&
@@ -260,7 +264,8 @@ static void watch_start(void *context, int fd, pid_t child)
         guard->now = sys->steady(sys);
         if (ready[2].revents)
             drain_signals(guard);
-        /* From now on the main loop reports what the command does. */
+        /* execve() has succeeded or failed. From now on, the main loop reports
+         * what the command does. */
         if (ready[0].revents)
             return;
         resume_if_stopped(child);

@@ -79,8 +79,8 @@ bool pids_add_file(struct pids *pids, int dir, const char *path)
     }
     if ((size_t)size == sizeof(text) - 1) {
         pids->is_incomplete = true;
-        /* The last number may have been cut, and would then be the pid of an
-         * unrelated process. */
+        /* Drop the last number. It may have been cut short, and would then be
+         * the pid of an unrelated process. */
         while (size > 0 && isdigit((unsigned char)text[size - 1]))
             text[--size] = '\0';
     }

@@ -31,8 +31,8 @@ void signals_restore(const struct signals *signals)
     const struct sigaction ignore = {.sa_handler = SIG_IGN};
     struct sigaction former;
 
-    /* Discard these signals if they are pending, by ignoring them for a
-     * moment. */
+    /* Discard SIGPIPE and SIGXFSZ if they are pending, so that unblocking them
+     * does not kill us. Ignoring a signal for a moment discards it. */
     for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++) {
         sigaction(write_signals[i], &ignore, &former);
         sigaction(write_signals[i], &former, NULL);

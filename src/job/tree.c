@@ -15,8 +15,12 @@
 
 /* We follow a chain of parents for at most this many steps. */
 enum { ANCESTORS_MAX = 4096 };
-/* One search of the job confirms up to this many hidden processes. A search for
- * each of them would delay SIGKILL by seconds in a job with many processes. */
+/*
+ * If /proc hides a process or one of its ancestors, signal_hidden lists all
+ * processes of the job to confirm that the process belongs to the job. It
+ * confirms up to this many processes with one list. A separate list for each
+ * process would delay SIGKILL by seconds in a job with many processes.
+ */
 enum { HIDDEN_BATCH_MAX = 256 };
 
 void tree_init(struct tree *tree)
@@ -26,10 +30,14 @@ void tree_init(struct tree *tree)
     *tree = (struct tree){.cgroup = {.fd = -1}, .job_fd = -1};
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     /*
-     * A shell that runs `exec lockrun` leaves us its children, such as those of
-     * process substitutions. They belong to our caller, and are not part of the
-     * job. Neither is a helper that is left from an earlier run of --restart;
-     * only __WALL finds such a helper (see job/clone_child.h).
+     * Exclude the children that we already have, because they are not part of
+     * the job. They can come from two sources. If a shell runs `exec lockrun`,
+     * its children, such as process substitutions, become ours. And with
+     * --restart, a helper process of an earlier run may still exist.
+     *
+     * The waitid(2) only tests whether we have any children, to avoid reading
+     * /proc if we have none. It needs __WALL to see the helpers that are clone
+     * children (job/clone_child.h).
      */
     if (!waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL))
         (void)proc_children(getpid(), &tree->excluded);
@@ -136,9 +144,12 @@ bool tree_next_change(struct tree *tree, struct tree_change *change)
 }
 
 /*
- * Whether none of our children belongs to the job. Returns false if /proc
- * cannot tell. Call this only if waitid(2) has found children; an empty list
- * then means that /proc has been unmounted.
+ * Whether all our children are in tree->excluded, so that none of them belongs
+ * to the job. Returns false if /proc cannot list them all.
+ *
+ * The caller must know from waitid(2) that we have at least one child. So if
+ * /proc lists no child, that list is wrong, as when /proc has been unmounted,
+ * and the result is false too.
  */
 static bool has_only_excluded_children(struct tree *tree)
 {
@@ -336,7 +347,9 @@ void tree_signal_each(struct tree *tree, const struct pids *pids, int number,
             continue;
         }
         hidden[count++] = target;
-        /* Leave enough descriptors for the search, even under a low limit. */
+        /* Each entry of `hidden` keeps a pidfd open. Signal them when the batch
+         * is full, or earlier if half of the allowed descriptors are in use,
+         * because signal_hidden needs descriptors to read /proc. */
         if (count == HIDDEN_BATCH_MAX ||
             target.fd >= sysconf(_SC_OPEN_MAX) / 2) {
             signal_hidden(tree, hidden, count, number, refused);

@@ -100,10 +100,10 @@ static struct hf_time now_of(struct holdfast_session *session)
 }
 
 /*
- * Is this process a child of fork(2) that inherited the session? Such a child
- * must not touch the session: the child has no worker or watchdog, writing to
- * the inherited descriptors would wake the parent's threads, and the mutex may
- * stay locked for ever.
+ * Return whether this process is a child of fork(2) that inherited the session.
+ * Such a child must not touch the session: the child has no worker or watchdog,
+ * writing to the inherited descriptors would wake the parent's threads, and the
+ * mutex may stay locked for ever.
  */
 static bool is_inherited(const struct holdfast_session *session)
 {
@@ -156,8 +156,9 @@ static void remove_entry(struct holdfast_session *session, struct entry *entry)
 
 /*
  * Mark a held key as lost if the time for its fence callback has come. After
- * the process was paused, the program may run before the watchdog does, so
- * every reader of a held key's state calls this first.
+ * the process was paused, the program may run before the watchdog does, and
+ * must not see the key as still held. So every reader of a held key's state
+ * calls this function first.
  */
 static void check_deadline(struct holdfast_session *session,
                            struct entry *entry)

@@ -51,10 +51,10 @@ enum holdfast_mode { HOLDFAST_EXCLUSIVE, HOLDFAST_SHARED };
  * The fence callback tells the program to stop using what `key` guards within
  * `left_ms` milliseconds, and then to release the key. It is called with some
  * time left when the lease could not be renewed, or when operators have revoked
- * the lock. It is called with 0 when that time is over, or when the arbiter
- * reports that the program no longer holds the key. With 0, somebody else may
- * already hold the key; if the program cannot be sure to stop at once, call
- * _exit(2).
+ * the lock. It is called with a `left_ms` of 0 when that time is over, or when
+ * the arbiter reports that the program no longer holds the key. In that case
+ * somebody else may already hold the key; if the program cannot be sure to stop
+ * at once, call _exit(2).
  *
  * The callback runs in a thread of the library, with all signals blocked. It
  * must not block, and must not acquire, release or close. `key` is spelled as
@@ -133,9 +133,12 @@ int holdfast_fd(const struct holdfast_session *session);
 enum holdfast_status holdfast_status(struct holdfast_session *session,
                                      const char *key);
 
-/* Returns nonzero while renewals of the lease fail, and after the fence
- * callback. The program should then start no new work. The result returns to 0
- * if a renewal succeeds in time, but not once the callback has been called. */
+/*
+ * Returns nonzero while renewals of the lease fail, and after the fence
+ * callback has been called. The program should then start no new work. If a
+ * renewal succeeds before the fence callback is called, the result becomes 0
+ * again.
+ */
 int holdfast_in_doubt(struct holdfast_session *session, const char *key);
 /*
  * Returns the milliseconds for which the lease is certain to last, or 0 if the

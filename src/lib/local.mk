@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# libholdfast. Without libtool, automake has to take it for a program.
+# The shared library libholdfast. It is declared as a program, because automake cannot
+# build a shared library without libtool.
 if HAVE_CURL
 include_HEADERS = src/lib/holdfast.h
 sharedexecdir = $(libdir)
 sharedexec_PROGRAMS = libholdfast.so.0
 libholdfast_so_0_SOURCES = src/lib/holdfast.c src/lib/locks.c src/lib/no_local.c
-# nodelete: jansson keeps a pointer to a function of ours.
+# -z nodelete keeps dlclose(3) from unloading this library, because jansson keeps a
+# pointer to our allocation function (see src/base/field_decode.c).
 libholdfast_so_0_LDFLAGS = $(filter-out -pie,$(AM_LDFLAGS)) -shared -pthread \
 	-Wl,-soname,libholdfast.so.0 -Wl,-z,defs -Wl,-z,nodelete
 libholdfast_so_0_LDADD = $(HF_HTTPS_LIBS) -ljansson -lyaml

@@ -195,8 +195,9 @@ static struct session *new_session(struct hf_locks *locks, const char *key)
 }
 
 /*
- * Can this lock join the session? The session must not have ended, must not be
- * known to be in the wrong cluster, and must have room (rule L8).
+ * Return whether the lock can join the session. The session must not have
+ * ended, must not be known to be in another etcd cluster than the lock's key,
+ * and must have room for another hold (rule L8).
  */
 static bool can_join(const struct session *session, const struct hf_lock *lock)
 {
@@ -256,8 +257,10 @@ static void acquire(struct hf_lock *lock)
 }
 
 /*
- * Give up the current acquisition. Its grant id is withdrawn at the arbiter,
- * because the key may be granted at this very moment (rule L5).
+ * Give up the current acquisition. The arbiter may be granting the key at this
+ * very moment, so it is not enough to cancel the call. The lock also sends a
+ * WITHDRAW with the grant id of the acquisition, which undoes such a grant
+ * (rule L5).
  */
 static void begin_withdrawal(struct hf_lock *lock)
 {
@@ -380,8 +383,8 @@ static void handle_busy(struct hf_lock *lock)
 }
 
 /*
- * Does this error mean that the service was unavailable, rather than that it
- * refused the request?
+ * Return whether the error means that the service was unavailable, rather than
+ * that the service refused the request.
  */
 static bool is_outage(const struct hf_error *error)
 {
@@ -389,8 +392,10 @@ static bool is_outage(const struct hf_error *error)
 }
 
 /*
- * Should the lock try again after this error? It keeps trying through an outage
- * for as long as its wait lasts (rule L1), except if the store is sealed.
+ * Return whether the lock should try again after this error. A lock keeps
+ * trying through an outage until `wait_until` (rule L1). It gives up at once if
+ * the store is sealed, which means that the store has lost data and grants
+ * nothing until an operator intervenes.
  */
 static bool should_retry(const struct hf_lock *lock,
                          const struct hf_error *error)
@@ -426,8 +431,8 @@ static void acquire_answered(struct hf_lock *lock)
 }
 
 /*
- * Is this lock's session open, with another lock that is held or being
- * acquired, so that the session will go on being renewed?
+ * Return whether the session of this lock will go on being renewed. That is so
+ * if the session is open and has another lock that is held or being acquired.
  */
 static bool session_lives_on(const struct hf_lock *lock)
 {
@@ -578,8 +583,8 @@ static void dispatch_answer(struct hf_locks *locks,
 
 /*
  * Return whether the next renewal must list the holds that are marked as lost.
- * A renewal leaves out such holds, unless its list would then be empty (rule
- * L8).
+ * That is so only if the session has no other holds, so that the list would
+ * otherwise be empty (rule L8).
  */
 static bool lists_lost_holds(const struct hf_locks *locks,
                              const struct session *session)

@@ -52,7 +52,10 @@ struct hf_locks *hf_locks_new(struct hf_sys *sys,
                               const struct hf_locks_options *options);
 /* Free `locks`, which must be idle (see below) or NULL. */
 void hf_locks_free(struct hf_locks *locks);
-/* Have all locks been freed (see hf_lock_forget), and all sessions closed? */
+/*
+ * Return whether all locks have been freed (see hf_lock_forget) and all
+ * sessions have been closed.
+ */
 bool hf_locks_is_idle(const struct hf_locks *locks);
 
 /* Process the answers that have arrived, and send the requests that are due. */

@@ -329,7 +329,9 @@ static enum hf_err refuse_unknown_field(const struct reader *reader,
                              "the name of a class is that of its file: remove "
                              "%s",
                              node->name);
-    /* Drafts of the format had these two fields, which never did anything. */
+    /* Early drafts of the file format had the fields `queue` and `lock_delay`,
+     * which never had an effect. Tell the user to remove such a field, instead
+     * of suggesting a similar name. */
     if (!*group && hf_word_index("queue lock_delay", " ", node->name) >= 0)
         return hf_yaml_error(
             &reader->yaml, node->name_mark, reader->error,

@@ -200,9 +200,10 @@ static enum hf_err check_folder(const char *folder, struct hf_error *error)
 }
 
 /*
- * Before a built-in class is used, check that the user did not mean to override
- * it. There must be no file NAME.yml. The directory must exist, unless it is
- * HF_CLASSES_FOLDER.
+ * The class has no file NAME.yaml. Before a built-in class is used instead,
+ * check that the user did not mean to override it. Fail with CONFIG if there is
+ * a file NAME.yml, which has the wrong ending. Also fail if the directory does
+ * not exist, unless it is the default directory, HF_CLASSES_FOLDER.
  */
 static enum hf_err check_no_file(struct hf_sys *sys, const char *folder,
                                  const char *name, struct hf_error *error)

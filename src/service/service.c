@@ -101,8 +101,9 @@ void hf_service_cancel(struct hf_service *service, struct hf_request *request,
 struct hf_request *hf_service_next(struct hf_service *service,
                                    struct hf_time now, struct hf_wall wall)
 {
-    /* Process all available store answers before returning any reply. The store
-     * requests that they cause can then be batched. */
+    /* Process all available answers of the store before returning the first
+     * answered request. The new store requests that these answers cause are
+     * then submitted together, and can be batched. */
     if (!service->answered.first)
         pump(service, now, wall);
     return hf_request_remove(&service->answered, service->answered.first);

@@ -60,7 +60,8 @@ const char *hf_service_trace(struct hf_service *service);
 bool hf_service_has_session(const struct hf_service *service,
                             const struct hf_request *request);
 
-/* Return the policy stamp that was read last; see hf_core_stamp. */
+/* Return the policy stamp that the core has last read from the store. The stamp
+ * announces a change of the lock classes; see core/stamp.h. */
 struct hf_stamp hf_service_stamp(const struct hf_service *service);
 
 /*

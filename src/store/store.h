@@ -241,8 +241,9 @@ struct hf_branch {
     size_t otherwise_count;
 
     /* The lease that `then` disturbs, or 0. A branch disturbs a lease if it
-     * takes a key away from the lease or puts a message on it, so that the
-     * client of the lease must learn of the change. The next renewal of that
+     * changes the keys of the lease in a way that the client of the lease must
+     * learn of. For example, the branch deletes a key of the lease, or attaches
+     * a key that carries a message for the client. The next renewal of that
      * lease then does not return the same `lease_version` as before. */
     hf_lease_id disturbs;
     /* A hint that the lease named in `disturbs` is about to be revoked. */
@@ -383,8 +384,9 @@ struct hf_store_request {
      * The store that the caller expects. With `expect.epoch_min` 0 any store
      * will do. Otherwise the store compares id and epoch_min with its own at
      * the moment when it executes the request; if they differ it answers
-     * REFUSED (IDENTITY) and has done nothing. This way no grant is written
-     * under an epoch that a repair of the store has just outdated.
+     * REFUSED (IDENTITY) and has done nothing. So if a repair of the store has
+     * just raised epoch_min, a request that was built for the old epoch cannot
+     * grant a lock.
      */
     struct hf_store_identity expect;
 
@@ -427,9 +429,10 @@ struct hf_store_request {
     /* For LEASE_SHOW: the answer is only displayed to people, so the store may
      * give a slightly outdated one. */
     bool may_lag;
-    /* For LEASE_RENEW: an HF_IF_UNCHANGED condition. If it does not hold, the
-     * `lease_version` in the answer tells the caller to read its keys again. An
-     * empty key means no condition. */
+    /* For LEASE_RENEW: an HF_IF_UNCHANGED condition on a key that the caller
+     * relies on. An empty key means no condition. The lease is renewed whether
+     * or not the condition holds. If it does not hold, the `lease_version` in
+     * the answer tells the caller to read its keys again. */
     struct hf_condition guard;
 
     /* WATCH: report changes of keys that begin with `prefix`, of revisions
@@ -489,8 +492,9 @@ struct hf_store_request {
      */
     /* Negative if the lease has lapsed but has not been removed yet. */
     int64_t remaining_ms;
-    /* `remaining_ms` is only an upper bound, because another handle has the
-     * timer of the lease. */
+    /* True if `remaining_ms` is only an upper bound. That happens when another
+     * handle runs the timer of the lease, so that this handle does not know
+     * when the lease was last renewed. */
     bool is_upper_bound;
     /*
      * For LEASE_RENEW: tells the caller whether it has to read the keys of the
@@ -541,8 +545,8 @@ struct hf_store_request {
 /*
  * What the checks for lost data have found on a cluster. A failed check seals
  * the store: nothing is granted or renewed until an operator starts a higher
- * epoch. This struct only reports the seal. The seal itself works by raising
- * `epoch_min`.
+ * epoch. This struct only reports the seal. The store enforces the seal by
+ * raising `epoch_min` above the epoch that is in use.
  */
 struct hf_store_checks {
     /* The check that sealed the store, as "NAME: what was found". Empty if the
@@ -551,14 +555,15 @@ struct hf_store_checks {
     /* The last epoch that this handle saw while the store was not sealed, or
      * 0. */
     uint32_t last_seen_here;
-    /* The same as `last_seen_here`, but as seen by the handle that sealed the
-     * store. */
+    /* The last epoch that the handle which sealed the store saw before the
+     * seal, or 0. */
     uint32_t last_seen_sealer;
     /* This handle can write its state file, so `last_seen_here` survives a
      * restart. */
     bool has_state_file;
-    /* While the store is sealed: the number of arbiters that have not yet
-     * reported the longest TTL that they remember. */
+    /* While the store is sealed, each arbiter reports the longest TTL that it
+     * remembers, so that it is known how long lost leases may last. This is the
+     * number of arbiters that have not reported yet. */
     uint32_t unheard;
     struct hf_time sealed_at; /* when this handle noticed the seal */
     uint32_t members; /* the number of cluster members, without learners */
@@ -614,10 +619,11 @@ struct hf_store_traits {
     /* The store owns the status and keeps it up to date. May be NULL. */
     const struct hf_store_status *status;
     /* Only a store on a cluster sets these two pointers. It owns what they
-     * point to and keeps that up to date. After a failed check, clients may
-     * still rely on leases that the cluster has lost. They may rely on those
-     * leases until `lost_leases_end`, or for longer if checks->unheard is not
-     * 0. */
+     * point to and keeps that up to date. After a failed check, jobs may still
+     * be running under leases that the cluster has lost. `lost_leases_end` is
+     * the time by which all those leases have lapsed. If checks->unheard is not
+     * 0, that time may be too early, because an arbiter that has not reported
+     * may have granted a longer TTL. */
     const struct hf_store_checks *checks;
     const struct hf_time *lost_leases_end;
 };

@@ -68,9 +68,10 @@ static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
 }
 
 /*
- * Warns if the new policy changes which keys the jobs of an existing class
- * lock. A new job would then not be kept out by a job that still runs under the
- * old key.
+ * Warns if the new policy changes the setting `key`, `scope` or `slots` of an
+ * existing class. These settings determine which key a job locks. After such a
+ * change, a job that still holds the old key would not keep a new run of the
+ * same job from starting.
  */
 static void warn_of_new_keys(const struct hf_policy_out *out)
 {

@@ -310,7 +310,8 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
         hf_assert(count + 1 < sizeof(argv) / sizeof(*argv));
         argv[count++] = *words;
     }
-    /* Our callers parse the plain format. */
+    /* Our callers parse etcdctl's default output format, so do not let the
+     * environment select another format. */
     (void)unsetenv("ETCDCTL_WRITE_OUT");
     child->is_isolated = config->is_scratch;
     if (!child_run(child, argv, error))

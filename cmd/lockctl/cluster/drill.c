@@ -62,9 +62,10 @@ static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
 }
 
 /*
- * Checks that every witness (a record of the used epochs outside etcd) has the
- * snapshot's epoch or a higher one. A real restore needs only a majority of the
- * witnesses, but a drill is meant to find every broken one.
+ * Checks that every witness (a record, kept outside etcd, of the epochs that
+ * were used) has the snapshot's epoch or a higher one. A real restore needs
+ * only a majority of the witnesses, but a drill is meant to find every broken
+ * one.
  */
 static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
 {
@@ -78,8 +79,9 @@ static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
                 "the witness %s does not confirm epoch %" PRIu32, witness->url,
                 drill->snapshot.epoch);
     }
-    /* For the fence test, use the highest token that the real cluster can have
-     * granted. */
+    /* A later step, try_fence, checks that a fence refuses an old token after
+     * it has seen a token of the restored cluster. As the old token, use the
+     * highest token that the real cluster can have granted. */
     snprintf(drill->old_token, sizeof(drill->old_token), "%" PRIu64,
              (((uint64_t)drill->witnesses.highest + 1) << 48) - 1);
     return HF_ERR_OK;

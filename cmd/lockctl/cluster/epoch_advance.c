@@ -414,8 +414,10 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     witnesses->must_remember = checks->failed[0] != '\0';
     /*
      * After a loss of data, wait for the longest TTL unless --now was given.
-     * Even an arbiter that knows the last epoch may not know the last leases
-     * that were granted in that epoch.
+     * Data counts as lost if a check has sealed the store, or if `cluster init`
+     * finds that the witnesses already know an epoch. Even an arbiter that
+     * knows the last epoch may not know the last leases that were granted in
+     * that epoch.
      */
     if (checks->failed[0] || (advancing->name && witnesses->highest))
         advancing->own_wait_ms =
@@ -597,7 +599,8 @@ static enum hf_err reopen(struct advancing *advancing,
     if (read_state(advancing, error))
         return error->code;
     *info = advancing->show.out.epoch;
-    /* An earlier run or another operator may have advanced the epoch. */
+    /* An earlier run of this restore, or another operator, may have advanced
+     * the epoch already. */
     if (!info->sealed && info->epoch > snapshot->epoch)
         return accept_other_epoch(advancing, info, error);
     err = advance(advancing, error);

@@ -415,8 +415,9 @@ static enum hf_err take_step(struct move *move, bool *is_done)
     const struct cluster *end = move->clusters + move->count;
     struct cluster *cluster;
 
-    /* A sealed cluster means that our own epoch advance was interrupted;
-     * check_epoch has refused any other seal. Complete that advance first. */
+    /* A cluster that is sealed here was sealed by an epoch advance of this
+     * move, which was then interrupted; check_epoch has already failed for any
+     * other seal. Complete that advance first. */
     for (cluster = move->clusters; cluster < end; cluster++)
         if (cluster->epoch.sealed)
             return finish_cluster(move, cluster);

@@ -286,9 +286,10 @@ static enum hf_err refuse_live_cluster(const char *who, const char *evidence,
 }
 
 /*
- * Finds out which members are running. A running member is accepted only if the
- * mark files show that an interrupted restore of the same snapshot started it;
- * we then resume that restore.
+ * Finds out which members are running. If a member is running, and the mark
+ * files (see MARK) show that an interrupted restore of the same snapshot
+ * started it, we resume that restore. Any other running member is an error,
+ * because the cluster may be alive.
  */
 static enum hf_err inspect_members(struct command *command,
                                    struct hf_error *error)
@@ -375,8 +376,12 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
     witnesses_read(&command->witnesses, &command->config,
                    options->is_unwitnessed);
     command->witnesses.must_remember = true;
-    /* In a resumed restore the witnesses may already know the new epoch, so
-     * inspect_members has taken lost_epoch from the mark file. */
+    /*
+     * lost_epoch is the highest epoch that the lost cluster has used, and
+     * normally comes from the witnesses. But in a resumed restore, the
+     * witnesses may already know the new epoch. In that case, keep the value
+     * that inspect_members has read from the mark file.
+     */
     if (!command->is_resumed)
         command->restore.lost_epoch = command->witnesses.highest;
     return witnesses_check(&command->witnesses, error);

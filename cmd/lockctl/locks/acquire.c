@@ -170,7 +170,8 @@ static int run_watcher(const struct lockctl_options *options, const char *key,
     pid_t keeper;
     int ends[2];
 
-    /* The script may ignore SIGTERM, and lockrun must not inherit that. */
+    /* The script that called lockctl may ignore SIGTERM. Restore the default
+     * action, so that lockrun does not ignore SIGTERM too. */
     (void)sigaction(SIGTERM, &default_action, NULL);
     if (!detach(owner, out) || pipe2(ends, O_CLOEXEC))
         return fail_with_errno("cannot go into the background");

@@ -207,10 +207,11 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     begin_list(prefix, list);
     /*
-     * For `lockctl ls` without --live, read all pages. That command calls this
-     * function to apply --sort or to read another user's store, for example.
-     * For `ls --live` and the other commands, read one page, because they
-     * either must be quick or use the list only to suggest or complete names.
+     * `lockctl ls` without --live needs the complete list, so read all pages
+     * for it. (It calls this function to apply --sort or to read another user's
+     * store, for example.) For `ls --live` and the other commands, read only
+     * the first page. Those commands either must be quick, or use the list only
+     * to suggest or complete names.
      */
     list->request.in.list.all = ctl->opts.command &&
                                 ctl->opts.command->id == LOCKCTL_LS &&

@@ -298,9 +298,10 @@ static void slots_json(const struct shown *shown, struct hf_json *json)
 }
 
 /*
- * Writes the "why" sentence for a key that has slots. Slots (--slots) let
- * several jobs hold one key at once. If no slot is taken, writes nothing and
- * returns false.
+ * Writes the "why" sentence for a key that has slots. With --slots, several
+ * jobs can run under one key at once; each of them holds a slot, which is a
+ * separate key below that key. If no slot is taken, writes nothing and returns
+ * false.
  */
 static bool explain_slots(struct shown *shown)
 {

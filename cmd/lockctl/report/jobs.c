@@ -265,10 +265,11 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
  * overdue. That claim depends on the clock of the arbiter that recorded the
  * success, and on the clock of the arbiter that answers. Either may be wrong.
  *
- * If the job has never succeeded, we count from when it was first expected. The
- * recorded time of the success may also be too late: the trail (the arbiter's
- * file of past runs) may show that the last run had ended before then. In that
- * case, we count from the end of that run.
+ * If the job has never succeeded, we count from when it was first expected.
+ * Otherwise we count from the recorded time of its last success, unless the
+ * trail (the arbiter's file of past runs) shows that the last run had already
+ * ended before that time. The recorded time is then too late, and we count from
+ * the end of that run.
  */
 static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 {
@@ -278,8 +279,8 @@ static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
         return asked_ms - due->since_ms;
     /*
      * If a key has several slots (--slots), a success in any slot is recorded
-     * under the first slot. So the last run in the first slot does not tell
-     * when the last success was.
+     * under the first slot. So for a slot we ignore the end of its last run:
+     * the recorded success may be that of a later run in another slot.
      */
     if (job->last->latest_ms && hf_is_hold(&job->last->info) &&
         !hf_key_slot(job->last->info.key) && !job->is_unknown)

@@ -44,8 +44,9 @@ static bool has_held(const struct history_run *run)
     return hf_is_hold(&run->info) && !is_turn(run);
 }
 
-/* Returns when the run ended, or 0 if that is unknown. The end is unknown for a
- * waiter that died, because the store knows only when the death was noticed. */
+/* Returns when the run ended, or 0 if that is unknown. For a run that is still
+ * in progress, returns the time of the report. The end is unknown for a waiter
+ * that died, because the store knows only when the death was noticed. */
 static int64_t end_of(const struct report *report,
                       const struct history_run *run)
 {

@@ -165,7 +165,10 @@ enum hf_err command_pg_status(const struct lockfence_run *run)
 }
 
 /*
- * Choose the lowest token that the database will still accept after the bump.
+ * Set *below to the lowest token that the database will still accept after
+ * `lockfence pg bump`. That is the value of --below, or else the current
+ * holder's token. If nobody holds the key, it is a token above all that the
+ * lock store has issued.
  */
 static enum hf_err choose_below(const struct lockfence_run *run,
                                 const char *key, uint64_t *below)

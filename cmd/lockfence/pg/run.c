@@ -145,7 +145,8 @@ static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
     return err;
 }
 
-/* Return UNFENCED if a table of this key has lost its guard. */
+/* Return UNFENCED if a table that this key should guard has lost its guard (the
+ * trigger from pg_guard.sql that refuses stale tokens). */
 static enum hf_err check_tables(const struct lockfence_run *run,
                                 struct hf_pg *pg,
                                 const struct hf_fence_holder *holder)

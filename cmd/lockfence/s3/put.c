@@ -12,7 +12,8 @@
 #include "base/json.h"
 #include "cmd/lockfence/s3/s3.h"
 
-/* Is this a header that the fence sets itself, or that would defeat it? */
+/* Whether the user must not set this HTTP header, because lockfence sets it
+ * itself, or because it would defeat the fence. */
 static bool is_own_header(const char *name)
 {
     static const char *const own[] = {

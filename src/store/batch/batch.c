@@ -62,10 +62,12 @@ struct member {
 };
 
 /*
- * What a group is sent for. A write that conflicts with a commit in flight has
- * probably lost a race. So after that commit the write gets a dry run: it is
- * sent without its `then` actions, which makes it a read. If its conditions
- * fail, that is its answer, and it has cost no commit.
+ * What a group is sent for. If a write conflicts with a commit in flight, that
+ * commit will probably make the conditions of the write fail. So after the
+ * commit the write gets a dry run: it is sent without its `then` actions, which
+ * makes it a read. If the conditions fail in the dry run, the request is
+ * answered with that result, and has cost no commit. If they hold, the request
+ * is queued again as a write.
  */
 enum purpose { READ, WRITE, DRY_RUN };
 
@@ -194,8 +196,9 @@ static bool fits_in_group(const struct group *group,
 }
 
 /*
- * Returns whether the member conflicts with a writing group. A conflicting
- * member that is allowed a dry run is moved to the group's `rivals`.
+ * Returns whether `group` is a group of writes and the member conflicts with
+ * it. If so, and if the member is allowed a dry run, the member is also moved
+ * to the group's `rivals`.
  */
 static bool defer_if_conflicting(struct member *member, struct group *group)
 {
@@ -219,8 +222,9 @@ static bool has_at_least(const struct members *queue, size_t count)
  * Move requests from the queue into the group, skipping those that do not fit
  * or that conflict with the group. A group for a dry run takes only one
  * request. A group of writes is limited to HALF requests while the queue holds
- * at least 1.5 * HALF but fewer than 3 * HALF. That splits the clients into two
- * halves, which take turns (see turn_at).
+ * at least 1.5 * HALF but fewer than 3 * HALF. That limit splits the clients
+ * into two halves, so that the store can commit for one half while this process
+ * serves the other half (see turn_at).
  */
 static void fill_group(struct group *group, struct members *queue)
 {
@@ -383,7 +387,8 @@ static struct hf_time turn_at(const struct batch *batch)
 }
 
 /*
- * Send either all queued reads or the queued writes, alternating if both wait.
+ * Send either all queued reads and dry runs, or the queued writes. If both
+ * kinds can be sent, choose the kind that the previous turn did not send.
  */
 static void take_turn(struct batch *batch, struct hf_time now)
 {

@@ -98,9 +98,10 @@ static void fail_waiting(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_error *error = &task->request->error;
 
     /*
-     * If `failed` is set, this handle remembers that it has sealed the store.
-     * The error is then SUSPENDED rather than SEALED, because the seal may have
-     * been lifted since, without this handle having seen that.
+     * If `failed` is set, this handle has found a loss of data and has sealed
+     * the store, but has not yet seen that seal in etcd. The error is SUSPENDED
+     * rather than SEALED, because an operator may have lifted the seal in the
+     * meantime without this handle knowing.
      */
     if (failed[0])
         (void)hf_error_set(error, HF_ERR_SUSPENDED,

@@ -39,9 +39,10 @@ struct hf_etcd_options {
     /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;
     /*
-     * The name of this machine, or NULL. It is used to recognise an arbiter
-     * that replaces an earlier one: the new arbiter has a new state file, but
-     * with the same host and path (seal/roster.h).
+     * The name of this machine, or NULL. It is used to recognise that an
+     * arbiter replaces an earlier one (seal/roster.h). That is the case if the
+     * arbiter has a new state file, on the same host and at the same path as
+     * the state file of the earlier arbiter.
      */
     const char *host;
 

@@ -126,7 +126,7 @@ struct hf_etcd {
     /* The timers of all leases, indexed by their `is_fixed`. */
     struct hf_timers timers[2];
     /* The last lease_version (store.h) that was given out. The value 1 is
-     * reserved for leases that no transaction has named in `disturbs`. */
+     * reserved for leases that were never disturbed (`disturbs` in store.h). */
     uint64_t versions;
     bool is_turn_of_fixed; /* which of `timers` is served next */
     bool has_timers_in_flight;
@@ -162,10 +162,11 @@ struct hf_etcd {
     /* The lease of each key, by the hash of the key. All keys of a queue share
      * one entry. Both the watch and the answers to transactions update it. */
     struct hf_table seen;
-    /* The lease of each key, by the hash of the key. Unlike `seen`, this table
-     * is not updated from answers to transactions. The counts below need the
-     * changes in the order of their commits, and those answers may arrive in
-     * another order. */
+    /* The lease of each key, by the hash of the key. The two tables of counts
+     * below are derived from this table. They need the changes in the order of
+     * their commits, and the answers to transactions may arrive in another
+     * order. So, unlike `seen`, this table is updated only from the watch and
+     * the sweep. */
     struct hf_table attached;
     struct hf_table key_counts; /* the number of `attached` keys by lease */
     /* The number of `attached` keys in each queue. The index is the hash of the

@@ -83,8 +83,9 @@ struct hf_task {
     bool is_compared;
     /* One bit for each read whose range hf_etcd_narrow has shortened. */
     uint32_t narrowed;
-    /* The first answer was not sufficient. So the next try reads longer lists
-     * and does not shorten any range. */
+    /* The answer to the first try had too few keys to complete a LIST or a
+     * RANGE. So the next try asks for more keys, and does not shorten any
+     * range. */
     bool is_wide;
     /* This revocation bypasses etcd->revoke_queues, and is counted in
      * etcd->revokes. */

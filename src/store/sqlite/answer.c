@@ -162,9 +162,9 @@ static bool has_answer(struct hf_db *db, struct hf_store_request *watch)
     }
     if (watch->wake == HF_WAKE_NOT || !db->store.traits.local)
         return read_changes(db, watch, after);
-    /* A waiter that only wants to be woken checks its own key instead of the
-     * history. With many waiting processes, each would otherwise read the
-     * changes of all the others. */
+    /* If the caller only wants to be woken (`wake` in store.h), check the
+     * watched key instead of reading the history. With many processes waiting
+     * for a lock, each would otherwise read the changes of all the others. */
     if (!hf_db_get(db, watch->prefix, &row) ||
         row.record.changed > watch->after)
         return true;

@@ -66,8 +66,9 @@ static void handle_failed_commit(struct hf_sqlite *sq, bool was_begun)
                    db->meta.revision == sq->commit.revision;
     if (is_unchanged) {
         /* If the purpose of the failed commit was to write our keys back after
-         * a recovery, keep the key caches: they are the only record of our
-         * keys. */
+         * a recovery, do not update the key caches from the database. The
+         * database lacks our keys, so the caches are the only record of
+         * them. */
         if (sq->reclaimed == sq->recovery)
             hf_sqlite_cache_update(sq);
         hf_sqlite_record_commit(sq);
@@ -99,10 +100,10 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
         return false;
     }
     /* If the commit record cannot be written, the commit still counts. But the
-     * next process would then also accept a copy of the database from before
-     * the commit, which still has the leases that have just ended. So in that
-     * case keep the session files of those leases, as proof that the leases
-     * have ended. */
+     * commit record then cannot reveal that somebody restores a copy of the
+     * database from before this commit. That copy would still have the leases
+     * that have just ended. So if the write fails, keep the session files of
+     * those leases, marked as ended, as proof that the leases are over. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

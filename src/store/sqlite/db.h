@@ -111,9 +111,10 @@ struct hf_db_mode {
     /* Return whether this put may grant a key even though a grace period is
      * running. */
     bool (*admits)(struct hf_db *db, const struct hf_action *put);
-    /* Make sure that `revision` and db->epoch are never issued again, even
-     * after a crash, and return the revision to use. NULL in a mode that syncs
-     * each commit, where the commit itself ensures this. */
+    /* Record durably that `revision` and db->epoch are in use, so that the
+     * store cannot fall back below them after a crash. Return the revision to
+     * use, which may differ from `revision`. NULL in a mode that syncs each
+     * commit, where the commit itself ensures this. */
     uint64_t (*reserve)(struct hf_db *db, uint64_t revision);
     /* Set the revision and the identity of an answer. */
     void (*identify)(struct hf_db *db, struct hf_store_request *request);
@@ -148,8 +149,8 @@ struct hf_db {
     uint32_t epoch; /* the epoch that the current request puts into use, or 0 */
     struct hf_time now; /* the steady clock when the transaction began */
     int64_t wall_ms;    /* the wall clock at the same moment */
-    /* The disk is full. Puts fail, so that the remaining space is left for
-     * deletes. */
+    /* The disk is full. While this is set, puts fail, so that the remaining
+     * space is left for deletes. */
     bool is_full;
     /* This transaction writes no history, so watchers must read their keys
      * again. */
@@ -274,9 +275,10 @@ uint64_t hf_db_clock(struct hf_db *db);
 void hf_db_create_tables(struct hf_db *db);
 /*
  * Recover a database that may lack commits. Revisions continue at `revision`,
- * which must be above all that were ever issued. All watches end, and a grace
- * period of `grace_ms` begins. A running grace period that lasts longer is not
- * shortened.
+ * which must be above all that were ever issued. The history up to that
+ * revision counts as compacted, so all watches end. Unless `grace_ms` is 0, a
+ * grace period of that length begins. A running grace period that lasts longer
+ * is not shortened.
  */
 void hf_db_recover(struct hf_db *db, uint64_t revision, int64_t grace_ms);
 

@@ -46,8 +46,9 @@ struct hf_sqlite_superblock {
     int64_t ttl_max_ms;  /* no lease with a longer TTL was ever granted */
     uint64_t folder_ino; /* the inode number of the store's directory */
     uint64_t parent_ino; /* that of the parent directory, or 0 if unknown */
-    /* The revision to which a recovery has jumped ahead of the clock. 0 if
-     * there was no jump, or if the clock has caught up. */
+    /* If a recovery had to continue at a revision that is ahead of the clock
+     * (hf_db_clock), that revision. 0 if there was no such jump, or if the
+     * clock has caught up. */
     uint64_t jumped_to;
     int64_t jumped_at; /* the time of that jump, on the steady clock */
     uint64_t sum;
@@ -120,7 +121,8 @@ struct hf_sqlite {
     struct hf_sys *sys;
     /* The process that opened the handle. No other process may use it. */
     pid_t pid;
-    /* Read even files whose owner or mode a writing handle would refuse. */
+    /* Skip the checks of owners and modes. A read-only handle can then read
+     * files that a writing handle would refuse. */
     bool skips_owner_checks;
     struct hf_span lock_limit;
     /* The time limit of the current request (see store.h), or 0 if it has
@@ -174,7 +176,7 @@ struct hf_sqlite {
     struct hf_sqlite_buffer *journal_buffer;
 
     /* What this handle remembers between requests. */
-    /* `recovery` in the commit record when we last read it */
+    /* The member `recovery` of the commit record, as we last read it. */
     uint64_t recovery;
     uint64_t
         reclaimed; /* the last recovery after which we reclaimed our keys */
@@ -196,7 +198,8 @@ struct hf_sqlite {
      * read. The buffer has the format of a key cache. */
     struct hf_buf unleased;
     uint64_t unleased_at; /* commit.unleased at the time of that GET */
-    /* A database was quarantined since the last recovery. */
+    /* Since the last recovery, a damaged or foreign database was moved aside
+     * (hf_sqlite_quarantine in files.h). */
     bool has_quarantined;
 
     /* when to check the watches even without a wake-up */

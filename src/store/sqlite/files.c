@@ -65,9 +65,10 @@ static bool is_for_group(const struct stat *about)
 /*
  * Returns whether the directory is shared with a group that we are in, and was
  * created by a member of that group. Root counts as being in every group.
- * Normally only a member can give a directory that group. But anybody can do so
- * if the parent is world-writable, is setgid and has the same group, so the
- * result is false in that case.
+ * Normally the directory's group proves who created it, because only a member
+ * can assign that group. The exception is a parent that is world-writable, is
+ * setgid and has the same group: a directory that anybody creates there
+ * inherits the group. So the result is false in that case.
  */
 static bool is_of_member(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)

@@ -115,17 +115,18 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
 {
     uint64_t before = sq->liveness;
 
-    /* Skip the update if the caches are current. Also skip it if our leases
-     * have no keys (we have no liveness lock), because other processes do not
-     * know of such leases. But after a failed commit (`cached` is 0), our
-     * leases may have keys even though the caches are empty, so the update is
-     * needed. */
+    /* Skip the update if the caches are current. Also skip it if we have no
+     * liveness lock. Our leases then have no keys, so other processes do not
+     * know the leases and cannot have changed them. The exception is after a
+     * failed commit (`cached` is 0): our leases may then have keys even though
+     * the caches are empty, so the update is needed. */
     if ((!before && (sq->cached || !sq->leases)) ||
         sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);
     /* If our liveness lock has changed, check that the database file was not
-     * replaced. A process that recovers the store at this moment may have
-     * missed the new lock. */
+     * replaced. If it was, another process may be recovering the store at this
+     * moment, and may have searched for liveness locks before we took the new
+     * one. */
     return hf_sqlite_cache_update(sq) &&
            (sq->liveness == before || hf_sqlite_check_in_place(sq, false));
 }

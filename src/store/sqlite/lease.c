@@ -115,8 +115,9 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
                                     .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
-    /* If this is the only lease of the handle, there are no keys to write back,
-     * and hf_sqlite_reclaim only marks the last recovery as handled. */
+    /* A recovery may have happened since this handle last wrote its keys back.
+     * If the handle has no leases yet, there are no keys to write, and
+     * hf_sqlite_reclaim only notes that the recovery has been handled. */
     if (!sq->leases && sq->reclaimed != sq->recovery)
         hf_sqlite_reclaim(sq);
     sq->leases = own;
@@ -182,10 +183,14 @@ static void touch_files(struct hf_sqlite *sq)
 
 /*
  * Renew a lease of ours without the store lock. Returns false if the lock is
- * needed. We write the new expiry and then read the clock, while a process that
- * wants our keys reads the clock and then the expiry. So if our reading of the
- * clock is still before the old expiry, no process can take the keys because of
- * the old expiry.
+ * needed.
+ *
+ * We write the new expiry first and read the clock afterwards. A process that
+ * wants our keys reads the clock first and the expiry afterwards. Suppose that
+ * our reading of the clock is still before the old expiry. Then any process
+ * whose reading is past the old expiry reads the file after our write, sees the
+ * new expiry, and leaves our keys alone. If our reading is not before the old
+ * expiry, the result is false.
  */
 static bool renew_unlocked(struct hf_sqlite *sq,
                            struct hf_store_request *request,
@@ -393,8 +398,9 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
             continue;
         /* If the database has no keys of this lease, write ours back, provided
          * that they were certainly committed. If the database has keys of this
-         * lease, write ours only during a grace period, when the stored keys
-         * may come from an outdated session file. */
+         * lease, the recovering process may have restored them from an outdated
+         * session file. Write ours in that case only if a grace period is
+         * running. */
         if (hf_db_stored_ttl_ms(db, own->id))
             reclaims = db->meta.grace_until > db->now.ns;
         if (reclaims)

@@ -58,8 +58,9 @@ static int lock_byte(int fd, uint64_t at)
 }
 
 /*
- * Lock both bytes in one directory. Returns the descriptor that holds the
- * locks, or -errno.
+ * Lock the byte for `revision` and the byte for `ttl_ms`, in the store's
+ * directory or in its parent. Returns the descriptor that holds the locks, or
+ * -errno.
  */
 static int lock_level(struct hf_sqlite *sq, enum level level, uint64_t revision,
                       uint64_t ttl_ms)
@@ -164,10 +165,11 @@ struct search {
 
 /*
  * Handle an error while examining a process. If the process still exists, we
- * normally assume that it holds the highest lock. But EACCES is common, because
- * most machines have processes that even their own user cannot examine, such as
- * ssh-agent. So after EACCES we assume this only if the name of the process
- * contains "lockrun" or cannot be read.
+ * cannot rule out that it holds a liveness lock. To be safe, we then assume
+ * that it holds the highest one. EACCES is an exception, because most machines
+ * have processes that even their own user cannot examine, such as ssh-agent.
+ * After EACCES the process is ignored, unless its name contains "lockrun" or
+ * cannot be read.
  */
 static void handle_search_error(struct search *search, int errnum)
 {

@@ -8,8 +8,9 @@
  * number and birth time. Neither changes with chown or chmod, or when a backup
  * is made. Two signs reveal that the database may lack commits. First, in a
  * copy of the directory, the commit record has another inode number or birth
- * time. Second, if an older copy is written over the files, the commit record
- * with the newer name remains.
+ * time. Second, if an older copy is written over the files, the newer commit
+ * record remains, because it has another name. That name then shows a higher
+ * revision than the database has.
  */
 #include "store/sqlite/owner_files.h"
 
@@ -382,8 +383,9 @@ bool hf_owner_attach(struct hf_owner *owner,
         meta->epoch_min = HF_FIRST_EPOCH_SQLITE;
     }
     db->issued = meta->revision;
-    /* Keep an earlier, higher TTL limit for as long as a lease may still be
-     * using it. */
+    /* The stored `ttl_max_ms` may be higher than the new setting. Lower it only
+     * as far as the longest TTL of the existing leases allows. If the database
+     * may lack leases, do not lower it at all. */
     if (is_complete && !meta->grace_until)
         meta->ttl_max_ms = MIN(meta->ttl_max_ms, longest_ms);
     meta->ttl_max_ms = MAX(meta->ttl_max_ms, ttl_max_ms);

@@ -78,8 +78,9 @@ void hf_sqlite_close_fd(struct hf_sys *sys, int *fd)
 /* ---- messages ---- */
 
 /*
- * The hints in these messages must not advise another store path for just one
- * job, because that job would then have a lock that excludes nobody.
+ * The hints in these messages must not advise the user to give just one job
+ * another store path. The locks of that job would then not exclude the jobs
+ * that still use this store.
  */
 bool hf_sqlite_check_call(struct hf_db *db, ssize_t got, const char *what,
                           const char *path)

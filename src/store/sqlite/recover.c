@@ -153,9 +153,9 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 {
     plan->known = sq->seen;
     plan->epoch_min = 1;
-    /* Ignore a liveness lock that is more than a day ahead of the clock. Other
-     * users may be able to set such locks, and must not be able to use up the
-     * revisions. */
+    /* Ignore a liveness lock whose revision is more than a day ahead of the
+     * clock. Other users may be able to fake such a lock. If we continued above
+     * its revision, they could use up all revisions. */
     if (plan->live < hf_db_clock(&sq->db) + 24 * HOUR)
         plan->known = MAX(plan->known, plan->live);
     if (plan->db_ok) {
@@ -173,10 +173,11 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 }
 
 /*
- * Find the highest revision that a running holder relies on. If the store's
- * directory was replaced while a holder is running, the new directory always
- * has another inode number, because the holder's liveness lock keeps the old
- * directory open.
+ * Find the highest revision that a running holder relies on, from the liveness
+ * locks. If the store's directory was replaced, the locks on its parent are
+ * searched too. A replacement is detected by the inode number. While a holder
+ * is running, the new directory cannot get the old number, because the holder's
+ * liveness lock keeps the old directory open.
  */
 static void find_live(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -184,8 +185,9 @@ static void find_live(struct hf_sqlite *sq, struct plan *plan)
         !plan->super_ok || sq->super.folder_ino != sq->folder.st_ino;
 
     plan->live = hf_sqlite_live_revision(sq, has_moved, HF_DB_REVISION_END);
-    /* Search /proc for the owners of the locks only if the locks show something
-     * that the database does not know. */
+    /* Other users can fake liveness locks, but it takes a search of /proc to
+     * rule that out. So search only if the database is missing or from another
+     * boot, or if a lock shows a higher revision than the database has. */
     if (plan->live &&
         !(plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
           plan->live <= sq->db.meta.revision))
@@ -359,9 +361,9 @@ static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
 
 /*
  * Write the keys of another holder back to the database from its session file,
- * as the holder would itself. This is needed for a holder in a systemd unit
- * with PrivateTmp. Such a holder shares the session files with other jobs but
- * has a separate database, so it cannot write its keys to ours.
+ * as the holder would itself. Some holders cannot do that themselves. A holder
+ * in a systemd unit with PrivateTmp shares the session files with other jobs,
+ * but has its own /var/tmp and therefore a separate database.
  */
 static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
                                void *argument)
@@ -401,8 +403,9 @@ static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
 
 /*
  * Delete a session file that is marked as ended. This is done only when the
- * repair is complete. If the repair had to be repeated without the file, the
- * keys of a dead holder would stay for a whole TTL.
+ * repair is complete. An interrupted repair is repeated, and without the file
+ * it could not tell that the holder is dead. The keys of that holder would then
+ * stay for a whole TTL.
  */
 static void unlink_ended(struct hf_sqlite *sq, hf_lease_id lease, void *unused)
 {
@@ -422,8 +425,10 @@ static int64_t find_grace_ms(struct hf_sqlite *sq, const struct plan *plan)
 {
     struct hf_db_meta *meta = &sq->db.meta;
     bool waits_in_full = plan->has_hidden_holders || plan->has_other_folder;
-    /* Compare sums of lease ids, not numbers of files. A killed process may
-     * have left an extra file, which would hide a missing one. */
+    /* Check that every lease with keys has a session file. For that, compare
+     * the sum of their ids with the sum in the commit record. Counting the
+     * files would not be enough, because a killed process may have left an
+     * extra file, which would hide a missing one. */
     bool has_all =
         plan->files == sq->commit.leases || plan->living == sq->commit.leases;
     int64_t ttl_ms;
@@ -495,8 +500,9 @@ static void update_database(struct hf_sqlite *sq, struct plan *plan)
     if (!plan->is_first)
         meta->revision = plan->floor;
     if (!plan->is_current && !plan->is_first) {
-        /* The leases in this database may have ended or changed since. Delete
-         * them all, and restore the living ones from their session files. */
+        /* This database lacks commits, so its leases may have ended or changed
+         * in the meantime. Delete them all, and restore the living ones from
+         * their session files. */
         db->skips_history = true;
         remove_leases(db, true);
         hf_sqlite_sessions(sq, reclaim_for_holder, plan);
@@ -572,11 +578,13 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     if (!hf_db_commit(&sq->db))
         return;
     update_commit_record(sq, plan);
-    /* A new store gets its superblock last. So a partly created store has none,
-     * and is not mistaken for a store that has lost data. The inode number of a
-     * replaced directory is also recorded last. Recording that number makes
-     * later repairs ignore the liveness locks on the parent directory. If this
-     * repair is interrupted, the next one still needs those locks. */
+    /* A new store gets its superblock last. So a partly created store has no
+     * superblock, and is not mistaken for a store that has lost data.
+     *
+     * If the store's directory was replaced, its new inode number is also
+     * recorded last. Once that number is recorded, find_live no longer searches
+     * the liveness locks on the parent directory. But if this repair is
+     * interrupted, the next repair still needs those locks. */
     super = sq->super;
     if (plan->is_first) {
         update_superblock(sq, plan);

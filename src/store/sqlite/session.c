@@ -140,8 +140,9 @@ static bool may_have_job(struct hf_sqlite *sq,
 
 /*
  * An unlocked session file alone does not prove that the job is dead, because
- * programs may close the descriptors that they inherit. So the lease's phase, a
- * reboot or an empty cgroup must confirm the job's death.
+ * programs may close the descriptors that they inherit. So the lease counts as
+ * dead only if one more thing is true: its phase shows that no job is running,
+ * the machine was rebooted, or the job's cgroup is empty.
  */
 void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
                                struct hf_sqlite_evidence *found)

@@ -108,8 +108,9 @@ static void block_stops(struct hf_sqlite *sq, bool blocks)
 
 /*
  * Test that file locks work: a second open of the locked database must not get
- * the lock. This must happen before SQLite uses the file, because closing any
- * descriptor of a file drops the process's POSIX locks on it.
+ * the lock. The test closes that second descriptor, and closing any descriptor
+ * of a file drops the process's POSIX locks on the file. SQLite's own lock must
+ * not be lost that way, so the test runs before SQLite uses the file.
  */
 static bool test_locks(struct hf_sqlite *sq)
 {

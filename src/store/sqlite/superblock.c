@@ -115,10 +115,11 @@ bool hf_sqlite_write_superblock(struct hf_sqlite *sq,
 }
 
 /*
- * The bound is an hour ahead of the clock, so the superblock is written once an
- * hour. If revisions have already run about that far ahead of the clock, the
- * bound is only a minute ahead of the next revision, so that many recoveries in
- * a row do not use the revisions up.
+ * The bound is normally an hour ahead of the clock, so that the superblock has
+ * to be written only once an hour. If revisions have already run about that far
+ * ahead of the clock, the bound is only a minute ahead of `next`. A recovery
+ * may jump to the bound, so a larger margin would let many recoveries in a row
+ * use up the revisions.
  */
 uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
 {
@@ -143,11 +144,12 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     uint64_t since_ns = (uint64_t)db->now.ns - (uint64_t)super.jumped_at;
     bool raises = db->epoch > super.epoch_min;
 
-    /* A recovery may have made revisions jump ahead of the clock. Revisions
-     * must still rise with time after the jump. Then, if an older copy of the
-     * store is restored, the copy continues above the revisions issued since it
-     * was made. Revisions rise at about half the clock's speed, one in 2^17 ns,
-     * so that the clock catches up. */
+    /* A recovery may have made revisions jump ahead of the clock. They must
+     * still rise with time after the jump, and not just by one for each change.
+     * Otherwise an older copy of the store, if it were restored, could repeat
+     * the revisions that were issued since the copy was made. They rise by one
+     * every 2^17 ns. That is about half the speed of the clock, so the clock
+     * catches up eventually. */
     if (super.jumped_to && db->now.ns >= super.jumped_at)
         revision = MAX(revision, super.jumped_to + (since_ns >> 17));
     if (revision <= super.bound && !raises)

@@ -359,8 +359,9 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync)
 }
 
 /*
- * Report only a hot journal as existing. So SQLite ignores any write-ahead log
- * next to the database.
+ * Tell SQLite whether a file exists. The journal is reported as existing only
+ * while it is hot (journal.h), and every other file is reported as missing. So
+ * SQLite ignores any write-ahead log next to the database.
  */
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out)
 {

@@ -28,9 +28,9 @@
  */
 enum { POLL_MS = 750, POLL_JITTER_MS = 500 };
 /*
- * For every CROWD watchers, the interval grows by its base length. So with up
- * to CROWD_MAX watchers, all of them together poll at most about 30 times a
- * second.
+ * The interval between polls grows by about a second for every CROWD watchers.
+ * So with up to CROWD_MAX watchers, all of them together poll at most about 30
+ * times a second.
  */
 enum { CROWD = 32, CROWD_MAX = 4096 };
 

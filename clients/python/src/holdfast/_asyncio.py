@@ -96,8 +96,9 @@ class AsyncLock(BaseLock):
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         task = asyncio.current_task()
         assert task
-        # Undo the cancellation that the fence has caused. If other code has cancelled the task
-        # too, CancelledError must propagate instead of LockLost.
+        # The fence signal, which means that the lock is lost, may have cancelled this task.
+        # Undo that cancellation. If other code has cancelled the task too, CancelledError
+        # must propagate instead of LockLost.
         is_only_fence = self._has_cancelled and task.uncancel() == 0
         if self._hold is None or self._core.is_inherited:
             return

@@ -52,7 +52,9 @@ class Core:
         path = config_path(config)
         self.transport = Transport(addresses(store, path), path)
         self.secret = secrets.token_hex(16)  # keeps other processes from using our sessions
-        # Tells the arbiter that a repeated try is ours, and not a duplicate run of another host.
+        # A class can have a duplicate window: a time after each grant in which other
+        # callers are refused, so that a job runs on only one host. This id lets the arbiter
+        # recognize our own further requests, which it does not refuse.
         self.owner_id = secrets.token_hex(16)
         self._classes: dict[str, Answer] = {}
         self._tasks: set[asyncio.Task[Any]] = set()

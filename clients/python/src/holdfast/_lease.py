@@ -166,8 +166,9 @@ class Lease:
         self.unsure = False  # a grant had the member "unsure", so releases must send it
         self.is_closed = False
         self._sent_at = sent_at  # when the last successful request was sent (S3)
-        # If the lease is already due for renewal, no work has started under it yet. So the fence
-        # is put off until this time, to let a renewal confirm the grant (S5).
+        # If the grant took so long that the lease is already due for renewal, a renewal
+        # must confirm the grant before work starts (S5). No work is running yet, so the
+        # fence signal is put off until this time, to let that renewal finish.
         self.verify_by = now() + TIME_LIMIT if self.is_old else 0
         self._grace = min(self.ttl / 4, 10)
         self._bytes = _HOLD_BYTES + len(key)

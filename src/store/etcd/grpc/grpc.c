@@ -103,8 +103,9 @@ static void disconnect(struct hf_grpc *grpc)
 }
 
 /*
- * The next attempt goes to the next member. After all members have failed in a
- * row, that attempt is delayed by a backoff.
+ * After a connection has failed, the next attempt to connect goes to the next
+ * member. Once all members have failed in a row, the next attempt is delayed by
+ * a backoff.
  */
 void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
 {
@@ -202,8 +203,8 @@ static struct hf_time ping_at(const struct hf_grpc *grpc)
 }
 
 /*
- * If this returns true, limit_of gives the call a short time limit. The reason
- * is that etcd may have forwarded the call to the old leader, and would then
+ * A call that was started before a Raft election gets a short time limit from
+ * limit_of. etcd may have forwarded the call to the old leader, and would then
  * take 7 s to report the failure.
  */
 bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,

@@ -26,9 +26,10 @@
 /*
  * A member lags while its probes take at least LAGGING_PROBE. After it has
  * lagged for LAGGING_LIMIT, we switch to a member whose probe takes at most
- * QUICKER_PERCENT of the time of the lagging member's probe. This percentage
- * lets us switch from a follower to a leader that is far from its followers.
- * The leader needs one round trip for an answer, and a follower needs two.
+ * QUICKER_PERCENT of the time of the lagging member's probe. The percentage is
+ * above 50 for the case that the leader is far from its followers. The leader
+ * then needs one slow round trip for an answer, and a follower needs two, so we
+ * switch from a follower to the leader.
  */
 enum { QUICKER_PERCENT = 60 };
 #define LAGGING_PROBE hf_span_ms(1000)
@@ -54,10 +55,11 @@ static uint64_t term_of(const struct hf_rpc *call)
 }
 
 /*
- * Does this answer show that the member has a quorum? Only reads and writes of
- * keys can show that, because a member that is cut off still reports its
- * status. A member that rejects such a call as unauthenticated or invalid is
- * assumed to have a quorum.
+ * Returns whether the answer to `call` shows that the member has a quorum. Only
+ * reads and writes of keys can show that. A member that is cut off from the
+ * others still answers other calls, such as a request for its status. A member
+ * that rejects such a call as unauthenticated or invalid is assumed to have a
+ * quorum.
  */
 static bool shows_progress(const struct hf_rpc *call)
 {
@@ -185,8 +187,8 @@ static struct hf_time waiting_since(const struct hf_grpc *grpc)
 /*
  * Returns the side connection of another member that answers quickly, or NULL.
  * The result is also NULL if the member in use answers quickly on its side
- * connection. In that case the load of our own calls causes the delay, and that
- * load would slow down any other member too.
+ * connection. In that case the delay on the main connection is caused by the
+ * load of our own calls, and that load would slow down any other member too.
  */
 static const struct hf_grpc *find_quicker_member(const struct hf_grpc *grpc)
 {

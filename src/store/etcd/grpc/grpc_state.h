@@ -63,9 +63,9 @@ struct hf_grpc {
     struct hf_time slowest_until;
     struct hf_rpc probe; /* the linearizable read that tests the member */
     struct hf_time probe_at;
-    /* How long the last probe took. INT64_MAX ns if no probe has shown yet that
-     * the member has a quorum. On a side handle, each failed probe sets this to
-     * INT64_MAX ns again. */
+    /* How long the last successful probe took. The value is INT64_MAX ns until
+     * a probe has shown that the member has a quorum. On a side handle, each
+     * failed probe sets the value to INT64_MAX ns again. */
     struct hf_span probe_delay;
     /* The member has answered every probe since lagging_since very slowly. */
     bool is_lagging;

@@ -30,8 +30,8 @@ enum {
      * revokes a lease, and each handle then reads the deleted keys. Their cost
      * is measured in keys. */
     REVOKE_COST = 32, /* the cost of a revocation besides its keys */
-    /* The highest total cost of the revocations in flight, for each of the two
-     * queues in etcd->revoke_queues. */
+    /* Each of the two queues in etcd->revoke_queues sends no further revocation
+     * while the total cost of its revocations in flight is at least this. */
     REVOKING_MAX = 500,
     /* The number of keys to assume for a lease whose keys cannot be counted
      * yet, because the cache of keys (watch/cache.h) is still being filled. */

@@ -14,8 +14,9 @@
 #include "store/etcd/task.h"
 
 /*
- * How many keys are remembered for each lease. A job needs two: its session
- * record, and either its hold or its entry in the queue.
+ * How many keys are remembered for each lease. A job that uses one lock has two
+ * keys: the record of its session, and either the record that it holds the lock
+ * or its entry in the lock's queue.
  */
 enum { HF_ETCD_KEYS_KNOWN = 2 };
 
@@ -41,8 +42,9 @@ struct hf_etcd_lease {
     /* While this handle is the timekeeper, the revision at which it wrote the
      * lease record. Otherwise 0. */
     uint64_t own_revision;
-    /* The lease record says how much time was left when its timekeeper shut
-     * down. Every handle counts that time down. */
+    /* True if the timekeeper has shut down and has written the remaining time
+     * of the lease into the lease record. Every handle then counts that time
+     * down. */
     bool has_remainder;
     /* When the client last renewed the lease through this handle, or 0. */
     struct hf_time renewed_at;
@@ -69,7 +71,9 @@ struct hf_etcd_lease {
     /* The backing lease may have keys that this handle does not know of. */
     bool forbids_reuse;
     unsigned int in_flight; /* how many transactions in flight use the lease */
-    /* The hashes of the keys on the lease. Unused entries are 0. */
+    /* The hashes of the keys on the lease. Unused entries are 0. They tell
+     * whether a transaction deletes the last keys, so that the backing lease
+     * can be reused. */
     uint64_t keys[HF_ETCD_KEYS_KNOWN];
 };
 

@@ -166,7 +166,8 @@ static Hf__Op *write_record(struct hf_build *build,
 }
 
 /*
- * Add the request `member` to the page `task`. If this handle is the
+ * Add the request `member` to the page `task`. (Here a member is one of the
+ * requests in a page, not a member of the etcd cluster.) If this handle is the
  * timekeeper, a renewal only has to check that the lease record is unchanged.
  * That check is normally a compare, which costs etcd half as much as a read.
  * But one failed compare fails the whole page, and etcd does not say which
@@ -238,10 +239,10 @@ static bool send_page(struct hf_etcd *etcd, int which)
         hf_task_free(task);
         return true;
     }
-    /* Read the key that the renewals' `guard` condition (store.h) names. Add a
-     * read even if there is no such condition. If the transaction had only
-     * compares, the member would evaluate them on its local data, which may be
-     * stale. */
+    /* Read the key that the `guard` condition (store.h) of the renewals names.
+     * The read is added even if there is no such condition, because the
+     * transaction must contain at least one read. If it had only compares, the
+     * etcd member would evaluate them on its local data, which may be stale. */
     if (which == READS)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
@@ -396,9 +397,9 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
         else if (range || child)
             handle_missing_record(etcd, member);
         else if (task->call.end != HF_RPC_ANSWERED)
-            /* Even a write may be repeated. If the lost write is executed late,
-             * it only restarts the timer of the lease, like an adoption. That
-             * is always safe. */
+            /* Repeat the request, even if it writes the lease record. If etcd
+             * executes the first write late, that write only makes the lease
+             * last longer, which is always safe. */
             hf_task_retry(etcd, member);
         else
             hf_task_fail(etcd, member, &task->call);

@@ -32,8 +32,8 @@ struct hf_etcd_sweep {
     struct hf_time page_at;
     struct hf_time leases_at; /* when the next sweep begins */
     struct hf_time keys_at; /* when the next sweep that reads the keys begins */
-    /* hf_etcd_narrow shortened the range of the last page, and too few keys
-     * came back. So read that page again with the full range. */
+    /* The last page must be read again with its full key range. hf_etcd_narrow
+     * (watch/sample.h) had shortened that range, and too few keys came back. */
     bool is_wide;
     bool reads_keys;
     /* This sweep also sends keep-alives for the backing leases. */

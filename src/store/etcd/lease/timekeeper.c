@@ -7,8 +7,9 @@
  * kinds of lease have no timekeeper, and any handle may expire them. The first
  * is a lease that is never renewed. The second is a lease whose timekeeper
  * wrote the remaining time into the record when it shut down (the hand-over).
- * The numbered rules are those in docs/internals/etcd-store.md. If any of the
- * first five is left out, two clients can hold the same key.
+ * The comments below refer to the numbered rules in
+ * docs/internals/etcd-store.md. If any of rules 1 to 5 is left out, two clients
+ * can hold the same key.
  */
 #include "store/etcd/lease/timekeeper.h"
 
@@ -175,8 +176,9 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     lease = hf_etcd_lease_find(etcd, id);
     if (lease && (changed <= lease->changed || hf_etcd_is_private(lease)))
         return lease;
-    /* Ignore a record that cannot be decoded. Without its TTL this handle
-     * cannot tell when the lease ends, so it never expires the lease. */
+    /* Ignore a record that cannot be decoded. Without the TTL from the record,
+     * this handle cannot tell when the lease ends, so this handle must not
+     * expire the lease. */
     if (hf_field_decode(fields, (const char *)kv->value.data, kv->value.len,
                         &record, NULL) ||
         record.version != RECORD_VERSION || record.ttl_ms <= 0 ||
@@ -436,8 +438,8 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
  *
  * A lease that was renewed recently is skipped, which saves a write for each
  * live lease. If its client is alive, the client renews the lease at another
- * arbiter. If not, another handle adopts the lease, and writes the remaining
- * time if that handle closes too.
+ * arbiter. If the client is dead, another handle adopts the lease. That handle
+ * sees no renewal, so it does write the remaining time if it closes too.
  */
 static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)

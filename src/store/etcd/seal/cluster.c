@@ -30,16 +30,18 @@
 #define REFUSAL_LASTS hf_span_ms(10000)
 /*
  * How long etcd is assumed to have a quorum after it has answered a transaction
- * of a round. This is shorter than the time that a request waits for a
- * connection. So if a request times out during an outage, a quorum is no longer
- * assumed, and the error can name the outage.
+ * of a round. While a quorum is assumed, a request that has waited in vain
+ * fails with "etcd is slow" (see fail_waiting in etcd.c). This time is shorter
+ * than the time that a request waits for a connection. So in a real outage the
+ * assumption has ended when the request fails, and the error names the outage.
  */
 #define QUORUM_LASTS hf_span_ms(4000)
 /*
- * How often the canary key (see cluster.h) is written. Once etcd has compacted
- * the revision of our last put, that put can no longer be checked, and the
- * canary key reveals a rollback instead. So this period must be much less than
- * the five minutes of history that compaction normally leaves.
+ * How often the canary key (see cluster.h) is written. A round normally detects
+ * a rollback by reading our last put at its revision. That is impossible once
+ * etcd has compacted that revision, and only the canary key then reveals a
+ * rollback. So this period must be much less than the five minutes of history
+ * that compaction normally leaves.
  */
 #define CANARY_EVERY hf_span_ms(60000)
 /*
@@ -206,8 +208,9 @@ void hf_etcd_require_round(struct hf_etcd *etcd)
 
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd)
 {
-    /* A full etcd accepts no put, so the store record cannot be written. But
-     * etcd then also refuses the puts of a late transaction. */
+    /* A full etcd accepts no put, so the store record cannot be written. That
+     * write is not needed then, because a full etcd also refuses the puts of
+     * the transactions that are still in flight. */
     if (etcd->has_alarm)
         return;
     etcd->round.needs_barrier = true;
@@ -417,11 +420,14 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     struct hf_error error;
 
     /* Compute how far etcd's applied Raft index is ahead of its revision. If
-     * that difference falls below the value in the store record, seal.c reports
-     * a restore. The index was read between two reads of the revision, so only
-     * bounds for the difference are known. To avoid false alarms, the value for
-     * the store record is the lower bound, which is computed here. seal.c
-     * compares the stored value with the upper bound. */
+     * that difference later falls below the value in the store record, seal.c
+     * reports a restore.
+     *
+     * The index was read between two reads of the revision, so the exact
+     * difference is unknown. The later revision gives a lower bound, which is
+     * computed here and goes into the store record. The earlier revision gives
+     * an upper bound, which seal.c compares with the stored value. So this
+     * uncertainty cannot cause a false alarm. */
     etcd->log_ahead = round->applied - answer->header->revision;
     switch (hf_etcd_evaluate_round(etcd, hf_etcd_last_read(answer), &error)) {
     case HF_VERDICT_ERROR:
@@ -460,8 +466,9 @@ static void handle_txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
         abort_round(etcd, "its answer cannot be read");
     } else if (round->step == HF_STEP_BIND) {
         round->needs_barrier = false;
-        /* Begin again, whether this handle or another one has written the store
-         * record. */
+        /* Begin the round again, to check the new store record. It does not
+         * matter whether our write has succeeded or another handle has written
+         * the record first. */
         ask_first(etcd);
     } else if (round->step == HF_STEP_CANARY) {
         etcd->last_seen.memory.canary = (uint64_t)answer->header->revision;
@@ -498,8 +505,9 @@ static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
         abort_round(etcd, "it does not answer");
     else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)
         /* etcd has compacted the revision of our last put, or has not reached
-         * that revision, so the put cannot be checked. Other checks cover both
-         * cases. */
+         * that revision, so the put cannot be checked. In the first case the
+         * check of the canary key reveals a rollback, and in the second case
+         * the check of the revision does (check_memory in seal.c). */
         ask_txn(etcd, HF_STEP_LAST);
     else if (step == HF_STEP_CANARY && call->status != HF_RPC_OK)
         /* The put of the canary key has failed, perhaps because etcd is full.

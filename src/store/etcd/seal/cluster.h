@@ -44,8 +44,8 @@ struct hf_etcd_round {
      * that are still in flight fail; see hf_etcd_bar_late_writes. */
     bool needs_barrier;
     /* The error that requests get because an alarm of etcd has stopped the last
-     * round, and the time until which it applies. The code is HF_ERR_OK if
-     * there is no such error. */
+     * round, and the time until which that error applies. The code is HF_ERR_OK
+     * if there is no such error. */
     struct hf_error refusal;
     struct hf_time refusal_ends;
     /* The connection on which the last successful round ran. */

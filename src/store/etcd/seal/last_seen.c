@@ -179,8 +179,9 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 
 /*
  * The longest TTL and the largest number of arbiters are tracked per minute.
- * Set both remembered values to their maximum in the minute that has just
- * ended, so that older peaks are forgotten. Then begin the next minute.
+ * Replace the two values for the state file with the maxima of the minute that
+ * has just ended, so that older peaks are forgotten. Then begin the next
+ * minute.
  */
 static void begin_minute(struct hf_etcd *etcd)
 {

@@ -50,9 +50,10 @@ struct hf_etcd_memory {
     /* The largest number of arbiters in the roster (roster.h) in the last
      * minute or two. */
     uint32_t arbiters;
-    /* If this handle has sealed the store but has not written the seal to the
-     * cluster yet, the text of the check that failed. Otherwise "". That seal
-     * has the epoch identity.epoch_min. */
+    /* The text of the check that failed, if this handle has sealed the store
+     * but has not yet written the seal to the cluster. Otherwise "". While this
+     * text is set, identity.epoch_min is the raised value that the seal will
+     * write. */
     char failed[HF_ETCD_FAILED_SIZE];
 };
 
@@ -122,11 +123,11 @@ enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
 /* Remember that a lease with this TTL is in use. */
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /*
- * Remember that the roster of the unsealed store has `count` arbiters. A lower
- * count replaces a higher one only after a minute or two. The lower count may
- * be too low, because each advance of the epoch empties the roster. Other
- * arbiters may then rejoin the roster and grant leases before this arbiter
- * reads the roster again.
+ * Remember that the roster of the unsealed store has `count` arbiters. A higher
+ * count takes effect at once, but a lower count only after a minute or two. The
+ * reason is that each advance of the epoch empties the roster, so the count is
+ * too low for a while. Other arbiters may rejoin the roster and grant leases
+ * before this arbiter reads the roster again.
  */
 void hf_etcd_last_seen_arbiters(struct hf_etcd *etcd, uint32_t count);
 /*

@@ -36,9 +36,9 @@ bool hf_roster_report(struct hf_roster *roster, uint64_t name,
     struct hf_roster_entry *entry;
 
     /* Join with a `place` of 0, so that no earlier arbiter is marked as
-     * replaced. The flag `is_replaced` would promise that the data has all
-     * leases of the earlier arbiter, but the data may have been restored and
-     * may lack some. */
+     * replaced. That mark says that etcd has all leases of the earlier arbiter,
+     * so that its report is not needed. But the store is sealed now, and etcd
+     * may have lost some of those leases. */
     (void)hf_roster_join(roster, name, 0);
     entry = find(roster, name);
     if (!entry || entry->has_reported)

@@ -22,11 +22,12 @@ struct hf_roster_entry {
     uint64_t place;
     /* The arbiter has reported its longest TTL since the store was sealed. */
     bool has_reported;
-    /* Another arbiter has joined with the same `place`, so the state file of
-     * this arbiter is gone. Nobody needs to wait for this arbiter's report,
-     * because any restored data that contains this flag also contains the
-     * arbiter's leases. They were all granted before the flag was set: to grant
-     * another lease, the arbiter must join again, which clears the flag. */
+    /* Another arbiter has joined with the same `place`. So the state file of
+     * this arbiter is gone, and this arbiter can never report. Its report is
+     * not needed either. All its leases were granted before this flag was set,
+     * so any restored data that contains the flag also contains those leases.
+     * To grant another lease, the arbiter would have to join again, which
+     * clears the flag. */
     bool is_replaced;
 };
 

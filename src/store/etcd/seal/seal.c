@@ -26,8 +26,9 @@
 enum { RECORD_VERSION = 2, RECORD_SIZE = 8192 };
 
 /*
- * The tolerance for `log_ahead`. A member may already count the entry that it
- * is executing in its revision but not in its applied index, or the reverse.
+ * The tolerance for `log_ahead` (see struct record). While a member is applying
+ * an entry of the Raft log, its revision may already include that entry
+ * although its applied index does not, or the reverse.
  */
 enum { AHEAD_MARGIN = 2 };
 
@@ -228,12 +229,15 @@ static const char *check_memory(const struct hf_etcd *etcd,
 }
 
 /*
- * Handle a cluster whose store is not the store that this handle remembers.
- * Fail if the new store has a later epoch, unless that store is sealed or this
- * handle has a seal to write. The cluster may have been rebuilt while the
- * handle was away. But the remembered store may also still be in use elsewhere,
- * and only an operator can know. If the epoch of the new store is not later,
- * check_memory detects the mismatch, and the new store is sealed.
+ * Fail with CONFIG if the cluster has a different store than this handle
+ * remembers, and that store has a later epoch. The cluster may have been
+ * rebuilt while the handle was away. But the remembered store may also still be
+ * in use elsewhere, and only an operator can know which is true.
+ *
+ * There is no error if the cluster's store is sealed, or if this handle is
+ * about to seal it. There is also no error if the different store does not have
+ * a later epoch: check_memory then detects the mismatch, and the store is
+ * sealed.
  */
 static enum hf_err check_other_store(const struct hf_etcd *etcd,
                                      const struct record *record,
@@ -264,8 +268,9 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
 
     if (memory->identity.epoch_min < epoch_min)
         memory->identity.epoch_min = epoch_min;
-    /* A seal raises epoch_min by one. If no epoch is known yet, evaluate_record
-     * sets epoch_min later, from the store record. */
+    /* A seal raises epoch_min by one. If this handle knows no epoch yet,
+     * epoch_min stays 0 for now. evaluate_record then sets it to one above the
+     * epoch in the store record. */
     if (memory->identity.epoch_min)
         memory->identity.epoch_min++;
     memory->is_unused = false;
@@ -377,8 +382,10 @@ static void forget_unused_store(struct hf_etcd *etcd,
 }
 
 /*
- * Start to remember a new epoch. The last put and the canary key of the
- * previous epoch are forgotten, and the store record becomes the last put.
+ * Start to remember a new epoch. Later rounds detect a rollback by checking
+ * that etcd still has this handle's last put and its canary key (cluster.h).
+ * Those of the previous epoch are forgotten, and the write of the store record
+ * is remembered as the last put.
  */
 static void remember_new_epoch(struct hf_etcd *etcd,
                                const struct record *record,
@@ -418,9 +425,10 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
-        /* An unused store has no epoch yet. So open_epoch is 0. If data is lost
-         * later, this arbiter then names no last epoch, and does not count as
-         * having reported in the roster. */
+        /* An unused store has no epoch yet, so open_epoch stays 0. If the store
+         * is sealed later, this arbiter then cannot tell the operator which
+         * epoch was last in use, and sign_roster does not mark it as having
+         * reported. */
         uint32_t epoch = record->is_unused ? 0 : record->identity.epoch_min;
 
         is_new |= memory->open_epoch != epoch;

@@ -55,10 +55,11 @@
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
 /*
  * If a transaction has more branches than this, all its branches are wrapped in
- * an extra child. That costs time, because etcd checks all writes again at each
- * level of nesting. But it helps to stay within etcd's limit of 128 operations.
- * For that limit, etcd counts only the longest list of operations at each level
- * of nesting, and adds up those lengths.
+ * an extra child. That helps to stay within etcd's limit of 128 operations. For
+ * that limit, etcd counts only the longest list of operations at each level of
+ * nesting, and adds up those lengths. Smaller transactions are not wrapped,
+ * because etcd checks all writes again at each level of nesting, which costs
+ * time.
  */
 enum { UNWRAPPED_MAX = 48 };
 /*
@@ -253,18 +254,19 @@ static void require_lease_record(struct plan *plan, Hf__TxnRequest *txn,
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
     char name[32];
 
-    /* If this handle has yet to create the lease record, no condition is
-     * needed. No other handle can create the record, and no request is sent
-     * twice. */
+    /* If this handle has granted the lease and the lease has no record, this
+     * transaction creates the record. No condition is needed then, because no
+     * other handle can create the record, and no call to etcd is sent twice. */
     if (hf_etcd_is_private(lease))
         return;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
                 HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     if (lease)
         return;
-    /* Another handle has granted this lease. Put a marker under more/. The
-     * marker tells the granting handle that other handles have put keys on the
-     * backing lease, so the backing lease must not be reused. */
+    /* Another handle has granted this lease. Put a marker, an empty key under
+     * PREFIX/more/ID. The marker tells the granting handle that other handles
+     * have put keys on the backing lease, so the backing lease must not be
+     * reused. */
     snprintf(name, sizeof(name), "%016llx/%zu", (unsigned long long)id, branch);
     txn->success[txn->n_success++] = hf_build_put(
         build,
@@ -334,10 +336,11 @@ static Hf__Op *touch_lease_record(struct hf_build *build,
     put->put->ignore_value = put->put->ignore_lease = true;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_GREATER, use->own_revision);
-    /* Leave the put out if etcd is full, because releases must still work then.
-     * A full etcd executes only transactions without puts. The only such
-     * transaction that disturbs a lease is a release requested under the
-     * holder's own identity. So the holder misses nothing important. */
+    /* Leave the put out if etcd is full. A full etcd executes only transactions
+     * without puts, and releases of locks must still work then. Leaving it out
+     * does no harm: the only transaction that disturbs a lease and has no put
+     * of its own is a release requested under the holder's own identity, so the
+     * holder misses nothing important. */
     if (!build->etcd->has_alarm)
         txn->success[txn->n_success++] = put;
     return hf_build_txn_op(build, txn);
@@ -360,11 +363,11 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 /*
  * Build the operation that deletes the lease record. The record must stay if
  * another handle has put a key on the lease, so the delete has the condition
- * that there is no marker under more/. Normally that condition needs a child of
- * its own. But store.h allows a branch with `is_weak` to fail although its own
- * conditions hold. So for such a branch, unless its reads and writes are split,
- * the condition is added to the branch itself (`parent`). That saves etcd two
- * nested transactions.
+ * that there is no marker under more/ (see require_lease_record). Normally that
+ * condition needs a child of its own. But store.h allows a branch with
+ * `is_weak` to fail although its own conditions hold. So for such a branch,
+ * unless its reads and writes are split, the condition is added to the branch
+ * itself (`parent`). That saves etcd two nested transactions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

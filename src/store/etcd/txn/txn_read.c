@@ -127,7 +127,9 @@ static int by_age(const void *left, const void *right)
  * Sort the result of a list by age, and cut it to `limit`. etcd returns keys
  * that were created in the same revision in no particular order, so txn.c asks
  * for more keys than the user wants. Returns false if even the extra keys are
- * too few to tell which keys come first.
+ * too few to tell which keys come first. That is so if etcd has more keys than
+ * it has returned, and the last key within `limit` was created in the same
+ * revision as the last key that was returned.
  */
 static bool read_list(struct hf_action_result *result, uint32_t limit,
                       uint64_t count)
@@ -268,8 +270,8 @@ static void finish_peek(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * If the transaction has put a new epoch into use, update the identity of the
- * handle. A transaction with one branch has done so only if it executed a
- * write.
+ * handle. If the transaction has only one branch and has executed no write in
+ * it, the epoch was not put into use.
  */
 static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
                        const Hf__TxnResponse *answer)

@@ -120,8 +120,9 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
                       const struct side *side,
                       const struct hf_etcd_lease *lease)
 {
-    /* The backing lease of a fixed-term lease (one that is never renewed) must
-     * not be reused, because any handle may revoke it at any later time. */
+    /* Deleting the lease record here would free the backing lease for reuse.
+     * That is not allowed for a fixed-term lease (one that is never renewed),
+     * because any handle may revoke its backing lease at any later time. */
     if (!lease || !lease->has_record || lease->is_fixed ||
         lease->forbids_reuse || lease->in_flight || find_use(task, lease->id))
         return false;

@@ -48,8 +48,9 @@ struct hf_feed {
     /* Progress notifications below this revision are ignored, because they may
      * have been sent before the watch existed. */
     uint64_t reported_from;
-    /* A client that reads the history still needs the changes from this
-     * revision on. 0 if there is no such client. */
+    /* If a client is reading old changes with a series of WATCH requests that
+     * have `until` set, the first revision that this client still needs. 0 if
+     * there is no such client. */
     uint64_t needed;
     /* The watch was cancelled because the buffer is full of changes that are
      * still needed, and no request waits for newer ones. */

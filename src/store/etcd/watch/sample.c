@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A sorted sample of the keys in etcd; see sample.h. Whatever the limit of a
- * read is, etcd counts all keys up to the end of its range, and writes wait
- * meanwhile: 75 ms for 250,000 keys. So the sample is used to shorten the range
- * of a read to about twice its limit, plus a few hundred keys. If the shortened
- * range has too few keys, the read is repeated with the whole range.
+ * read is, etcd counts all keys up to the end of its range, and makes all
+ * writes wait while it counts. Counting 250,000 keys takes 75 ms. So the sample
+ * is used to shorten the range of a read to about twice its limit, plus a few
+ * hundred keys. If the shortened range has too few keys, the read is repeated
+ * with the whole range.
  */
 #include "store/etcd/watch/sample.h"
 

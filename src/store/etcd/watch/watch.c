@@ -404,10 +404,11 @@ static void trim_feed(struct hf_etcd *etcd, struct hf_feed *feed)
         while (half < feed->ready_count &&
                feed->changes[half]->of.revision == last)
             half++;
-        /* If a reader of the history still needs these changes and no request
-         * is waiting, pause the feed instead. If the changes were dropped, each
-         * request of that reader would make etcd send all the later changes
-         * again. */
+        /* If a client that reads old changes still needs these changes
+         * (`needed` in feed.h), and no request is waiting for newer ones, pause
+         * the feed instead of dropping them. Otherwise each request of that
+         * client would need a new watch, and etcd would send all the later
+         * changes again. */
         if (feed->needed && !feed->waiting.first && last >= feed->needed) {
             feed_cancel(etcd, feed);
             feed->is_paused = true;
@@ -522,8 +523,9 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     if (!feed)
         return;
     if (compacted > feed->received_up_to && compacted <= feed->from) {
-        /* Only the extra revisions of LOOK_BACK have been compacted, and no
-         * request needs those. Reopen the watch after them. */
+        /* The watch began up to LOOK_BACK revisions earlier than any request
+         * needs, and etcd has compacted only revisions in that extra range. So
+         * reopen the watch just after the compacted revisions. */
         hf_table_clear(&feed->puts);
         feed->ready_up_to = compacted;
         hf_feed_rewind(etcd, feed);
@@ -537,10 +539,11 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     } else if (!answer->created) {
         take_events(etcd, feed, answer);
     } else if (revision) {
-        /* The watch has been created. A progress notification that was
-         * requested earlier may still arrive, and does not cover this watch. So
-         * if one was requested before this watch was opened, accept only
-         * notifications with a higher revision than this answer has. */
+        /* The watch has been created. If a progress notification was requested
+         * before that, the notification may still arrive, but says nothing
+         * about this watch. In that case, accept only notifications with a
+         * higher revision than this answer has. Otherwise accept the revision
+         * of this answer too. */
         feed->reported_from =
             revision + (feeds->asked_id && feed->id >= feeds->asked_id);
     }
@@ -584,9 +587,11 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Create a feed for the changes above the revision `after`, without opening its
- * watch. The caller needs to learn which leases have ended after the revision
- * `known`. So if `known` is below `after`, the feed begins earlier, by at most
- * LOOK_BACK revisions. Returns NULL if memory ran out.
+ * watch. is_by_lease needs the deletions of lease records from before `after`
+ * too. They are already known up to the revision `known`, or are not needed if
+ * `known` is UINT64_MAX. So if `known` is below `after`, the feed begins at
+ * `known`, but at most LOOK_BACK revisions before `after`. Returns NULL if
+ * memory ran out.
  */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
                                 uint64_t known)
