@@ -3,7 +3,8 @@
 # by their pid. Sourced: `load arbiter`, or from elsewhere `load ../arbiter/arbiter`.
 . "$HF_SRC/tests/lib/port.bash"
 
-# Creates $D, the folder of the test. The class files are in $D/classes.
+# Creates $D, the folder of the test. The class files, each of which defines a set of rules
+# for locks, are in $D/classes.
 arbiter_setup() {
     D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-arbiter.XXXXXX") || return 1
     mkdir "$D/classes"

@@ -37,7 +37,8 @@ teardown() { lockrun_teardown; }
         [ "$status" = 69 ]
     done
     [ ! -e ran ]
-    # The job that was already running has outlived its lease. Its state file says so.
+    # The job that was already running has outlived its lease. The file in its LOCK_STATE
+    # must say that the lock is lost.
     grep 'WITHOUT A LOCK' a.err
     grep -x 'state lost' "$(tr '\0' '\n' <"/proc/$job/environ" | sed -n 's/^LOCK_STATE=//p')"
     mend_store

@@ -190,7 +190,8 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     cp long.pem state/tls/arbiter.pem
     kill -HUP "$arbiter_pid"
     mv renewed.pem web1.pem
-    # The arbiter can learn of the new certificate only from a renewal of the running job.
+    # The host's certificate has been replaced. The running job must present the new one
+    # when it renews its lease, because the host sends no other requests.
     within 30 metric 'client_certificates_expiring 0'
     touch end
     wait "${pids[-1]}"

@@ -130,7 +130,8 @@ late_approval() {
 }
 
 # Checks that a holder cannot keep a key after a force-release by going on renewing its
-# session. Its renewals do not list the revoked hold.
+# session. This holder renews without listing its holds, so the arbiter must refuse the
+# whole renewal.
 stubborn_holder() {
     local session
     token=$(answers 201 POST /v1/locks/$key '{"class":"advisory","ttl_ms":6000}' | member token)

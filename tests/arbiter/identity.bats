@@ -108,8 +108,8 @@ on_machine() {
     [ "$(key_of 1 -- /bin/true -psecret)" = "$(key_of 1 -- /bin/true -psecret)" ]
     [ "$(key_of 1 -- /bin/true -psecret)" != "$(key_of 1 -- /bin/true -pother)" ]
     [ "$(key_of 1 -- /bin/true -psecret)" != "$(key_of 2 -- /bin/true -psecret)" ]
-    # With --class=batch, all hosts and all versions must derive the same key. It is
-    # SipHash-2-4 with a hash key of zeros.
+    # With --class=batch, all hosts and all versions must derive the same lock key from a
+    # command line. So the hash in that lock key is SipHash-2-4 with an all-zero secret.
     [ "$(key_of 1 --class=batch -- /bin/true -psecret)" = line-ccc027f054155858 ]
     [ "$(key_of 2 --class=batch -- /bin/true -psecret)" = line-ccc027f054155858 ]
 }

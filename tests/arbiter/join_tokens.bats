@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests how hosts enroll themselves with a join token and renew their certificates, and that
-# an attacker cannot misuse either step.
+# an attacker cannot misuse either step. A join token is a secret with which a new host
+# obtains its client certificate.
 load arbiter
 load hosts
 load join
@@ -121,7 +122,8 @@ job_ends_well() {
     revoke web3
     for name in web1 web2 web3 laptop ops-7 prometheus envoy s2 localhost root; do
         exits 77 "the name $name is taken, revoked or reserved" joins thief "$line" --name=$name
-        # With a wrong secret, the answer must not reveal that the name is reserved.
+        # If the join token has a wrong secret, the answer must not reveal that the name is
+        # reserved.
         exits 77 'does not know' joins thief "hf1.$(printf %032d 7).${line#hf1.*.}" --name=$name
     done
     for name in Web4 'a b' web4,DNS:s2 ''; do

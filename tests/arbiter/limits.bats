@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests freezes and quotas, both through an arbiter with its own database and without an
-# arbiter.
+# arbiter. A freeze is an operator's order to grant no new locks on certain keys.
 load arbiter
 load ../cli/cron
 load limits
@@ -35,9 +35,10 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     lockctl epoch advance --yes --now --why=test
     answers 423 POST /v1/locks/t/n/k '{}'
     exits 87 upgrade lockrun --class=open --key=t/n/k -- true
-    # The class "open" lets jobs run without a lock while no arbiter answers, but only if
-    # the host has cached the rules of the class. The refusal because of the freeze must
-    # have removed that cache, so that an outage does not let the job run during the freeze.
+    # A job of the class "open" may run without a lock while no arbiter answers, but only if
+    # its host has cached the rules of that class in $D/rules. When the arbiter refused the
+    # job because of the freeze, lockrun must have removed that cache. Otherwise an outage
+    # would let the job run during the freeze.
     [ -z "$(ls "$D/rules")" ]
     within 60 has_metric 'holdfast_freezes 1'
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests jobs with --expect-every at an arbiter: that the expectation is kept, who may change
-# it, and the metrics and the alert for overdue jobs.
+# Tests `lockrun --expect-every`, which declares how often a job should run, at an arbiter:
+# that the arbiter keeps this declaration, who may change it, and the metrics and the alert
+# for overdue jobs.
 load arbiter
 
 setup() {
@@ -32,8 +33,8 @@ has_metric() { ask GET /metrics | grep -- "$1"; }
     [[ $output != *t/yearly* ]]
     within 30 has_metric '^holdfast_job_last_success_timestamp_seconds{key="t/yearly"} [1-9]'
 
-    # Give the arbiter's real metrics to promtool. Its clock starts at 0, so the timestamps
-    # are made relative to the current time.
+    # Give the arbiter's real metrics to promtool. The clock of promtool starts at 0, so
+    # subtract the current time from each timestamp.
     {
         printf '%s\n' "rule_files: [$HF_SRC/arbiter/alerts.yaml]" 'tests:' '- input_series:'
         awk -v now="$(date +%s)" '/^holdfast_job_/ {

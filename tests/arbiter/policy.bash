@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for the tests of the policy and of revocation on both stores. Loaded by
-# tests/arbiter/policy.bats and tests/etcd/policy.bats.
+# Helpers for the tests of the policy (the rules for locks and for who may take them) and of
+# revoked hosts, on SQLite and on etcd. Loaded by tests/arbiter/policy.bats and
+# tests/etcd/policy.bats.
 
 # exits STATUS TEXT COMMAND...: COMMAND must exit with STATUS and print TEXT.
 exits() {

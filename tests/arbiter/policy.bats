@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the policy of an arbiter with its own database, revoked hosts, and read-only access.
+# Tests an arbiter with its own database: its policy (the rules for locks and for who may
+# take them), revoked hosts, and read-only access.
 load ../lib/recipe
 load arbiter
 load policy

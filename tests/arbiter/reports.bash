@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for the tests of reports on both stores. Loaded by tests/arbiter/reports.bats and
-# tests/etcd/arbiter.bats.
+# Helpers for the tests of `lockctl report`, on SQLite and on etcd. Loaded by
+# tests/arbiter/reports.bats and tests/etcd/arbiter.bats.
 
 # reports EXPRESSION OPERAND...: run `lockctl --json OPERAND...`, and fail unless the Python
-# EXPRESSION is true. Its variables are the members of the JSON.
+# EXPRESSION is true. EXPRESSION can use the members of the JSON output as variables.
 reports() {
     lockctl --json "${@:2}" | python3 -c 'import json, sys
 report = json.load(sys.stdin)

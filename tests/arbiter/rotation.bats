@@ -61,8 +61,8 @@ serve() {
         --tls-key=arbiter/key.pem --tls-client-ca=arbiter/ca.pem
 }
 
-# settings HOST PORT ID: write the settings of HOST, which expects the SPIFFE ID $ID/ID of
-# the arbiter on PORT.
+# settings HOST PORT NAME: write the settings of HOST. It is to connect to PORT, and to
+# expect an arbiter with the SPIFFE ID $ID/NAME there.
 settings() {
     printf '%s\n' "store: https://127.0.0.1:$2" "arbiter_id: $ID/$3" "ca: $D/$1/ca.pem" \
         "certificate: $D/$1/svid.pem" "key: $D/$1/key.pem" >"$1.yaml"
@@ -117,7 +117,9 @@ authority() {
     touch end
     for host in web1 web2; do
         wait "${job[$host]}"
-        # Session ids, times and pids can contain 401 too, but not after a space.
+        # The job must not have lost its lock or got the HTTP status 401. The pattern
+        # requires a space or "(" before 401, so that it does not match within a session id,
+        # time or pid.
         lacks $host.events '"lost"|[ (]401|not authenticated'
     done
     lacks log 'expire|kept the old|enroll'

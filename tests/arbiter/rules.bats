@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests who may lock which keys: the fields `allow` and `operators` of a class.
+# Tests who may lock which keys: the fields `allow` and `operators` of a class. A class is a
+# named set of rules for locks.
 load arbiter
 
 setup() {

@@ -55,8 +55,9 @@ others_holds() {
         thief 409 POST locks/$key "{\"grant\":\"$grant\"}"
         thief 403 POST force/$key "{\"token\":\"$token\",\"reason\":\"mine\"}"
     done
-    # Try to cancel the waiter, both by the grant id that lists show and by the real id that
-    # its client has chosen.
+    # Try to cancel another client's wait. A wait is identified by a grant id that its
+    # client has chosen. Try both the id that the thief sees in the arbiter's answer, and
+    # the real id.
     thief 200 GET locks/t/exclusive | grep -o '"kind":"waiter".*' >seen
     for grant in "$(member grant seen)" "$(printf %032d 7)"; do
         https web3 "/v1/locks/t/exclusive?grant=$grant" -X DELETE

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Helpers that make one system call of an otherwise normal lockrun fail. lockrun is linked
 # statically, so a preloaded library would not work. Instead, strace makes the nth call of a
-# given kind fail. The job itself is not affected.
+# given kind fail. The job itself is not affected. The guardian is a process between lockrun
+# and the job, which kills the job if lockrun cannot.
 . "${BASH_SOURCE[0]%/*}/../cli/lockrun.bash"
 
 attack_setup() {
@@ -120,9 +121,9 @@ any() {
         judge "$before" || return
         grep -q INJECTED "$D/trace" || break
     done
-    # Fail if the command never made the call, unless `each` has seen the call in its own
-    # run of the command. Some calls depend on the timing of the processes, and so occur
-    # only in some runs.
+    # Fail if the command never made this system call, because then nothing was tested. But
+    # do not fail if `each` has seen the call when it traced the command earlier. Some calls
+    # depend on the timing of the processes, and so occur only in some runs.
     [ "$n" -gt "$first" ] || [ -n "$is_seen" ] ||
         { echo "$name: lockrun makes no such call"; return 1; }
     echo "$name: $((n - first)) tries"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockaudit archive`, `verify` and `import`, with a folder and with S3.
+# Tests `lockaudit archive`, `verify` and `import`, with a folder and with S3. An archive is
+# a copy of the audit history. It consists of numbered files, called segments, with one row
+# for each change of a lock.
 load ../fence/lib
 . "$HF_SRC/tests/fence/s3.bash"
 . "$HF_SRC/tests/audit/story.bash"
@@ -16,8 +18,9 @@ teardown() {
     lockctl_teardown
 }
 
-# A history of three segments. The order of the segments differs from the order of their
-# rows.
+# A history of three segments, which are separated by the empty strings. They differ in
+# their epoch or store id (lineage), so that sorting the rows gives another order than that
+# of the segments.
 three=('01:00 granted 1' '01:10 released 1' '' '02:00 granted 2 at_epoch=2' ''
     '03:00 granted 3 key=t/n/b lineage=b')
 is_same() {

@@ -4,8 +4,8 @@
 sql() { curl -sS --fail-with-body --max-time 120 --data-binary "$1" "$house_url"; }
 house_has_started() { gone "$house_pid" || sql 'SELECT 1' &>/dev/null; }
 
-# house_start 18|26: start or restart that version of ClickHouse, and make it the sink of
-# lockaudit.
+# house_start 18|26: start or restart that version of ClickHouse, and make lockaudit keep
+# its copy of the audit history there.
 house_start() {
     local chdb
     : "${house_port:=$(free_port)}"

@@ -18,8 +18,9 @@ cycle() { take "$@"; release "$1"; }
 cycles() { "$HF_BUILD/tests/bench/cycles" "$socket" "$@"; }
 prints() { [[ $("${@:2}" 2>&1) == *"$1"* ]]; }
 
-# while_away COMMAND...: make our arbiter miss the changes of COMMAND. An arbiter with
-# another trail serves COMMAND, and etcd is compacted before our arbiter starts again.
+# while_away COMMAND...: make our arbiter miss the changes of COMMAND in its audit history.
+# It is stopped, and an arbiter with another state folder serves COMMAND. Then etcd is
+# compacted, so that our arbiter cannot catch up when it starts again.
 while_away() {
     arbiter_stop
     mkdir -p "$D/other"

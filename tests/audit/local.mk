@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The suite "audit" tests the audit trails of real stores, and their copies in real
-# ClickHouse servers of two versions.
+# The suite "audit" tests the record of who held which lock (the audit trail) with real
+# stores, and its copies in real ClickHouse servers of two versions.
 EXTRA_DIST += tests/audit
 if HAVE_ETCD
 if HAVE_CURL

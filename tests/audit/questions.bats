@@ -72,7 +72,8 @@ on_a_store() {
     at 03:30 1 nobody
     at 05:00 2 'nothing about it after'
     gives 0 'on db2' who t/n/kk --at 2020-06-01T02:13
-    # A key that the history never mentions might have been taken during the gap.
+    # The history has missed some changes before 03:00. A key that it never mentions might
+    # have been taken then, and might still be held.
     gives 2 'nothing about it' who t/n/other --at 2020-06-01T03:30
 }
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers for tests on made-up histories.
+# Helpers that run lockaudit on made-up histories of locks.
 . "$HF_SRC/tests/cli/lockctl.bash"
 
 story_setup() {
@@ -9,8 +9,9 @@ story_setup() {
     [ -x "$HF_BUILD/lockrun-https" ] || skip 'configured --without-curl'
 }
 
-# story [LINE...]: write an archive from the LINEs, or from standard input, and make
-# lockaudit read it. story.py describes the format of the lines.
+# story [LINE...]: write a history in the archive format of lockaudit, with one change for
+# each LINE or each line of standard input, and make lockaudit read it. story.py describes
+# the format of the lines.
 story() {
     rm -rf story
     if (($#)); then printf '%s\n' "$@"; else cat; fi | python3 "$HF_SRC/tests/audit/story.py" story

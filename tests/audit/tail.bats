@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockaudit tail`. It must copy every change once, in order and with its cause, or
-# else write a row that marks the gap.
+# Tests `lockaudit tail`, which copies the history of locks into a "sink": an SQLite file or
+# a ClickHouse table. It must copy every change once, in order and with its cause, or else
+# write a row that marks the missing changes as a gap. Each arbiter also keeps the history
+# in a file of its own, its "trail".
 #
 # For a long run of the tests "a tail that is killed...", set HF_AUDIT_CHANGES=1000000 and
 # HF_AUDIT_KILLS=200. For the test "a sink that is away...", set HF_AUDIT_CHANGES=500000.
@@ -280,8 +282,8 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     take t/n/a
     during=$(date +@%s.%3N)
     lockrun --key=t/n/b -- true
-    # Let an arbiter with another trail serve the release, so that our trail has no time for
-    # it.
+    # Let an arbiter with another state folder serve the release, so that our arbiter's
+    # trail does not know when the release happened.
     lockaudit tail --once
     arbiter_stop
     serve --etcd-state="$(mktemp -d -p "$D")"
@@ -325,8 +327,8 @@ print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_
     trail_is "${expected[@]}"
     has_gaps 1
     [ "$(lockctl history t/n/a --json | grep -o '"token"' | wc -l)" = 1 ]
-    # In the snapshot, key a is held although it had been released before the restore, and
-    # key b is missing although it was held.
+    # The snapshot is outdated for both keys: it shows t/n/a as held although that was
+    # released later, and it lacks t/n/b, which was held at the time of the restore.
     exits 2 'gap between' lockaudit who t/n/a --at "$lost"
     HOLDFAST_AUDIT= exits 2 'gap between' lockaudit who t/n/a --at "$lost"
     # The hold that was running at the restore is shown, with an unknown end.

@@ -170,7 +170,8 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     socket=$D/second on_https b
     socket=$D/second HOLDFAST_STORE=unix:$D/second first_epoch
     on_https a
-    # More changes than fit on a page, so that the sink's first page is in order.
+    # Make more changes than fit into one page of an answer. The first page that `lockaudit
+    # tail` copies below is then not affected by the outage.
     cycles 8 400
     settle
     arbiter_stop
@@ -557,8 +558,8 @@ open(sys.argv[1], "wb").write(data)' "$trail"
         within 10 prints taken-back lockaudit export
     }
     begin
-    # The arbiter waits two seconds for the client. A busy machine may exceed that, so try
-    # up to three times.
+    # The arbiter keeps the place of a disconnected waiter for two seconds, and the release
+    # has to arrive in that time. A busy machine may be too slow, so try up to three times.
     loses_waiter || loses_waiter || loses_waiter
     lockctl jobs --check
     exits 0 't/n/k  ok' lockctl jobs
@@ -783,7 +784,8 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     begin
     curl -sf -Z --parallel-max 16 --unix-socket "$socket" -d '{"ttl_ms":600000}' \
         'http://arbiter/v1/locks/t/n/k-[1-6000]' >/dev/null
-    # In the store's order, the 6,000 keys lie between the holder of t/n/k and this waiter.
+    # The store sorts the 6,000 keys between its record of the holder of t/n/k and its
+    # record of this waiter, so those two records are far apart in the list.
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
     waits_for t/n/k 1
     pids+=($!)

@@ -254,8 +254,8 @@ head("One job under lockrun, by the store of the arbiter and the way to it.",
 for tool, times in wall.items():
     print(f"| {tool} | {spread(times)} | {spread([a / b for a, b in zip(times, wall['flock'])])} |")
 
-# Both etcd and the arbiter apply changes in a single thread, so the sizing allows each at
-# most half a core.
+# Both etcd and the arbiter apply changes in a single thread, so the table of sizes below
+# plans with at most half a core for each.
 member, own = statistics.median(many["cpu"][0]) / 6, statistics.median(many["arbiter"][0]) / 2
 head(f"Sizing, from {member:.0f} µs on each member and {own:.0f} µs in an arbiter for a write "
      "(a grant or a release).", "writes/s", "cores on each member, with one shard",

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Measures the elapsed time and the memory that the core needs while very
- * many clients hold or wait for keys, and prints a table. The store is
- * simulated, and its cost is not counted.
+ * Measures the elapsed time and the memory that the core (the lock service's
+ * state machine in src/core) needs while very many clients hold or wait for
+ * keys, and prints a table. The store is simulated, and its cost is not
+ * counted.
  *
  * usage: core
  */
@@ -75,9 +76,9 @@ static void acquire_key(struct load *load, struct load_client *client,
 }
 
 /*
- * Measure one scene, print its row, and return the core's memory in bytes.
- * `empty` is the memory of an idle core. The first scene has no clients and
- * measures that memory, so `empty` is 0 for the first scene.
+ * Measure one scene (a workload), print its row, and return the core's memory
+ * in bytes. `empty` is the memory of an idle core. The first scene has no
+ * clients and measures that memory, so `empty` is 0 for the first scene.
  */
 static size_t play(const struct scene *scene, size_t empty)
 {

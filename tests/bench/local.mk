@@ -4,7 +4,7 @@ EXTRA_PROGRAMS += tests/bench/bench
 tests_bench_bench_SOURCES = tests/bench/bench.c
 tests_bench_bench_LDADD =
 EXTRA_DIST += tests/bench/run tests/bench/pg_guard
-# The cost of many waiting clients in the core: `./dev bench core`.
+# The cost of many waiting clients in src/core: `./dev bench core`.
 EXTRA_PROGRAMS += tests/bench/core
 tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
 tests_bench_core_LDADD = src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
@@ -15,9 +15,9 @@ EXTRA_DIST += tests/bench/scale tests/bench/scale.bash tests/bench/load tests/be
 CLEANFILES += tests/bench/load-generator latency.svg
 # Many hosts that enroll at once: `./dev bench enroll`.
 EXTRA_DIST += tests/bench/enroll
-# The lag of the audit trail: `./dev bench audit`.
+# How far `lockaudit tail` lags behind: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
-# Questions to a long trail, and a long list: `./dev bench history`.
+# Queries of a long audit history, and listing very many locks: `./dev bench history`.
 EXTRA_DIST += tests/bench/history
 EXTRA_PROGRAMS += tests/bench/fill_trail
 tests_bench_fill_trail_LDADD = src/audit/libhf_audit.a $(HF_CORE_LIBS) $(SQLITE_LIBS)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The scenes of tests/bench/scale, some of which tests/etcd/scale.bats runs at a small size.
-# Load this file after arbiter.bash and etcd.bash, with set -e.
+# The workloads of tests/bench/scale, some of which tests/etcd/scale.bats runs at a small
+# size. Load this file after arbiter.bash and etcd.bash, with set -e.
 
 generator=$HF_BUILD/tests/bench/load-generator
 build_generator() {

@@ -7,7 +7,8 @@ load ../cli/lockrun
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-# A job that writes the path of its state file, and runs until the file `stop` exists.
+# A job that writes the path of its state file (LOCK_STATE), and runs until the file `stop`
+# exists.
 runs_long() {
     "$@" sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state
         while [ ! -e stop ]; do sleep 0.05; done' 2>err 3>&- &
@@ -28,7 +29,8 @@ is_renewed() {
     runs_long "${L[@]}" --ttl 15s --
     find store -exec touch -h -d '40 days ago' {} +
     is_renewed
-    # Renewals update the times of the files that they need.
+    # Each renewal of the lease updates the modification time of the files that the lease
+    # needs.
     [ -n "$(find store -type f -newermt '1 day ago')" ]
     # Some cleaners leave locked files alone.
     find store -type f ! -newermt '1 day ago' -exec flock -n -x {} rm -f {} \;
@@ -87,7 +89,8 @@ END
     cmp before after
     [[ $output == *'next 75'* ]]
     cleans ''
-    # Files were deleted this time, which shows that the example is needed.
+    # Without our example tmpfiles.d file, files were deleted. That shows that the example
+    # is needed.
     ! cmp -s before after || false
     [[ $output == *'next 75'* || $output == *'next 69'* ]] || { echo "$output"; false; }
 }

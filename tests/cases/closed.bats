@@ -1,12 +1,14 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests jobs that close all inherited descriptors, including the one that holds the lock on
-# the session file. The key must become free only when their processes are gone, even if
-# lockrun or its guardian has been killed.
+# Tests jobs that close all inherited descriptors. One of these keeps a file of the store
+# locked, by which other lockruns normally see that the job is alive. The key must become
+# free only when the job's processes are gone, even if lockrun or its guardian has been
+# killed. The guardian is a process between lockrun and the job, which kills the job if
+# lockrun cannot.
 #
 # One case cannot be handled: lockrun and its guardian are both killed, and the job has no
-# cgroup. Then nothing can find such a process, and only a fence refuses what it writes
-# after the lease.
+# cgroup. Then nothing can find the job's processes. If they write after the lease has
+# ended, only a resource that checks fencing tokens refuses that.
 load ../guardian/guardian
 
 setup() {
@@ -46,7 +48,8 @@ END
 }
 
 # beats_of NAME KIND TTL: start one of the jobs of write_jobs on the store NAME, and wait
-# until its child writes. KIND is go, stay or shell.
+# until its child writes. KIND says what the parent does: it exits (go), or stays as a
+# Python program (stay), or stays as a shell (shell).
 beats_of() {
     local words=(python3 "$D/job.py" "$2" "$D/beat.$1")
     [ "$2" != shell ] || words=(bash "$D/shell" shell "$D/beat.$1")

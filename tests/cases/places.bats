@@ -11,8 +11,8 @@ setup() {
     unset HOLDFAST_STORE HOLDFAST_CLASSES
     chmod 755 .
     command=$(command -v lockrun)
-    # This script mounts empty file systems over the default locations of stores and session
-    # files.
+    # This script mounts empty file systems over the default locations of stores and of the
+    # files that they keep for each lease.
     cat >fresh <<'END'
 for place in /var/lib /var/tmp /run /dev/shm; do
     mount -t tmpfs -o mode=${mode:-755} fresh "$place"

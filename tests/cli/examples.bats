@@ -354,7 +354,8 @@ has_namespaces() {
 @test "loop.sh: starts no step if the lock may be lost during it, and none without a lock" {
     mkdir many
     touch many/{a,b}
-    # This STEP is longer than any TTL of the class, so the lease can never cover it.
+    # STEP tells loop.sh how long one step may take. An hour is longer than any allowed TTL,
+    # so the lease can never cover a step.
     STEP=1h runs "${L[@]}" -- "$examples/loop.sh" many touch ran
     [ "$status" = 3 ]
     [[ $output == *'the lock may be lost within 1h: stopping before many/a' ]]
@@ -368,8 +369,9 @@ has_namespaces() {
 @test "loop.sh: if the lease is not renewed during a step, no other step starts" {
     mkdir many
     touch many/{a,b}
-    # The parents of this step are loop.sh, the guardian and lockrun. It stops lockrun, so
-    # that nobody renews the lease, and takes longer than STEP.
+    # The ancestors of this step are loop.sh, lockrun's helper process (the guardian) and
+    # lockrun. The step stops lockrun, so that nobody renews the lease, and takes longer
+    # than STEP.
     cat >step <<'END'
 #!/bin/sh
 echo "$1" >>done

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockctl class ls`, `class lint` and `class show`.
+# Tests `lockctl class ls`, `class lint` and `class show`. A class is a named set of rules
+# for locks.
 load lockctl
 
 setup() { lockctl_setup; }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockctl epoch show` and `epoch advance`.
+# Tests `lockctl epoch show` and `epoch advance`. The epoch is the upper part of every
+# fencing token.
 load lockctl
 
 setup() { lockctl_setup; }

@@ -161,8 +161,8 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl show t/n/k
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it' ]
     [[ ${lines[2]} =~ ^last\ held\ /[^\ ]*/true,\ started\ by\ $(id -un)\ on\ $(hostname)\ at\ $time\ \(pid\ [0-9]+\)\;\ ok,\ ran\ [0-9.]+s,\ waited\ [0-9.]+s$ ]]
-    # Revisions may jump after the directory of session files is lost. show must still find
-    # the last holder.
+    # If the store loses its directory db.run, its revision may jump ahead. `lockctl show`
+    # must still find the last holder.
     ! is_embedded || rm -r "$D/store/db.run"
     lockrun --key t/n/other -- true
     run lockctl show t/n/k

@@ -80,9 +80,10 @@ is_silent() {
 }
 
 @test "forget does not hide that a run fails afterwards" {
-    # The job sleeps for as long as has passed since lockrun was called. That makes up for
-    # the time that the grant needed to reach lockrun, so the recorded end is later than the
-    # forget.
+    # The recorded end of the run must be later than the forget. That end is the time of the
+    # grant plus the run time that lockrun measures, so it is too early by the time that the
+    # grant needed to reach lockrun. To make up for that, the job sleeps for as long as has
+    # passed since lockrun was called.
     run lockrun --key t/k -- sh -c \
         'lockctl forget t/k; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
     [ "$status" = 3 ]
@@ -92,8 +93,8 @@ is_silent() {
 }
 
 @test "of shared runs, the one that ends last counts" {
-    # `lockctl jobs` waits for the trail, so that the two runs get different end times in
-    # it.
+    # `lockctl jobs` waits until the audit history has the end of the inner run. So the two
+    # runs get different end times in that history.
     run lockrun --key t/k --shared -- sh -c \
         'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/k --shared true
         lockctl jobs; sleep 0.05; exit 4'
@@ -161,8 +162,10 @@ is_silent() {
     began=$(date +%s%3N)
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
-    # Sleep for as long as has passed since the start. That makes up for the time that the
-    # grant needed to reach lockrun, so the recorded end is later than the skipped run.
+    # The recorded end of the holder's run must be later than the skipped run. That end is
+    # the time of the grant plus the run time that lockrun measures, so it is too early by
+    # the time that the grant needed to reach lockrun. To make up for that, sleep for as
+    # long as has passed since the test began.
     sleep $(($(date +%s%3N) - began + 20))e-3
     ends a "$started"
     is_embedded || { kill_arbiter; through_arbiter; }

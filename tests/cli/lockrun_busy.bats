@@ -193,7 +193,8 @@ teardown() { lockrun_teardown; }
         [ "$status" = 3 ]
         [ -z "$output" ]
     done
-    # Use the manual's translation of `flock -n F prune && create`.
+    # Use the lockrun options that the manual gives as the equivalent of `flock -n F prune
+    # && create`.
     line=$(sed -n 's/^\.It flock -n F cmd Ta lockrun \(.*\) --key=NAME -- cmd$/\1/p' \
         "$HF_SRC/man/lockrun.1.in")
     [ -n "$line" ]

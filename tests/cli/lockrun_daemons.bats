@@ -204,8 +204,9 @@ END
 
 @test "a chain of short-lived workers keeps the key, even if a daemon runs too" {
     local try
-    # The daemon adopts the workers and does not reap them. So by the time that lockrun
-    # examines a worker, that worker is usually a zombie, and has a successor.
+    # Each worker starts the next one and exits. The daemon adopts the workers and does not
+    # reap them. So by the time that lockrun examines a worker, that worker is usually a
+    # zombie, and the next one is running.
     cat >relay.c <<'END'
 #define _GNU_SOURCE
 #include <stdio.h>

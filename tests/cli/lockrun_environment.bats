@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests what the job inherits: environment, descriptors, standard streams and signal
-# dispositions. It must get everything that the caller passed on, plus what belongs to the
-# lease.
+# dispositions. It must get everything that the caller passed on, plus the variables and
+# descriptors that lockrun adds for the lease.
 load lockrun
 load ../lib/recipe
 

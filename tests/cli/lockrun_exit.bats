@@ -119,7 +119,8 @@ exits() {
 
 @test "too many arguments give 126, and the message says how much lockrun added" {
     command -v python3 >/dev/null || skip 'no python3 here'
-    # Find the limit at which lockrun still starts but the job does not.
+    # Find a size of the environment at which lockrun can still be executed but the job
+    # cannot, because lockrun adds variables.
     cat >many.py <<'END'
 import os, subprocess, sys
 words = [sys.argv[1], "--key", "t/n/k", "--", "/bin/true"]

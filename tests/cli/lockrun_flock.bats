@@ -173,7 +173,8 @@ both() {
         [[ $output == *'use --key=NAME for the lock)' ]]
     done
     [ ! -e ran ]
-    # A file with contents does not look like a lock file, so there is no such hint.
+    # A file with contents does not look like a lock file, so the message has no hint about
+    # --key.
     echo '#!/bin/sh' >script
     runs lockrun -n ./script
     [ "$status" = 126 ]
@@ -282,7 +283,8 @@ status_of() {
     within 20 test -s late
     [ "$(cat late)" = 1 ] || { cat late late.out; false; }
     ends b "$started"
-    # If the script already runs under its own lock, it joins that lock.
+    # If the script already runs under a lockrun with the same key, it uses that lock and
+    # does not take it again.
     run lockrun --key name -- ./script
     [ "$status $output" = '3 local/default/name 0:' ]
     # Under another lock the script takes its own.

@@ -19,7 +19,8 @@ teardown() {
     lockrun_teardown
 }
 
-# A job that writes the path of its state file, and runs until the file `stop` exists.
+# A job that writes the path of its state file (LOCK_STATE), and runs until the file `stop`
+# exists.
 runs_on() {
     begins "$@" -- sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state; while [ ! -e stop ]; do sleep 0.05; done; exit 3'
     appears state
@@ -151,8 +152,9 @@ value() { sed -n "s/^$2=//p" "$1"; }
     flock --no-fork "$D/store/db" sleep 300 3>&- &
     pids+=("$!")
     echo "$!" >stray
-    # A renewal takes the store's file lock only if the store needs a repair. So wait until
-    # flock has that lock, and then delete db.mark, which makes the next renewal block.
+    # Make the next renewal block on the store's file lock. A renewal takes that lock only
+    # if the store needs a repair. So wait until flock has the lock, and then damage the
+    # store by deleting its file db.mark.
     while flock -n "$D/store/db" true; do sleep 0.02; done
     rm "$D/store/db.mark"
     appears doubt
@@ -162,7 +164,8 @@ value() { sed -n "s/^$2=//p" "$1"; }
     kill -KILL "$(cat stray)"
     ended "$started"
     [ "$status" = 79 ]
-    # lockrun itself stopped the job in time, not its guardian.
+    # lockrun itself must have stopped the job in time. The message "was stalled" would mean
+    # that its watchdog process, the guardian, had to do that.
     [ "$(grep -c 'is about to expire' err)" = 1 ]
     [ -z "$(grep 'was stalled' err)" ]
 }

@@ -1,13 +1,14 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests that lockrun renews the lease for as long as the job runs. If it cannot, the job
-# must be gone before anybody else can get the key.
+# must be gone before anybody else can get the key. The job can read the state and the
+# deadline of its lease from its "state file", whose path is in LOCK_STATE.
 load lockrun
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
 
-# The deadline in the state file, in milliseconds of the steady clock.
+# The deadline in the state file, in milliseconds of the monotonic clock.
 deadline_ms() { echo $(($(sed -n 's/^deadline //p' "$1") / 1000000)); }
 state_of() { sed -n 's/^state //p' "$1"; }
 moved() { [ "$(deadline_ms "$1")" -gt "$2" ]; }
@@ -60,7 +61,7 @@ END
     appears state
     exec 8<"$(cat state)"
     break_store
-    # The job is still running, and the lease is in doubt.
+    # The job is still running, and the state file says "doubt" because renewals fail.
     within 10 is_state /proc/self/fd/8 doubt
     # No renewal can succeed any more, so this deadline is final.
     told=$(deadline_ms /proc/self/fd/8)
@@ -71,7 +72,7 @@ END
     last=$(awk '{ print int($1 * 1000) }' child)
     # SIGTERM must come no earlier than one grace period before the deadline, and no process
     # of the job may run after the deadline. /proc/uptime has a resolution of 10 ms and is
-    # never behind the steady clock.
+    # never behind the monotonic clock.
     [ "$termed" -ge $((told - 4010)) ]
     [ "$last" -le $((told + 10)) ]
     grep -q 't/n/k: the lease is about to expire' err
@@ -167,7 +168,7 @@ END
     appears state
     all=$(tree_of "$started")
     kill -STOP $all
-    # The job may still finish the line that it was writing.
+    # The stopped job may still finish the line that it was writing.
     runs "${L[@]}" -w 30 --ttl 5s -- sh -c 'echo two >>order; kill -CONT "$@" 2>/dev/null; sleep 1; echo two >>order' x $all
     [ "$status" = 0 ]
     ended "$started"
@@ -236,7 +237,8 @@ END
     kill -9 "$started" "$job"
     within 10 gone "$job"
     within 10 gone "$started"
-    # The key is free as soon as the guardian has noticed, long before the TTL ends.
+    # The key is free as soon as lockrun's guardian (the job's parent process) has noticed
+    # the deaths, long before the TTL ends.
     after=$("${L[@]}" -w 5 -- sh -c 'echo $LOCK_TOKEN')
     [ "$after" -gt "$token" ]
 }

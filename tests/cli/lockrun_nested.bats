@@ -88,7 +88,8 @@ teardown() { lockrun_teardown; }
     done
     [ "${#lines[@]}" = 5 ]
     [ "${lines[4]}" = joined ]
-    # If there is no outer lock to join, the options take effect, so lockrun must not warn.
+    # Here no outer job holds the key, so --max-run and --hold-min take effect, and lockrun
+    # must not warn about them.
     runs "${L[@]}" --nested=join --max-run=1h --hold-min 1s -- echo alone
     [ "$output" = alone ]
 }
@@ -127,9 +128,10 @@ teardown() { lockrun_teardown; }
 
 # bats test_tags=embedded:proof
 @test "when the outer lockrun has ended the job, the key of the inner one is free at once" {
-    # The outer lockrun gives the inner guardian 20 ms before it kills that too. On a busy
-    # machine the guardian may not run in that time, and then the lease has to expire. So
-    # try several times.
+    # The inner lockrun has a guardian, a process that ends the inner job if that lockrun is
+    # killed. The outer lockrun gives this guardian 20 ms before it kills the guardian too.
+    # On a busy machine the guardian may not run in that time, and then the inner key is
+    # free only when its lease expires. So try several times.
     for try in {1..8}; do
         runs timeout 60 "${L[@]}" --max-run=1s --grace=1s -- lockrun --key t/n/inner$try -- \
             sh -c 'trap "" TERM; touch up$0; sleep 99; sleep 99' $try

@@ -202,7 +202,8 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
         # shellcheck disable=SC2086
         [ "$(both -- $line | sort -u | wc -l)" = 1 ] || { echo "$line"; false; }
     done
-    # A shell line always depends on the directory, even if it begins with an absolute path.
+    # The key of a shell line always depends on the working directory, even if the line
+    # begins with an absolute path.
     [ "$(both -c '/usr/bin/php artisan run' | sort -u | wc -l)" = 2 ]
     [ "$(both -- /bin/sh -c '/usr/bin/php artisan run' | sort -u | wc -l)" = 2 ]
 }
@@ -433,7 +434,8 @@ refused_alike() {
     [[ $output == *'no process of the job is left'*'released the key'* ]]
 }
 
-# An arbiter writes its decisions to its own log, so this test needs the embedded store.
+# An arbiter writes its decisions to its own log, so this test needs a store that lockrun
+# opens itself.
 # bats test_tags=embedded:alone
 @test "--verbose says what the rules decided, and why" {
     run "${L[@]}" --verbose -- true

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockrun --slots`, and the class fields slots, one_per_host and hold_min.
+# Tests `lockrun --slots`, which lets a limited number of jobs share a key, and the fields
+# slots, one_per_host and hold_min in class files.
 load kinds
 
 setup() { lockrun_setup; }

@@ -26,8 +26,8 @@ behind() {
     pids+=("$started")
 }
 
-# Starts an arbiter for the two-person rule. The guide's alice and bob are played by daemon
-# and bin, two users that every Debian has.
+# Starts an arbiter for a force-release, which takes two people. The alice and bob of
+# docs/cron.md are played by daemon and bin, two users that every Debian has.
 two_persons() {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     chmod 755 "$D"
@@ -299,8 +299,8 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     holds a team/prod/ledger --ttl=5s
     token=$(token_of team/prod/ledger)
     recipe lockctl.1 'force-release' | sed "s/TOKEN/$token/" | CRON_AS=$alice in_cron >asked
-    # There is no terminal to answer the questions, so give the key and the digits as
-    # options.
+    # `lockctl approve` normally asks for the key and the last six digits of the token.
+    # There is no terminal here, so give both as options.
     recipe lockctl.1 'approve ID' |
         sed "s,ID,$(tail -n 1 asked | awk '{ print $3 }') --key=team/prod/ledger --digits=${token: -6}," |
         CRON_AS=$bob mails 0 '*revoked by alice and bob*'

@@ -188,9 +188,9 @@ def releases_without_any_arbiter_do_not_wait_for_each_other(scene):
         assert {client.expect("released", key)[1] for key in ended} == {"unavailable"}
         pending -= ended
     # libholdfast sends eight releases at first, and all the others as soon as one of these
-    # has failed. That makes two turns (see count_release_turns), or three if a request is
-    # very late. A client that never sent more than eight at a time would need five turns
-    # for the 40 keys.
+    # has failed. So the releases time out in two consecutive batches ("turns"), or in three
+    # if a request is very late. A client that never sent more than eight at a time would
+    # need five turns for the 40 keys.
     turns = count_release_turns(client, scene.proxy)
     assert turns <= 3, f"the releases have timed out in {turns} turns"
 
@@ -335,9 +335,9 @@ def doubt_and_fence_come_before_the_deadline_while_all_arbiters_are_silent(scene
     scene.proxy.rule = scene.proxy.silence
     assert client.expect("doubt|fence", scene.key) == ["doubt"]
     client.expect("fence", scene.key)
-    # The deadline counts from the last successful request. That is a renewal if the grant
-    # was slow, because the client has then renewed before the arbiters fell silent (rule
-    # S5).
+    # The client's deadline counts from its last successful request. Usually that is the
+    # request for the key. But if the grant was slow, the client has renewed at once (rule
+    # S5), before the arbiters fell silent.
     requests = scene.proxy.seen("open", "acquire")[:1] + scene.proxy.answered("renew", 200)
     deadline = max(each.received_at for each in requests) + 12
     assert time.monotonic() < deadline, "the fence comes after the deadline"

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the JSON of a release with that of the current code, which may have more members."""
 
-# Programs branch on the values of these members, so the values count as part of the shape.
+# Programs branch on the values of these members. So their values are compared even when
+# only the shape (the names and types of members) is checked otherwise.
 KEYWORDS = {"event", "change", "code", "outcome", "mode", "cause"}
 
 

@@ -21,7 +21,7 @@ END
 }
 
 # The arbiter notices that its database is a copy, and grants no new lock during a grace
-# period. The test ends that period by creating lock.db.resume.
+# period. The test ends that period by creating the file lock.db.resume.
 @test "an arbiter's database keeps its holds, hosts and trail, and tokens keep rising" {
     for_each_release <<'END'
 stored-files load "$samples/arbiter/files"

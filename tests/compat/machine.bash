@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# The functions for scripts and transcripts that run on tests/compat/machine. The transcripts
-# of past releases call some of them, so these must keep their meaning.
+# The functions for scripts and transcripts that run on tests/compat/machine. A transcript
+# lists commands with their recorded results. The transcripts of past releases call some of
+# these functions, so the functions must keep their meaning.
 . "$HF_SRC/tests/fence/pg.bash"
 PATH=$PATH:$compat
 secret=5ec2e75ec2e75ec2e75ec2e75ec2e700
@@ -62,8 +63,8 @@ token_is_above() {
 }
 
 # set_clock FILE: from now on, programs see a clock that starts just after the time in FILE.
-# So freezes are still in force and no history has expired, however old the samples are.
-# Statically linked programs, such as lockrun, still see the real clock.
+# So nothing in the samples has expired, neither a `lockctl freeze` nor the history, however
+# old they are. Statically linked programs, such as lockrun, still see the real clock.
 set_clock() {
     cc -shared -fPIC -o /run/shim.so "$HF_SRC/tests/audit/shim.c" -ldl
     export LD_PRELOAD=/run/shim.so SHIM_AHEAD=$(($(<"$1") + 2 - EPOCHSECONDS))

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The suite "drivers" tests real PostgreSQL drivers behind the fence.
+# The suite "drivers" tests real PostgreSQL drivers with a database that checks fencing
+# tokens.
 EXTRA_DIST += tests/drivers
 if HAVE_PQ
 RELEASE_SUITES += drivers

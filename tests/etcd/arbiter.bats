@@ -139,8 +139,9 @@ commits() {
     serve
     first_epoch
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
-    # Do the first step of an expiry as another arbiter would: delete the lease record and
-    # put the key ended/ID. The keys of the lease stay for now.
+    # Do the first step of an expiry as another arbiter would: delete the record that
+    # describes the lease, and put the key ended/ID to notify all arbiters. Our arbiter must
+    # do the second step, and delete the locks of that lease.
     id=$(ctl get --prefix --keys-only /holdfast/lease/ | sed -n 's|.*/||p')
     printf '\nput --lease=%s /holdfast/ended/%s ""\ndel /holdfast/lease/%s\n\n\n' \
         "${id:0:12}" "$id" "$id" | ctl txn
@@ -158,8 +159,9 @@ commits() {
     serve
     first_epoch
     counts_a_queue
-    # The waiter that gave up has either left the queue itself, or its session was closed a
-    # moment sooner.
+    # The terminated waiter has either left the queue itself, or its session was closed a
+    # moment sooner. In the second case the history has a row "wait-ended", and the report
+    # must count that wait as one of unknown length ("untimed").
     answers 200 GET /v1/trail
     ended=$(grep -o '"change":"wait-ended"' "$D/body" | wc -l)
     reports "total['untimed'] == $ended and not partial" report contention

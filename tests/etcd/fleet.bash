@@ -30,7 +30,7 @@ certificate() {
 }
 
 # fleet_start NAME...: start etcd, and arbiters with these names. If $link_fault is set, the
-# links have that fault of tests/etcd/meddle.
+# links inject that fault; tests/etcd/meddle lists the names.
 fleet_start() {
     local name
     etcd_cluster one 1 --unsafe-no-fsync

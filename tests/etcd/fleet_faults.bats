@@ -48,8 +48,8 @@ teardown() { fleet_teardown; }
     token=$(at first answers 201 POST /v1/locks/t/n/k "$request" | member token)
     at first answers 204 DELETE "/v1/locks/t/n/k?token=$token&outcome=exit"
     at first answers 400 POST /v1/locks/t/n/k "$request"
-    # This query waits for the second arbiter's trail, so that arbiter has now seen the
-    # release.
+    # This query waits until the second arbiter's audit history is up to date. Afterwards
+    # that arbiter has certainly seen the release.
     at second lockctl history t/n/k
     at second answers 400 POST /v1/locks/t/n/k "$request"
     grep 'has ended' body

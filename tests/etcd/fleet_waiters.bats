@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests with real processes what happens to waiters when the policy changes, an arbiter
-# loses etcd, or another waiter goes away.
+# Tests with real processes what happens to waiters when the rules for their lock change, an
+# arbiter loses etcd, or another waiter goes away.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd

@@ -14,8 +14,8 @@ serve() {
     first_epoch
 }
 
-# costs SCENE COMMITS [PUTS [RANGES [CALLS]]]: that scene of tests/etcd/crowd must cost etcd
-# no more than these numbers.
+# costs SCENE COMMITS [PUTS [RANGES [CALLS]]]: run the workload SCENE of tests/etcd/crowd.
+# It must cause at most these numbers of commits, puts, range reads and calls in etcd.
 costs() {
     [ -n "$arbiter_pid" ] || { etcd_cluster one 1 --unsafe-no-fsync; serve; }
     "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
@@ -60,7 +60,8 @@ costs() {
     etcd_cluster one 1
     serve
     answers 201 POST /v1/locks/t/n/k '{}'
-    # Prints the arbiter's CPU time in ticks of 10 ms. A busy machine can only lower it.
+    # Prints the arbiter's CPU time in ticks of 10 ms. A busy machine can only lower this
+    # time, and so cannot make the test fail.
     cpu() { awk '{ print $14 + $15 }' "/proc/$arbiter_pid/stat"; }
     local before=$(cpu)
     sleep 1

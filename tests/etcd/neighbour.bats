@@ -161,7 +161,7 @@ tries_are_cheap() {
     in_progress() { ask GET /metrics | grep -x "holdfast_operations $1"; }
     # The arbiter limits concurrent work to 512 units ("seats"), and each of these releases
     # takes 26. So 20 releases run at a time. That must still be so after they have run for
-    # more than a second, and a renewal must get in beside them.
+    # more than a second, and a renewal must be admitted in addition to them.
     within 8 in_progress 20
     sleep 1.5
     bad 200 PUT "sessions/$session" 3>&- &
@@ -303,9 +303,9 @@ renew_for() {
     lacks "$D/body" t/n/4
 }
 
-# Takes a key with a minimum hold time (hold_min_ms) of 2 s, and stops etcd for longer than
-# that. The minimum hold must still count towards the limit of records for the identity,
-# because etcd has not deleted it.
+# Takes a key with hold_min_ms, which writes an extra record that keeps the key taken for at
+# least 2 s. Then stops etcd for longer than that. The extra record must still count towards
+# the host's limit of records, because etcd has not deleted it.
 overdue_minimum_hold_counts() {
     serve --identity-records=2
     bad 201 POST locks/t/n/1 '{"ttl_ms":600000,"hold_min_ms":2000}'
@@ -322,7 +322,8 @@ overdue_minimum_hold_counts() {
 }
 
 @test "a minimum hold counts while a new arbiter is still reading the keys of etcd" {
-    # The arbiter needs seconds to read this many keys, and has no counts until it is done.
+    # The arbiter needs seconds to read this many keys, and until then does not know how
+    # many records each host has.
     python3 - "$etcd_urls" <<'END'
 import base64, json, sys, urllib.request
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests that an arbiter refuses to switch to another store by mistake, and that `lockctl
-# doctor` notices arbiters with different stores. seal.bats tests clusters whose data has
-# changed.
+# doctor` notices arbiters with different stores. seal.bats tests clusters that have lost
+# data.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load etcd

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests that several arbiters obey one policy, on real etcd clusters.
+# Tests that several arbiters obey one policy, on real etcd clusters. The policy is kept in
+# etcd, and consists mainly of classes, which are named sets of rules for locks.
 load ../arbiter/arbiter
 load ../arbiter/policy
 load etcd
@@ -48,7 +49,8 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     kill -HUP "$arbiter_pid"
     exits 0 t/n/first lockctl class show pay
 
-    # If the class got another key now, the running job could start a second time.
+    # The new class file would give the jobs of this class another key. That must be refused
+    # while a job holds the old key, because the same job could then start a second time.
     exits 75 't/n/first is in use' lockctl policy apply --dry-run
     exits 75 't/n/first is in use' lockctl policy apply
     exits 0 t/n/first lockctl class show pay

@@ -18,8 +18,8 @@ teardown() {
 
 token() { sed -n 's/.*"token":"\([0-9]*\)".*/\1/p' "$D/body"; }
 
-# Checks that the key is still held after the two seconds that an arbiter waits for a client
-# to come back.
+# Checks that the key is still held 3.5 s later. An arbiter takes back an undelivered grant
+# after two seconds, so it would have done so by then.
 is_held_later() {
     sleep 3.5
     answers 409 POST /v1/locks/t/n/k '{}'

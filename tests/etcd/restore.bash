@@ -47,7 +47,8 @@ all() { for m in "$D"/c/*.pid; do [ ! -e "$m" ] || M=${m%.pid} systemctl "$1"; d
 option() { sed -n "s/^--$2=//p" "$D/c/m$1.options"; }
 ctl() { etcdctl --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
 
-# Copies a recipe of lockctl-cluster(8), and puts the paths of the test into it.
+# Copies an example of lockctl-cluster(8) from standard input to standard output, and
+# replaces its paths with those of the test.
 with_our_paths() {
     sed "s|/mnt/backup/holdfast|$D/backup|; s|/var/lib/etcd|$D/c|; s|/var/log|$D|
         s|/run/holdfast-arbiter|$D|; s|/usr/local/sbin|$HF_BUILD/sbin:${etcd%/*}|"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockctl cluster snapshot`, `restore` and `drill`, and the witnesses, which record
-# outside etcd which epochs have been used. HF_RESTORE_KILLS=all kills a restore at each of its
-# steps.
+# Tests `lockctl cluster snapshot`, `restore` and `drill` (a trial restore). A restore ends
+# by advancing the epoch, the upper part of all fencing tokens. Until then the store is
+# "sealed", and grants nothing. A "witness" is a folder or bucket that records outside etcd
+# which epochs have been used. HF_RESTORE_KILLS=all kills a restore at each of its steps.
 load restore
 
 @test "the manual's two cron lines work, and so does its restore after two disks are lost" {
@@ -208,7 +209,8 @@ restore_and_wake() {
     lockctl cluster snapshot
     arbiter_stop
     all stop
-    # The last member starts while the restore is at its prompt.
+    # A member of the cluster is started while the restore waits for the operator to
+    # confirm. The restore must then give up.
     sed "/members:/a\\    first: {client: 'http://127.0.0.1:1', peer: 'http://127.0.0.1:2', data: $D/first}" \
         "$HOLDFAST_CLUSTERS" >"$D/two"
     HOLDFAST_CLUSTERS=$D/two exits 69 'create it for the user of etcd' restore
@@ -251,7 +253,8 @@ restore_and_wake() {
     grep '"epoch":1002' "$D/third/main/epochs/1"
     echo junk >"$D/third/main/epochs/1"
     exits 69 'third does not confirm' lockctl cluster drill
-    # Another operator reserves the epoch while this advance waits at its prompt.
+    # While this advance waits at its prompt, another operator reserves the same new epoch
+    # in the witness.
     exits 1 'somebody else has just reserved' \
         script -qfec 'lockctl epoch advance --why=test --now' "$D/screen" < <(
             within 60 grep -qs 'To continue' "$D/screen"
@@ -351,8 +354,8 @@ is_decided() {
         all start # as after a reboot
         within 5 is_decided
         echo "$state"
-        # If the cluster is not sealed, it must have either all of the old data or a new
-        # epoch.
+        # If the cluster is not sealed, it must have either all the data from before the
+        # restore, or a new epoch.
         [[ $state =~ \"epoch\":([0-9]+) ]]
         is_new=$((BASH_REMATCH[1] > highest >> 48))
         [[ $state == *'"sealed":true'* || -n $value ]] || ((is_new)) ||

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests timekeepers (the arbiter that runs the timer of a lease), and more sessions than fit
-# into one page of a list. `./dev bench scale` runs these scenes at their full size.
+# Tests how the timer of a lease passes from one arbiter to another, and how arbiters handle
+# more sessions than fit into one page of a list. `./dev bench scale` runs these scenarios
+# at their full size.
 load ../arbiter/arbiter
 load etcd
 load ../bench/scale

@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests the seal, which stops all grants after etcd has lost data, until an operator
-# advances the epoch. Real clusters lose data in each known way, and must be sealed. Then
-# they go through everyday trouble, and must not be sealed.
+# advances the epoch (the upper part of all fencing tokens). Real clusters lose data in each
+# known way, and must be sealed. Then they go through everyday trouble, and must not be
+# sealed.
 load ../arbiter/arbiter
 load etcd
 
@@ -236,8 +237,9 @@ opens() {
     holder 60s
     copy older
     touch "$D/end"
-    # The release only deletes keys, like the changes that etcd forgets if it crashes during
-    # a compaction.
+    # The only change after the older copy is this release, which only deletes keys. So
+    # going back to that copy imitates an etcd that crashes during a compaction and forgets
+    # its latest deletions.
     wait "$holder"
     copy right
     put_back older
@@ -319,9 +321,10 @@ opens() {
     within 30 lockctl epoch show --store="unix:$D/second"
     serve
     sealed_by lineage
-    # The new arbiter has granted no leases, so it must not report its longest TTL as if it
-    # were one of the earlier arbiters. Wait until it shows the seal, because it would have
-    # sent such a report by then.
+    # After a seal, each arbiter reports the longest TTL that it has granted, so that the
+    # operator's command knows how long to wait. The new arbiter has granted nothing, and
+    # must not send a report in place of the lost arbiter. Wait until it shows the seal,
+    # because it would have sent its report by then.
     HOLDFAST_STORE=unix:$D/second within 30 says 'failed    lineage'
     lockctl cluster init test --dry-run | grep 'cannot be asked for their leases'
 }
@@ -372,7 +375,7 @@ opens() {
     unpack 0 one; unpack 1 one; unpack 2 two
     up 0 1 2
     [ "$(revision)" = "$(at=2 revision)" ]
-    # An arbiter that knows only one member cannot see the difference.
+    # An arbiter that knows only one member cannot see that the members have different data.
     etcd_urls=$(url 0) serve
     first_epoch
     job
@@ -456,11 +459,11 @@ never_sealed() {
     never_sealed
 }
 
-# Prints a number that rises by one with each full round of checks for lost data. A full
-# round is one that requests have to wait for, unlike a periodic round. The number is etcd's
-# count of Status calls minus its count of MemberList calls, because only a full round makes
-# one more Status call than MemberList calls. The arbiter also calls Status every two
-# seconds, to learn the size of the database; those calls are subtracted.
+# Prints a counter of the arbiter's full rounds of checks for lost data. Requests have to
+# wait for a full round, but not for a periodic one. Only a full round makes one more Status
+# call than MemberList calls to etcd, so the counter is the difference between etcd's counts
+# of these two calls. The arbiter also calls Status every two seconds, to learn the size of
+# the database; those calls are subtracted.
 full_rounds() {
     curl -sS "$(url 0)/metrics" | awk -v n=-$((SECONDS / 2)) '
         /^grpc_server_started_total.*"Status"/ { n += $2 }

@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests arbiters on several real clusters, and `lockctl cluster move`. Each test has its own
-# prefix in the clusters a, b and c.
+# Tests arbiters that spread their keys over several real clusters. An arbiter's "shard map"
+# lists the clusters in two groups, called tiers: `entity` for keys with certain prefixes,
+# and `coord` for all others. `lockctl cluster move` switches to a new shard map. Each test
+# has its own prefix in the clusters a, b and c.
 load ../fence/pg # first, because we need the arbiter's function ask, and not this one
 load ../arbiter/arbiter
 load ../cli/cron
@@ -161,7 +163,8 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     lockctl epoch advance --why=higher --above=2000 --yes
     take 201 t/n/stays
     stays=$(member session)
-    # Take more keys than one page of a list holds, and take them before the key that moves.
+    # Take more keys than fit into one page of a list, before taking e/n/moves, the key that
+    # will move to another cluster.
     curl -fsS --unix-socket "$socket" 'http://arbiter/v1/locks/{x,y,z}/n/[1-34]' -d "{\"session\":\"$stays\"}" >/dev/null
     take 201 e/n/moves
     moves=$(member session) before=$(member token)

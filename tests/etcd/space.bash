@@ -23,8 +23,8 @@ is_refused() {
 
 # nearly_full QUOTA-OF-ETCD [OPTION...]: check that the arbiter refuses new locks once
 # etcd's database has reached 80 % of 8 MiB. etcd is started with a quota of QUOTA-OF-ETCD
-# MiB, and the arbiter with the OPTIONs. One of the two must give the arbiter the quota of
-# 8 MiB.
+# MiB, and the arbiter with the OPTIONs. So either QUOTA-OF-ETCD must be 8, or an OPTION
+# must tell the arbiter that the quota is 8 MiB.
 nearly_full() {
     local session
     etcd_cluster one 1 --quota-backend-bytes=$(($1 << 20)) --unsafe-no-fsync

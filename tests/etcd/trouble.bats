@@ -21,7 +21,8 @@ hold() {
 }
 renews() { answers "${1:-200}" PUT "/v1/sessions/$session"; }
 
-# begin_with FAULT: start an arbiter whose link to etcd has that fault of tests/etcd/meddle.
+# begin_with FAULT: start an arbiter that reaches etcd through the proxy tests/etcd/meddle,
+# which injects FAULT.
 begin_with() {
     "$HF_SRC/tests/etcd/meddle" "$etcd_urls" "$1" >"$D/faults" 3>&- &
     pids+=($!)

@@ -131,8 +131,8 @@ END
     etcd_serve
     first_epoch
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
-    # Delete only the lease record, like an arbiter that dies before it has revoked the etcd
-    # lease.
+    # Delete only the record in which the arbiter describes the lease, like an arbiter that
+    # dies before it has revoked the etcd lease.
     unheard ctl del --prefix /holdfast/lease/
     within 60 eval '[ -z "$(ctl get --keys-only /holdfast/kv/holdfast/hold/t/n/k)" ]'
     answers 200 GET "/v1/events?prefix=t/n/&after=$last"

@@ -83,7 +83,8 @@ rule_row() {
     esac
 }
 
-# each_row would drop empty fields, but rules.tsv has none: it uses "-" for no value.
+# rules.tsv has "-" for an empty field, because each_row would drop a field that is really
+# empty.
 @test "marks and tokens are compared by the same rules as in every fence" {
     strict_dash() { [ "$9" != - ] || set -- "${@:1:8}" '' "${10}"; rule_row "$@"; }
     each_row rules.tsv strict_dash
@@ -245,7 +246,7 @@ as_user() { setpriv --reuid=daemon --regid=daemon --clear-groups "$@"; }
     writer=$!
     exec 9>in
     echo b >&9
-    # Its new file has no name yet; /proc shows it as deleted.
+    # The writer's new file has no name yet; /proc shows it as deleted.
     staged() { ls -l /proc/$writer/fd | grep -q deleted; }
     wait_for staged
     kill -9 $writer
@@ -417,7 +418,8 @@ whole_story() {
 
 @test "with concurrent writers, accepted tokens never decrease" {
     local i
-    # Start with the lowest token, so that at least one more write is accepted.
+    # Start with token 1. All writers below have higher tokens, so at least one of their
+    # writes is accepted.
     echo 1 | lockfence file write log -t 1 --session g1 --append
     writer() {
         local n

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the examples for files in docs/fencing.md and lockfence(1), as they are printed.
-# Their pause tests are slow, and so are in release/pausetest_examples.bats.
+# Tests the examples for files in docs/fencing.md and lockfence(1), as they are printed. The
+# examples of `lockfence pausetest` are slow, so they are tested in
+# release/pausetest_examples.bats.
 
 load lib
 load snippet
@@ -34,7 +35,8 @@ increments_the_number() {
     expect 0 with_own_srv example.sh
     expect 0 with_own_srv example.sh
     [ "$(<"$1")" = 43 ]
-    # The job dies between its read and its write, so only a claim can have raised the mark.
+    # Let the job die between its read and its write. The read alone must have recorded the
+    # job's token ("claimed" the file), so that older holders are refused.
     own_command lockfence "[ \"\$2\" != write ] || exit 3; exec '$(command -v lockfence)' \"\$@\""
     expect 3 with_own_srv example.sh
     expect 0 lockfence file status "$1"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests `lockfence held` and its exit statuses for yes, no and unknown.
+# Tests `lockfence held` and its exit statuses for yes, no and unknown. The command tells a
+# job whether its lease is still valid. It reads the job's "state file", whose path is in
+# LOCK_STATE.
 
 load lib
 

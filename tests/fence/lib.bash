@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Helpers that all tests of the fences share. Load them with `load lib`.
+# Helpers that all tests of the fences share. Load them with `load lib`. A fence is the
+# check by which a resource refuses outdated fencing tokens.
 bats_require_minimum_version 1.5.0
 
 # The tests themselves may run under lockrun: ignore its variables.

@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockfence pausetest` on files: with a fence, without one, and with checks that only
-# look like a fence. pg_tool.bats, s3.bats and s3_seaweedfs.bats test it on servers.
+# look like a fence. pg_tool.bats, s3.bats and s3_seaweedfs.bats test it on servers. A pause
+# test suspends writers until their tokens are outdated, and checks that the resource
+# refuses them.
 
 load lib
 
@@ -29,7 +31,8 @@ pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file
     [[ ${lines[5]} =~ ^'refused '.*' had read ('[1-9].*'refused instead in 0)' ]]
     [[ ${lines[3]} =~ ^'refused   a writer that was stopped halfway and overtaken ('[1-9] ]]
     expect 0 job
-    # The pause test needs only one write for each grant, so it also works with --strict.
+    # --strict allows only one write with each token. The pause test needs no more, so it
+    # also works with that option.
     rm f .f.fence
     pauses 0 "$write | lockfence file write --strict f"
 }

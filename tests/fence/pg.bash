@@ -54,7 +54,8 @@ pg_stop() {
 # Run SQL with psql; returns its exit status.
 sql() { psql -X -q -At -v ON_ERROR_STOP=1 "$@"; }
 
-# Creates a new database with the guard, for one test.
+# Creates a new database for one test, and installs the guard, the SQL code that checks
+# fencing tokens.
 pg_fresh() {
     sql -d postgres -c 'DROP DATABASE IF EXISTS t WITH (FORCE)' 2>/dev/null
     sql -d postgres -c 'CREATE DATABASE t'

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests the claim in PostgreSQL. Before a new holder reads, it claims the key: it records
 # its token in the database, so that older holders can no longer write. No older holder may
-# be able to prevent that claim.
+# be able to prevent that claim. The "guard" is the SQL code that checks the token of each
+# write.
 
 load lib
 load pg
@@ -142,7 +143,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     contains 'already been used'
     expect 0 lockfence pg write -t 6 --strict -c 'UPDATE t SET n = 4'
     expect 82 lockfence pg write -t 6 --strict -c 'UPDATE t SET n = 5'
-    # A second connection is refused, instead of waiting for the first.
+    # While the token's one transaction is open, a second connection with the same token is
+    # refused at once, instead of waiting for the first.
     holder 7 true
     open_transaction 7
     expect 1 holder 7 timeout 20 psql -Xqc 'INSERT INTO t VALUES (1)'
@@ -245,7 +247,8 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     paused 5 'BEGIN;' 'SELECT FROM t;' "$PAUSE" 'COMMIT;'
 
     # The claim must not end these sessions: one with another key, one with a higher token,
-    # one without locks, and the next client of a pooler.
+    # one without locks, and one that a pooler has passed on from the older holder to
+    # another client.
     PGUSER=postgres PGAPPNAME=$(sql -c "SELECT holdfast.session_name('t/n/other', 1)") session E
     PGUSER=postgres PGAPPNAME=$(sql -c "SELECT holdfast.session_name('t/n/k', 60)") session F
     PGUSER=postgres PGOPTIONS=$older session G

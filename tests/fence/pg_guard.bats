@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests the guard, the SQL functions and triggers with which PostgreSQL refuses outdated
-# fencing tokens: its rules, at every isolation level, and for every way to write.
+# fencing tokens: its rules, at every isolation level, and for every way to write. The
+# "mark" of a key is the highest token that the guard has accepted for it.
 
 load lib
 load pg
@@ -60,7 +61,8 @@ token_row() {
 
 rule_row() {
     local state
-    # The database finds a mark by its key, so rows without a key do not apply.
+    # The database stores each mark under its key. So skip the rows of rules.tsv whose mark
+    # or writer has no key.
     [ "$3" = - ] || [ "$5" != - ] || return 0
     [ "$8" != - ] || return 0
     sql -c 'ALTER TABLE holdfast.mark DISABLE TRIGGER USER' \
@@ -92,10 +94,10 @@ rule_row() {
         UPDATE t SET v = 'y'; DELETE FROM t; COMMIT"
     with_token 5 a expect_state LK003 -c "INSERT INTO t VALUES (2, 'x')"
     with_token 6 a sql -c "INSERT INTO t VALUES (2, 'x')"
-    # A transaction that was rolled back does not count.
+    # A transaction that was rolled back does not use up the token's one transaction.
     with_token 7 a sql -c "BEGIN; DELETE FROM t; ROLLBACK"
     with_token 7 a sql -c "DELETE FROM t"
-    # Calling holdfast.guard without strict does not circumvent this.
+    # Calling holdfast.guard without strict does not allow a second transaction.
     expect_state LK003 -c "BEGIN" -c "$(guard 7 a)" -c "INSERT INTO t VALUES (3, 'x')"
     expect_state 00000 -c "BEGIN" -c "$(guard 8 a)" -c "INSERT INTO t VALUES (3, 'x')" \
         -c 'COMMIT'
@@ -317,7 +319,7 @@ S
     for set in SET 'SET LOCAL' 'SET SESSION'; do
         expect_state LK007 -c "BEGIN; $set holdfast.token = '7'; INSERT INTO t VALUES (1, 'x')"
     done
-    # SET does not replace the token of the connection either.
+    # If the connection was opened with a token, SET cannot replace that token.
     with_token 7 a expect_state LK007 \
         -c "BEGIN; SET LOCAL holdfast.token = '9'; INSERT INTO t VALUES (1, 'x')"
     with_token 7 a expect_state 00000 -c "BEGIN; SET LOCAL holdfast.token = '9'; COMMIT" \
@@ -329,7 +331,7 @@ S
     sql -c "SELECT holdfast.attach('t', 't/n/k')"
     expect_state 00000 -c 'BEGIN' -c "$(guard 7 a)" -c "INSERT INTO t VALUES (1, 'x')" \
         -c "UPDATE t SET v = 'y'" -c 'COMMIT'
-    # The call applies only to its own transaction.
+    # A call of holdfast.guard applies only to its own transaction.
     expect_state LK004 -c 'BEGIN' -c "$(guard 7 a)" -c 'COMMIT' -c "INSERT INTO t VALUES (2, 'x')"
     # A call for another key does not count for this table.
     expect_state LK004 -c 'BEGIN' -c "SELECT holdfast.guard('t/n/other', 7)" \
@@ -410,7 +412,8 @@ S
     expect_state LK001 -c "$(guard 6 new)"
     expect_state 00000 -c 'SELECT * FROM holdfast.mark'
     expect_state 42501 -c "UPDATE holdfast.mark SET token = 1"
-    # Objects of the writer with the same names do not affect the guard.
+    # The writer creates its own objects with the same names as those that the guard uses.
+    # They must not affect the guard.
     sql -c 'CREATE SCHEMA evil' \
         -c 'CREATE FUNCTION evil.yes(bigint, bigint) RETURNS bool LANGUAGE sql AS $$ SELECT false $$' \
         -c 'CREATE OPERATOR evil.> (FUNCTION = evil.yes, LEFTARG = bigint, RIGHTARG = bigint)' \
@@ -435,7 +438,7 @@ S
     [ "$output" = 'mark of t/n/k: 69, unchanged' ]
     [ "$(token)" = 69 ]
     expect_state 00000 -c "$(guard 70 b)"
-    # bump also works for a key without a mark.
+    # `pg bump`, which raises a mark by hand, also works for a key that has no mark yet.
     expect 0 lockfence pg bump t/n/new --below 9
     [ "$output" = 'mark of t/n/new: none -> 8' ]
     expect_state LK001 -c "SELECT holdfast.guard('t/n/new', 7, 'x')"
@@ -531,7 +534,7 @@ S
 }
 
 @test "a plain UPDATE with the token in the row is a fence without functions or triggers" {
-    # This form is documented in docs/fencing.md.
+    # This kind of fence is documented in docs/fencing.md.
     sql -c "CREATE TABLE job (id int PRIMARY KEY, v text, fence bigint NOT NULL
         DEFAULT 1 CHECK (fence > 0), fence_session text NOT NULL DEFAULT '')" \
         -c "INSERT INTO job VALUES (1, 'old', 5, 'a')"

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockfence pg run` and `pg write`, directly and through a connection pooler. A
 # refusal must give one clear line and its own exit status, and must leave no partial write.
+# The "guard" is the SQL code in the database that refuses outdated fencing tokens. The
+# "mark" of a key is the highest token that the guard has accepted for it.
 
 load lib
 load pg
@@ -429,13 +431,15 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
     # The holder has written, so the mark in the database equals the holder's token.
     expect 0 held sh -c "lockfence pg write -c 'SELECT 1' && lockfence pg status t/n/k --store $store"
     [[ $output != *'lock store'* && $output != *lower* && $output != *higher* ]]
-    # A newer holder has not written yet, or the mark was restored from a backup.
+    # This newer holder has not written yet, so the mark is lower than its token. A database
+    # that was restored from a backup would look the same.
     expect 0 held lockfence pg status t/n/k --store "$store"
     contains 'is lower than the token of the current holder'
-    # bump gets the token from the lock store.
+    # `pg bump` raises the mark, and asks the lock store for the token to use.
     expect 0 held lockfence pg bump t/n/k --store "$store"
     expect 0 held sh -c "lockfence pg bump t/n/k --store $store && lockfence pg write -c 'SELECT 1'"
-    # The lock store was restored from a backup, or is a different one.
+    # Raise the mark above all tokens of the lock store, as if that store had been restored
+    # from a backup, or were the wrong store.
     sql -c "SELECT holdfast.guard('t/n/k', 9223372036854775806)"
     expect 84 held lockfence pg status t/n/k --store "$store"
     contains 'is higher than every token that this lock store has issued'

@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests the guard with 64 concurrent writers with different tokens, while server processes
-# are killed. Then the history in the tables is checked. HF_FENCE_SECONDS=60 runs a minute
-# at each isolation level instead of a few seconds.
+# Tests the guard, the SQL code that refuses outdated fencing tokens, with 64 concurrent
+# writers with different tokens, while server processes are killed. Then the history in the
+# tables is checked. HF_FENCE_SECONDS=60 runs a minute at each isolation level instead of a
+# few seconds.
 
 load lib
 load pg
@@ -52,8 +53,10 @@ crowd() {
     # Accepted tokens never decrease.
     [ "$(sql -c 'SELECT count(*) FROM (SELECT token, lag(token) OVER (ORDER BY n) AS before
         FROM history) h WHERE token < before')" = 0 ]
-    # No partial writes: there are as many rows as the register counted, each number occurs
-    # once, and the mark has the token of the last row.
+    # No write is partial. Each write increments the counter in the table register, and adds
+    # a row with the new number to the table history. So the counter must equal the number
+    # of rows, and each number must occur once. The guard's highest accepted token must be
+    # that of the last row.
     [ "$(sql -c 'SELECT r.n = count(*) AND r.n = count(DISTINCT h.n) AND r.n = max(h.n)
         FROM register r, history h GROUP BY r.n')" = t ]
     [ "$(sql -c "SELECT m.token = r.token AND r.token = (SELECT token FROM history ORDER BY n DESC

@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Runs the recipes in docs/fencing.md and lockfence(1) as they are printed, each with the
-# tokens and rules that every fence is tested with. The slow tests are in release/.
+# tokens and rules that every fence is tested with. The slow tests are in release/. A recipe
+# keeps a "mark", the highest token that it has accepted. A holder makes a "claim" before it
+# reads: it raises the mark to its own token.
 
 load lib
 load recipe
@@ -13,8 +15,8 @@ teardown() { recipe_teardown; }
     use_recipe postgresql
     keeps_out_the_older_holder
     follows_the_rules
-    # The parameter is a bigint, so PostgreSQL's own rules apply to any other text. Skip
-    # those rows.
+    # This recipe takes the token as a bigint, which PostgreSQL parses by its own rules. So
+    # test only the tokens that are empty or plain integers.
     takes_only_tokens '^(|0|-?[1-9][0-9]*)$'
     sql -c 'DELETE FROM job'
     expect 80 holder 10 a recipe_claim

@@ -1,7 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockfence s3`: its rules, its requests, and faults of the store. The tests run
-# against s3_server.py, which compares each signature with that of botocore.
+# against s3_server.py, which compares each signature with that of botocore. The "mark" of
+# an object is the highest token that it has accepted. A read with a token writes a "claim":
+# a second object that records this token, so that older holders are refused.
 
 load lib
 . "$HF_SRC/tests/fence/s3.bash"
@@ -125,7 +127,8 @@ rule_row() {
         expect 0 get "s3://fence/$name"
         [ "$output" = "$name" ]
     done
-    # One header name is a prefix of another, which is easy to sort wrongly.
+    # The signature needs the headers in sorted order. One name here is a prefix of another,
+    # which is easy to sort wrongly.
     AWS_SESSION_TOKEN=a/b+c== expect 0 put x s3://fence/h -t 1 \
         --content-type 'text/plain;  charset=utf-8' \
         --header Cache-Control=no-cache --header x-amz-meta-a=1 \
@@ -380,7 +383,8 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     expect 0 put b s3://fence/o -t 8
     expect 0 put a s3://fence/o -t 9
     [ "$(etag s3://fence/o)" = "$first" ]
-    # Replacing an object by the same bytes cannot be detected, so there is a warning.
+    # A write of the same bytes leaves the ETag unchanged, so another writer's conditional
+    # PUT cannot notice that write. lockfence warns of this.
     expect 0 put a s3://fence/o -t 10
     contains 'the object already had the same bytes'
     expect 0 put a s3://fence/o -t 10 --quiet
@@ -425,7 +429,8 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     [ "$(token_of s3://fence/guard)" = 7 ]
     expect 0 put one s3://fence/new -t 8 --session b --guard s3://fence/guard
     [ "$(token_of s3://fence/guard)" = 8 ]
-    # The newer holder has not written this object yet.
+    # Token 7 must be refused because the guard object has token 8, although the holder of
+    # token 8 has not written s3://fence/other.
     expect 80 put late s3://fence/other -t 7 --session a --guard s3://fence/guard
     expect 0 lockfence s3 status s3://fence/other
     contains absent
@@ -520,7 +525,8 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     wait $!
     expect 65 put 0.8 s3://fence/o -t 8
     contains 'was changed after this job had read it'
-    # Reading again does not help: the job may still use what it read first.
+    # The job must still be refused if it reads again, because it may go on using what it
+    # read first.
     expect 65 get s3://fence/o -t 8
     expect 65 put 0.8 s3://fence/o -t 8
     expect 0 get s3://fence/o -t 9

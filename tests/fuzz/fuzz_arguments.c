@@ -5,6 +5,10 @@
  * printable line. If they are accepted, each operand must be one of the
  * arguments, each value must be within its limits, and the same options in
  * their long form must give the same result.
+ *
+ * Each row of a table describes one option, and names the struct member in
+ * which the parser stores the value of that option. A "choice" is an option
+ * without an argument that stores a constant, the row's `value`.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -65,9 +69,10 @@ static const void *member_of(const union filled *filled,
 }
 
 /*
- * Return whether the member that this option sets has a value. Another option
- * may have set the same member. For a choice, return whether the member has
- * this row's value, even if that value is the default.
+ * Return whether the struct member of the option `row` has been set, either by
+ * this option or by another one that shares the member. If the option is a
+ * choice, return whether the member equals row->value, even if that is only
+ * because it is the default.
  */
 static bool is_given(const union filled *filled, const struct hf_opt *row)
 {
@@ -204,7 +209,8 @@ static bool is_same(const union filled *a, const union filled *b,
 
 /*
  * Return whether an earlier row is a synonym of `row`: it has the same kind,
- * member and `value`. The caller must not pass such an option twice.
+ * member and `value`. The caller skips such a row, so that it does not give the
+ * same option twice.
  */
 static bool is_repeated(const struct hf_opt *rows, const struct hf_opt *row)
 {

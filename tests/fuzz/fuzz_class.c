@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the parser of class files. If the input is refused, the error must
- * name the file, and the class must be unchanged. If it is accepted, all values
- * must be within their limits, and the class must survive being written and
- * read again.
+ * Fuzzes the parser of class files. A class is a named set of rules for locks,
+ * such as the limits on their TTL. If the input is refused, the error must name
+ * the file, and the caller's struct hf_class must be unchanged. If the input is
+ * accepted, all values must be within their limits, and writing the class and
+ * parsing it again must give the same class.
  */
 #include <string.h>
 
@@ -44,10 +45,10 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
         struct hf_buf value;
 
         /*
-         * Skip the free-text fields, because they would need escaping. They
-         * belong to the waiver, which says who accepts the risk of a lock
-         * without a fence. Skip the field `purpose` too, because its value may
-         * be invalid without the waiver.
+         * Skip the free-text fields, because they would need escaping. Those
+         * fields record who accepts the risk of using a lock without a fence.
+         * Skip the field `purpose` too, because its value may be invalid
+         * without them.
          */
         if (field->kind == HF_CLASS_FIELD_TEXT ||
             strcmp(field->path, "purpose") == 0)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the mark of a fenced file, which records the highest token in two
- * copies with checksums. If the input contains a mark, then a new mark must be
- * readable after it is written, and the old mark must still be found if that
- * write is interrupted at any byte. Each input is used unchanged, and again
+ * Fuzzes the "mark" of a fenced file. The mark records the highest fencing
+ * token that was used with the file, and is stored in two copies, each with a
+ * checksum. If the input contains a valid mark, the target writes the mark
+ * again. The result must be readable. If that write is interrupted at any byte,
+ * the old mark must still be found. Each input is used twice: unchanged, and
  * with corrected checksums.
  */
 #include <stdio.h>
@@ -41,7 +42,8 @@ static void is_sound(const struct hf_fence_file_mark *mark)
 
 /*
  * Write `mark` again, and simulate a power cut after `at` % PLACE_SIZE bytes of
- * that write. next->turn tells which of the two copies the write replaces.
+ * that write. The two copies are written alternately. next->turn is the
+ * sequence number of this write, and so tells which copy it replaces.
  */
 static void tear(struct fuzz_memory *memory,
                  const struct hf_fence_file_mark *mark,

@@ -47,8 +47,8 @@ static void ends_well(const struct hf_holder *holder)
 }
 
 /*
- * Check that a holder which has been decoded once no longer changes when it is
- * encoded and decoded again.
+ * `holder` is the result of decoding a record. Check that encoding it and
+ * decoding it again gives the same holder.
  */
 static void holder_is_settled(const struct hf_holder *holder)
 {
@@ -177,8 +177,9 @@ static void write_epoch(struct fuzz_input *input)
  */
 
 /*
- * If the row is accepted, its key in the store must be the path that
- * hf_paths_make builds for this kind of record and this lock.
+ * Decode a key of the store and its value. If that succeeds, the result names a
+ * lock and a kind of record. Check that hf_paths_make builds the original key
+ * from those two.
  */
 static void read_row(struct hf_bytes key, struct hf_bytes value)
 {

@@ -104,8 +104,9 @@ static size_t make_key(struct fuzz_input *input, char key[1100])
 
     memcpy(key, root, used);
     /*
-     * Choose the length of the suffix that follows the root. It is often 0, so
-     * that the key is exactly one that the service uses. It is seldom long.
+     * Choose the length of the suffix that follows `root`. The length is often
+     * 0, so that the key is exactly one that the service uses. Long suffixes
+     * are rare.
      */
     more = more < 64 ? 0 : more < 192 ? more - 64 : (more - 191) * 16;
     if (used + more > HF_STORE_KEY_BYTES_MAX)
@@ -241,8 +242,9 @@ static void watch(struct bed *bed)
 }
 
 /*
- * Request an epoch advance. The request must be answered whatever the epoch
- * record contains, but the answer may be an error.
+ * Ask the service to advance the epoch, the counter that forms the high part of
+ * every token. Whatever the store's record of the epoch contains, the request
+ * must be answered. The answer may be an error.
  */
 static void advance(struct bed *bed)
 {

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the part of a session file that the SQLite store reads: the lease, and
- * the cache of the lease's keys. The input is used in three ways: as the whole
- * file, as a cache with a correct checksum, and as the value of a cached
- * record. That record must be read back unchanged. After one bit of the cache
- * is flipped, the record must not be found.
+ * Fuzzes the reader of session files. The SQLite store keeps one such file for
+ * each lease. The file describes the lease, and has a cache of the records that
+ * are attached to the lease.
+ *
+ * The input is used in three ways: as the whole file, as a cache with a correct
+ * checksum, and as the value of one cached record. In the third case, the
+ * record must be read back unchanged, and must no longer be found after one bit
+ * of the cache is flipped.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes the reader of the state file that $LOCK_STATE names. If the input is
- * accepted, writing the result must reproduce the same bytes. Each input is
- * used unchanged, and again with a corrected checksum, to reach the code that
- * runs only if the checksum is right.
+ * Fuzzes the reader of the state file ($LOCK_STATE), in which lockrun tells its
+ * job whether the lock is still held. If the input is accepted, writing the
+ * result must reproduce the same bytes. Each input is used unchanged, and again
+ * with a corrected checksum, to reach the code that runs only if the checksum
+ * is right.
  */
 #include <inttypes.h>
 #include <stdio.h>

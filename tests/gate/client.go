@@ -2,11 +2,11 @@
 
 package main
 
-// The clients of the gate. There are two kinds: lockrun with a job, and direct users of the
-// HTTP API. The direct users are cheap to run. Unlike clients/go, they misbehave on
-// purpose: they use old tokens, renew late, and choose their arbiter. Unless they release a
-// hold, they count as relying on it for its whole TTL, even if an arbiter tells them that
-// it is gone.
+// The clients of the gate, this fault-injection test. There are two kinds: lockrun with a
+// job, and direct users of the HTTP API. The direct users are cheap to run. Unlike
+// clients/go, they misbehave on purpose: they use old tokens, renew late, and choose their
+// arbiter. The checkers assume that such a client relies on its lock until it releases the
+// lock or the TTL has passed, even if an arbiter tells it that the lock is gone.
 
 import (
 	"bytes"
@@ -207,9 +207,9 @@ func database(ip string, from *host) *sql.DB {
 	return sql.OpenDB(connector)
 }
 
-// write writes a random value to the guarded register in PostgreSQL (see schema), and
-// records the result. The writer may be killed before the answer comes, so write also
-// records the event beforehand, with the answer "unknown".
+// write writes a random value to a register in PostgreSQL that checks fencing tokens (see
+// schema in cluster.go), and records the result. The writer may be killed before the answer
+// comes, so write also records the event beforehand, with the answer "unknown".
 func write(db *sql.DB, e event) {
 	e.What, e.From, e.Value, e.Answer = "write", now(), 1+rand.Int64N(1<<50), "unknown"
 	record(e)

@@ -2,7 +2,8 @@
 
 package main
 
-// Builds the cluster of one history: etcd, arbiters, PostgreSQL and clients.
+// Builds the cluster for one "history", that is, for one run of the gate (this
+// fault-injection test). The cluster consists of etcd, arbiters, PostgreSQL and clients.
 
 import (
 	"crypto/tls"
@@ -21,9 +22,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A cluster has all hosts and state of one history, that is, of one run of the test. It has
-// its own processes, mounts and network, all of which end with the process that runs it.
-// Its data is in memory, below /run.
+// A cluster has all hosts and state of one history. It has its own processes, mounts and
+// network, all of which end with the process that runs it. Its data is in memory, below
+// /run.
 type cluster struct {
 	network
 	reader
@@ -84,7 +85,8 @@ func (c *cluster) build() {
 	c.open("cluster", "init", "gate", "--yes")
 }
 
-// configure writes a certificate for everybody, the hosts' settings and the class.
+// configure writes a certificate for everybody, the hosts' settings, and the class file
+// with the rules for the test's locks.
 func (c *cluster) configure() {
 	c.ca = newCA()
 	c.writeCredentials()
@@ -108,7 +110,8 @@ func urls(format string, hosts []*host, first int) string {
 	return strings.Join(list, ",")
 }
 
-// program returns the path of one of our programs, or of the mutant that replaces it.
+// program returns the path of one of our programs, or of the copy with a deliberate bug
+// that replaces it in this history.
 func (c *cluster) program(name string) string {
 	if filepath.Base(c.Planted) == name {
 		return c.Planted
@@ -129,8 +132,8 @@ func (c *cluster) restartArbiter(a *host) {
 	c.awaitGrant(a)
 }
 
-// open repeats a lockctl command that starts an epoch (cluster init or epoch advance),
-// until the command succeeds or an arbiter grants a key.
+// open repeats a lockctl command that lets the store grant locks (cluster init or epoch
+// advance), until the command succeeds or an arbiter grants a key.
 func (c *cluster) open(args ...string) {
 	asker := c.client("operator", c.observer, 0)
 	await("lockctl "+strings.Join(args, " ")+" works", func() bool {
@@ -207,8 +210,9 @@ func (c *cluster) leader() (leader *host) {
 	return
 }
 
-// The guarded resource is one register for each key. A write returns the value that it
-// replaces, and is listed in the order in which PostgreSQL has accepted it.
+// The resource that the locks protect is one register for each key, which checks fencing
+// tokens. A write returns the value that it replaces, and is listed in the order in which
+// PostgreSQL has accepted it.
 const schema = `
 CREATE TABLE written (place serial, key text, token bigint, value bigint, PRIMARY KEY (key, place));
 CREATE FUNCTION put(k text, t bigint, v bigint, OUT old bigint) LANGUAGE plpgsql AS $$
@@ -258,8 +262,8 @@ func (c *cluster) servers() []*host { return slices.Concat(c.members, c.arbiters
 func (c *cluster) newKey(kind string) string { return fmt.Sprintf("gate/%s/%06d", kind, c.keys.Add(1)) }
 
 // settle repairs all network links. Then it waits until every etcd member works, each
-// arbiter grants again, and no long job (liveness.go) is behind with its renewals. It fails
-// if a server has exited by itself.
+// arbiter grants again, and the clients that hold a key permanently (liveness.go) have all
+// renewed their leases recently. It fails if a server has exited by itself.
 func (c *cluster) settle() {
 	c.heal()
 	for _, h := range append(c.servers(), c.proxy) {

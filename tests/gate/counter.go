@@ -2,10 +2,10 @@
 
 package main
 
-// Counters that test the fences for lost updates, one for each kind of fence. Jobs read a
-// counter and write it back through lockfence. A counter is a text that starts as "0". An
-// increment appends "." and a unique number, so the final text shows which increments have
-// taken effect.
+// Counters that test the fences (the checks of fencing tokens) for lost updates, one for
+// each kind of fence. Jobs read a counter and write it back through lockfence. A counter is
+// a text that starts as "0". An increment appends "." and a unique number, so the final
+// text shows which increments have taken effect.
 
 import (
 	"errors"
@@ -55,9 +55,9 @@ func s3Counter(c *cluster) {
 		// SeaweedFS runs on the host of PostgreSQL, which no fault reaches.
 		h, keys := c.postgres, "export AWS_ACCESS_KEY_ID=gatekey AWS_SECRET_ACCESS_KEY=gatesecret; "
 		check(os.Mkdir("/run/s3", 0o700))
-		// SeaweedFS creates sockets in /tmp with the same names in each history, so it gets
-		// a /tmp of its own. The program is opened first, because it may be below /tmp
-		// itself.
+		// SeaweedFS creates sockets in /tmp with the same names in each of the parallel
+		// clusters, so it gets a /tmp of its own. The program is opened first, because it
+		// may be below /tmp itself.
 		const withOwnTmp = `exec 3<"$0"; mount -t tmpfs gate /tmp; exec /proc/self/fd/3 "$@"`
 		h.start("unshare", "--mount", "sh", "-ec", keys+withOwnTmp, filepath.Join(strings.TrimSpace(peers), "bin/weed"),
 			"mini", "-dir=/run/s3", "-ip="+h.ip, "-ip.bind="+h.ip, "-bucket=gate", "-admin.ui=false",
@@ -148,8 +148,9 @@ func (c *cluster) letWrite(job event) (answer string) {
 	return
 }
 
-// overtakeReader freezes a host after its job has read the counter. Then the next holder
-// reads, the first job continues and writes, and the next holder writes.
+// overtakeReader freezes a host after its job has read the counter. Then a second job gets
+// the key and reads. The first job is resumed and tries to write, and finally the second
+// job writes.
 func (c *cluster) overtakeReader(n counter) {
 	for range 3 { // a busy machine may cost either job its lease too early
 		stale, staleJob := c.waitingReader(c.victim, n, shortTTL)

@@ -87,7 +87,7 @@ func faultNamed(name string) fault {
 	return faults[i]
 }
 
-// aWhile returns a random duration that is longer than the TTL of the load.
+// aWhile returns a random duration that is longer than the TTL of the background clients.
 func (c *cluster) aWhile() time.Duration { return shortTTL + between(c.random, 0.3, 1.5) }
 
 func (c *cluster) follower() *host {
@@ -105,9 +105,10 @@ func leaderKilled(c *cluster) {
 // choice decides whether the followers still get the grant. If they do, the next leader
 // commits a grant that no client was told about.
 func leaderCut(c *cluster) {
-	// For ten seconds after a timeout, an arbiter waits longer for etcd, which would
-	// distort the measurement. A lost call can still time out after grants have resumed. So
-	// wait 13 s after an earlier cut.
+	// This fault measures how soon grants resume. But for ten seconds after a call to etcd
+	// has timed out, an arbiter uses longer timeouts, which would distort the result. A
+	// call that an earlier leaderCut has lost can still time out after grants have resumed.
+	// So wait until 13 s have passed since grants resumed.
 	if before := c.find(func(e event) bool { return e.Text == resumed.name }); before != nil {
 		time.Sleep(13*time.Second - time.Duration(now()-before[len(before)-1].At)*time.Microsecond)
 	}
@@ -143,8 +144,8 @@ func leaderCut(c *cluster) {
 	measure(resumed, last-at.Load())
 }
 
-// leaderClock makes the wall clock of etcd's leader jump. Its steady clock jumps too, as it
-// does in a virtual machine that was suspended.
+// leaderClock makes the wall clock of etcd's leader jump. Its monotonic clock jumps too, as
+// it does in a virtual machine that was suspended.
 func leaderClock(c *cluster) {
 	m, wall := c.leader(), pick(c.random, []time.Duration{-48 * time.Hour, 48 * time.Hour})
 	note("%s: wall clock %v, steady clock 10m", m, wall)
@@ -157,8 +158,8 @@ func leaderClock(c *cluster) {
 	m.daemon.setClocks(0, 0)
 }
 
-// arbiterClock makes the wall clock of an arbiter jump back and forth, and its steady clock
-// gain up to 0.5 %.
+// arbiterClock makes the wall clock of an arbiter jump back and forth, and its monotonic
+// clock gain up to 0.5 %.
 func arbiterClock(c *cluster) {
 	a := pick(c.random, c.arbiters)
 	note("%s: the clocks jump and drift", a)
@@ -335,10 +336,10 @@ func rollingUpgrade(c *cluster) {
 }
 
 // disaster kills all etcd members, and calls `rebuild`, which must bring the cluster back
-// with older data. Then it checks that nothing is granted or renewed until the epoch is
-// advanced, and that the next token exceeds all earlier tokens.
+// with older data. Then it checks that nothing is granted or renewed until `lockctl epoch
+// advance` is run, and that the next token exceeds all earlier tokens.
 func (c *cluster) disaster(rebuild func()) {
-	// The recorder must have seen every grant before etcd loses its data.
+	// Record every grant that etcd has committed, before etcd loses its data.
 	c.bothWays(c.arbiters, c.members, cut)
 	c.catchUp()
 	c.stream.cancel()
@@ -376,7 +377,7 @@ func restore(c *cluster) {
 	c.snapshot()
 	time.Sleep(c.Age)
 	// Take a lease with the longest TTL after the snapshot. The restored cluster knows
-	// nothing of it, but the advance must still wait for it.
+	// nothing of it, but `lockctl epoch advance` must still wait for it.
 	key := c.newKey("forgotten")
 	c.client("forgotten", c.victim, 1).acquire(key, "exclusive", c.longestTTL(), 0)
 	time.Sleep(time.Second)

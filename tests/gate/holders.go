@@ -88,7 +88,7 @@ func holderStopped(c *cluster) {
 }
 
 // holderCut cuts a holder off from the arbiters. In half of the cases its lockrun hangs as
-// well, so that the guardian has to kill the job.
+// well, so that lockrun's watchdog process, the guardian, has to kill the job.
 func holderCut(c *cluster) {
 	p, job := c.victimJob(c.TTL)
 	if c.random.IntN(2) == 0 {
@@ -144,7 +144,8 @@ func holderCrashed(c *cluster) {
 // endInterrupted cuts an arbiter off from etcd while it ends an expired lease. Ending a
 // lease takes two steps: deleting the lease's record, and then deleting its holds. The
 // first step succeeds, but the arbiter does not get the answer. The key must still become
-// free sooner than the arbiters' sweep, which runs once a minute, would free it.
+// free soon, and not only when the arbiters search for leftover holds, which they do once a
+// minute.
 func endInterrupted(c *cluster) {
 	var l *lease
 	dead := c.client("dead", c.victim, 0)
@@ -240,8 +241,8 @@ func answerLost(c *cluster) {
 	}
 }
 
-// renewalsLate sends renewals around the moment at which the arbiters decide to end those
-// leases.
+// renewalsLate sends renewals around the moment at which the arbiters decide that the
+// leases have expired.
 func renewalsLate(c *cluster) {
 	c.bothWays(c.arbiters, c.members, link{delay: 100 * time.Millisecond})
 	var all sync.WaitGroup

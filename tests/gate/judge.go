@@ -2,8 +2,8 @@
 
 package main
 
-// Judges a recorded history: with lockaudit check, with Porcupine, and with the gate's own
-// checks.
+// Searches the recorded events of one test run (a "history") for violations: with lockaudit
+// check, with the linearizability checker Porcupine, and with checks of its own.
 
 import (
 	"bytes"
@@ -94,9 +94,10 @@ func askAudit(events []event, path string) *finding {
 	return result.Violation
 }
 
-// ownFinding returns a violation that a fault has recorded, or else a grant that a client
-// received but that is missing from etcd's recorded changes, or else nil. Without the check
-// for missing grants, a history would pass if the recording of etcd's changes had failed.
+// ownFinding returns a violation that the code of a fault has noticed and recorded, or else
+// a grant that a client received but that is missing from etcd's recorded changes, or else
+// nil. Without the check for missing grants, a history would pass if the recording of
+// etcd's changes had failed.
 func ownFinding(events []event) *finding {
 	stored, complete := map[hold]bool{}, int64(0)
 	for _, e := range events {
@@ -117,8 +118,10 @@ func ownFinding(events []event) *finding {
 	return nil
 }
 
-// strikes sums up the effect of each fault. A fault is charged with everything that happens
-// until the next one begins.
+// strikes returns the effect of each fault: the longest time without a grant, and the
+// number of locks that the clients "steady" have lost. Losses are not counted for a fault
+// that sessions cannot survive (isFatal). Everything that happens until the next fault
+// begins counts as an effect.
 func strikes(events []event) (all []strike) {
 	struck := slices.DeleteFunc(slices.Clone(events), func(e event) bool { return e.What != "fault" })
 	for i, f := range struck {

@@ -3,7 +3,8 @@
 package main
 
 // Checks two promises besides safety: a running job keeps its lock, and a dead client's key
-// becomes free.
+// becomes free. The first promise is checked with "long jobs", clients that hold a key
+// throughout a "history" (one run of this test).
 
 import (
 	"context"
@@ -72,7 +73,8 @@ func longJob(name, asked string) {
 	}
 }
 
-// goHolder holds a key with the Go client until the client reports that the lock is lost.
+// goHolder holds a key with the Go client until the client reports that the lock is lost or
+// about to expire.
 func goHolder(name, store, key string) {
 	from := now()
 	client := must(holdfast.New(holdfast.Config{Store: store}))
@@ -109,8 +111,8 @@ func (c *cluster) awaitLongJobs(from int64) {
 	}
 }
 
-// recordOutage records an outage that began at `from` and ends now. `cost` is the length
-// with which it counts when the gate decides whether a job had to survive it.
+// recordOutage records an outage that began at `from` and ends now. When the checks decide
+// whether a job should have survived, they take `cost` as the length of this outage.
 func recordOutage(from int64, cost time.Duration, why string) {
 	record(event{Who: "gate", What: "outage", From: from, Value: cost.Microseconds(), Text: why})
 }
@@ -203,9 +205,10 @@ func (c *cluster) awaitFree(limit time.Duration, isDead func(hold) bool) {
 }
 
 // awaitDeadClients is the last check of a history: all current holds must end, except those
-// that a client keeps renewing. Such a client is a long job or a "steady holder" (see load)
-// that has received its grant and has not lost it. The time limit is long enough for the
-// arbiters' sweep of leftover holds, which runs once a minute.
+// that a client keeps renewing. Such a client is a long job or one of the clients "steady"
+// (see load in client.go), provided that it has received its grant and has not lost it. The
+// time limit is long enough for the arbiters' search for leftover holds, which runs once a
+// minute.
 func (c *cluster) awaitDeadClients() {
 	c.awaitFree(c.longestTTL()+80*time.Second, func(h hold) bool {
 		if !strings.HasPrefix(h.Key, "gate/steady/") && !strings.HasPrefix(h.Key, "gate/long/") {
@@ -240,9 +243,9 @@ func blackout(c *cluster) {
 }
 
 // libraryCut cuts a program that uses libholdfast off from everything, including the name
-// servers. The library must still call the program's fence callback. The DNS timeouts are
-// set to more than the gate's own time limit, so the gate fails if a DNS look-up blocks the
-// callback.
+// servers. The library must still tell the program, through its fence callback, that the
+// lock is lost. The DNS timeouts are set to more than the gate's own time limit, so the
+// gate fails if a DNS look-up blocks the callback.
 func libraryCut(c *cluster) {
 	var p *process
 	var key string

@@ -178,10 +178,10 @@ func (v verdict) passed() bool {
 	return v.violation() == nil && v.trouble == ""
 }
 
-// isTight reports whether the plan has a fault that leaves the long jobs (liveness.go) only
-// about a second to renew their leases. Such a history needs spare processor time. On an
-// overloaded machine each answer takes about a second too, and the manual does not promise
-// that a job survives the fault and the overload together.
+// isTight reports whether the plan has a fault that leaves the clients that hold a key
+// permanently (liveness.go) only about a second to renew their leases. Such a history needs
+// spare processor time. On an overloaded machine each answer takes about a second too, and
+// the manual does not promise that a job survives the fault and the overload together.
 func (p plan) isTight() bool {
 	return p.Mutant == "" && (slices.Contains(p.Faults, "blackout") || slices.Contains(p.Faults, "answers-slow"))
 }
@@ -213,7 +213,8 @@ func runAll(all []plan) []verdict {
 		running.Go(func() {
 			p.Database = database
 			v := carryOut(ctx, p)
-			// A mutant may need the right timing to do harm, so try other seeds.
+			// A mutant (a deliberate bug) may need the right timing to cause a violation,
+			// so try other seeds.
 			for try := 1; try < 8 && p.Mutant != "" && !v.passed() && ctx.Err() == nil; try++ {
 				p.Seed, p.Faults = p.Seed+1, append(p.Faults, p.Faults[0])
 				v = carryOut(ctx, p)

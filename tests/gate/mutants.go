@@ -2,7 +2,7 @@
 
 package main
 
-// The deliberate bugs that the gate has to find.
+// The deliberate bugs that this fault-injection test (the "gate") has to find.
 
 import (
 	"os/exec"
@@ -34,13 +34,14 @@ var mutants = []mutant{
 	{"no_hedged_request", "lockrun-https", "timekeeper-paused"},
 	{whoMutant, "arbiter", "rivals"},
 	{"no_fence", "", "holder-stopped"}, // see startPostgres
-	// The next three have no patch; see count in counter.go.
+	// The next three have no patch. They make jobs read a counter without presenting their
+	// token; see count in counter.go.
 	{"no_claim_file", "", "counter-file"},
 	{"no_claim_postgres", "", "counter-postgres"},
 	{"no_claim_s3", "", "counter-s3"},
 }
 
-// whoMutant must make an answer of lockaudit who wrong.
+// whoMutant is the mutant that must cause a wrong answer from `lockaudit who`.
 const whoMutant = "trail_begins_holds_late"
 
 // livenessMutants must cost a job its lock, or leave a key taken. All other mutants must

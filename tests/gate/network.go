@@ -2,8 +2,9 @@
 
 package main
 
-// Each host is a network namespace with one TUN device. The gate carries the packets
-// between them, so it can drop or delay any of them, and cut a link at a chosen packet.
+// Each host is a network namespace with one TUN device. This test program (the "gate")
+// carries the packets between them, so it can drop or delay any of them, and cut a link at
+// a chosen packet.
 
 import (
 	"bytes"

@@ -88,9 +88,9 @@ func (h *host) signalAll(s unix.Signal) {
 }
 
 // setClocks gives a running process a wall clock that is wrong by `wall`, and moves its
-// steady clocks forward by `step`. Go programs do not ask the C library for the time, so
-// nothing can be preloaded. Instead clock_gettime is replaced in the process's own copy
-// of the vDSO. Only for x86-64.
+// monotonic clocks forward by `step`. Go programs do not ask the C library for the time, so
+// nothing can be preloaded. Instead clock_gettime is replaced in the process's own copy of
+// the vDSO. Only for x86-64.
 func (p *process) setClocks(wall, step time.Duration) {
 	p.ahead += step
 	proc := fmt.Sprint("/proc/", p.cmd.Process.Pid)

@@ -2,7 +2,8 @@
 
 package main
 
-// The recorder. The gate and the jobs append to one file, one event on each line.
+// Records the events of one test run, its "history". This test program (the "gate") and the
+// jobs append to one file, with one event on each line.
 
 import (
 	"bytes"

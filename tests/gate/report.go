@@ -2,7 +2,8 @@
 
 package main
 
-// The output for people: a history as text and as a picture, and the report of a run.
+// The output for people: the recorded events of one cluster (its "history") as text and as
+// a picture, and the report on all histories.
 
 import (
 	"bytes"
@@ -14,8 +15,8 @@ import (
 	"strings"
 )
 
-// A figure is a measured value with a target. It depends on the speed of the machine, so
-// only -timed judges it.
+// A figure is a measured value with a target. It depends on the speed of the machine, so a
+// missed target is a failure only with the option -timed.
 type figure struct {
 	name       string
 	percentile float64 // this percentile of the values must not exceed the target
@@ -71,7 +72,8 @@ func story(events []event) []byte {
 	return b.Bytes()
 }
 
-// picture shows eight seconds of one key, with a row for each hold and each act of the gate.
+// picture shows eight seconds of one key, with a row for each hold and each action that the
+// test itself took.
 func picture(events []event, found *finding) []byte {
 	var b bytes.Buffer
 	from, to, y := found.At-6e6, found.At+2e6, 80

@@ -2,8 +2,8 @@
 
 package main
 
-// Records the store's side of the history. It is read from etcd itself, so that a faulty
-// arbiter cannot hide anything.
+// Records the grants and the ends of locks as etcd has committed them. They are read from
+// etcd itself, so that a faulty arbiter cannot hide anything.
 
 import (
 	"bytes"
@@ -48,7 +48,7 @@ func (c *cluster) follow(after int64) {
 }
 
 // watch records the changes that the member m reports. It returns when m has sent nothing
-// for a second, or for three seconds after its first message.
+// for a second. For its second message, m gets three seconds.
 func (c *cluster) watch(ctx context.Context, m *host) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -78,7 +78,8 @@ func (c *cluster) watch(ctx context.Context, m *host) {
 	}
 }
 
-// take records one revision: first what has ended, then what has begun.
+// take records the changes of one revision: first the holds that have ended, then those
+// that have begun.
 func (s *stream) take(changes []etcdEvent) {
 	revision := changes[0].Kv.Revision
 	if last := s.revision.Load(); last != 0 && revision != last+1 {

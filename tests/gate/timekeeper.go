@@ -2,8 +2,9 @@
 
 package main
 
-// Faults of the timekeeper: the arbiter at which sessions renew, and which runs their
-// timers. Each fault lasts until the other arbiter has done all the work alone.
+// Faults of a lease's "timekeeper": the arbiter that gets the renewals of that lease, and
+// runs its expiry timer. Each fault lasts until the other arbiter has taken over the leases
+// and has ended those that expired.
 
 import (
 	"context"
@@ -59,7 +60,8 @@ func (c *cluster) withoutTimekeeper(strike, repair func(*host)) {
 
 	strike(c.arbiters[keeper])
 	from := now()
-	// The limit is shorter than the interval of the sweep, which runs once a minute.
+	// The arbiters also search for leftover holds once a minute. The limit is shorter, so
+	// that the test does not rely on that search.
 	c.awaitFree(30*time.Second, func(h hold) bool { return strings.HasPrefix(h.Key, "gate/orphan/") })
 	measure(adopted, now()-from-keptTTL.Microseconds())
 	c.client("successor", c.observer, 1-keeper).acquire(l.Key, "exclusive", keptTTL, 0)
@@ -82,9 +84,9 @@ func timekeeperCut(c *cluster) {
 	c.withoutTimekeeper(func(a *host) { c.bothWays(only(a), c.members, cut) }, func(*host) { c.heal() })
 }
 
-// alternate is part of the load. It switches to the other arbiter for each renewal, and
-// then abandons its lease. It renews so seldom that an arbiter's old timer often runs out
-// before the client comes back.
+// alternate is one of the background clients. It switches to the other arbiter for each
+// renewal, and then abandons its lease. It renews so seldom that an arbiter's old timer
+// often runs out before the client comes back.
 func (c *client) alternate(pause time.Duration) {
 	for ; ; time.Sleep(pause) {
 		l := c.acquire(c.cluster.newKey("alternating"), "exclusive", shortTTL, 0)

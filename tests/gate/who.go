@@ -3,7 +3,8 @@
 package main
 
 // Asks each arbiter who held a key at random moments, and checks the answers against the
-// recorded history.
+// recorded history. An arbiter answers from its "trail", its own log of changes. A "gap" is
+// a period whose changes the trail lacks.
 
 import (
 	"encoding/json"
@@ -16,9 +17,9 @@ import (
 
 const (
 	questions = 24
-	// Two times count as near each other if the gate's probe got fewer than nearGrants
-	// consecutive grants from the arbiter between them. That many grants normally take five
-	// seconds, and longer on an overloaded machine.
+	// A probe client asks each arbiter for a key four times a second. Two times count as
+	// near each other if it got fewer than nearGrants consecutive grants between them. That
+	// many grants normally take five seconds, and longer on an overloaded machine.
 	nearGrants = 20
 	forever    = math.MaxInt64
 )
@@ -64,7 +65,7 @@ func tenures(events []event) (all []*tenure) {
 }
 
 // wallOffset returns a lower and an upper bound for how far the wall clock is ahead of the
-// recorder's clock.
+// clock of the recorded events.
 func wallOffset() (least, most int64) {
 	before, wall := now(), time.Now().UnixMicro()
 	return wall - now(), wall - before
@@ -143,7 +144,8 @@ func (c *cluster) isExcused(q *question, all []*tenure) bool {
 		return true
 	}
 	return slices.ContainsFunc(all, func(t *tenure) bool {
-		// A hold that expires while the question is asked has no row yet, and so no time.
+		// A hold that expires while the question is asked has no row for its end in the
+		// trail yet, so the time of that end is unknown.
 		if t.Key == q.key && t.ended > q.askedAt && t.ended != forever && t.trusted < now() {
 			return true
 		}

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests a lockrun that is killed at random moments. Nothing of its job may remain, two jobs
 # must never overlap, and the next job must not have to wait until the lease expires.
-# HF_TRIES sets the number of tries per loop; `make long` uses 200.
+# HF_TRIES sets the number of tries per loop; `make long` uses 200. The guardian is a
+# process between lockrun and the job, which kills the job if lockrun cannot.
 load guardian
 
 setup() { guardian_setup; }
@@ -100,13 +101,15 @@ group_killed() {
     appears "$D/w.both.up"
     grep -q 'created a cgroup for the job' "$D/err.both" || skip 'no cgroup of version 2 here'
     kill -9 "$started" "$(guardian_of "$started")"
-    # The command died with them, but not the processes that it had started.
+    # The command died with lockrun and the guardian, but not the processes that it had
+    # started.
     ! none_runs "$D/mark.both" || false
     next both -n -- true
     [ "$status" = 75 ]
     next both -w 40 -- bash -c 'pgrep -f -- "$1" >"$1.left"; :' x "$D/mark.both"
     [ "$status" = 0 ]
-    # Nothing has the witness open, so all processes of the job are gone.
+    # Every process of the job shared a lock on the file w.both. That lock is free, so they
+    # are all gone.
     next both -n -- sh -c 'exec 9>>"$1"; flock -n 9' x "$D/w.both"
     [ "$status" = 0 ]
     none_runs "$D/mark.both"

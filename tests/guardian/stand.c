@@ -4,10 +4,10 @@
  *
  * Runs COMMAND (a lockrun) in its own process group, and stops it after a
  * process has made its NTH system call. WHOSE selects the process: `lockrun`,
- * `guardian`, or `command`, the process that will become the job's command
- * (counted until execve, and only without a cgroup, where it is forked). WITH
- * selects what is stopped: `one` (that process), `group` (the process group) or
- * `all` (the guardian as well).
+ * `guardian` (the process between lockrun and the job), or `command`, the
+ * process that will become the job's command (counted until execve, and only
+ * without a cgroup, where it is forked). WITH selects what is stopped: `one`
+ * (that process), `group` (the process group) or `all` (the guardian as well).
  *
  * When everything is stopped, this program creates FILE. After MS milliseconds
  * it continues all processes and creates FILE.on. Its exit status is that of

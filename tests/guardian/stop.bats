@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests a lockrun that is stopped beyond its lease: alone, with its job, or with everything
 # including its guardian. HF_TRIES sets the number of tries per loop; `make long` uses 200.
+# The guardian is a process between lockrun and the job, which kills the job if lockrun
+# cannot.
 load guardian
 
 setup() { guardian_setup; }
@@ -97,7 +99,8 @@ END
     stopped_at=$(now_us)
     next group -w 20 -- sh -c 'echo "second" >>"$1"; lockfence held; echo "held $?"' x "$D/beat.group"
     [ "$status" = 0 ]
-    # The state file of the first job must say that it no longer holds the lock.
+    # The first job's state file (LOCK_STATE) must say that the job no longer holds the
+    # lock.
     runs env LOCK_STATE=/proc/self/fd/8 lockfence held
     [ "$status" = 1 ] || { echo "held: $status $output"; false; }
     exec 8<&-
@@ -121,7 +124,8 @@ brought_back() { # NAME STATUS COMMAND...: the job, which creates the file up.NA
     pids+=("$started")
     appears "$D/up.$n"
     kill -STOP -- "-$started"
-    # SIGTERM would be due 13.8 s after the grant, and SIGKILL 16 s later.
+    # Without a renewal, lockrun would send the job SIGTERM 13.8 s after the grant, and
+    # SIGKILL 16 s later.
     sleep 15
     kill -CONT -- "-$started"
     # Wait for lockrun's message that the job continues. Although SIGTERM is overdue,
@@ -254,7 +258,8 @@ guardian_is_late() {
     exec 8<"$(echo "$D"/store/tardy.run/s-*)"
     before=$(cksum </proc/self/fd/8)
     pause 7500000
-    # A lockrun that wants or takes the key records that in the holder's session file.
+    # A lockrun that wants or takes the key records that in the file that the store keeps
+    # for the holder's lease. So wait for that file to change.
     is_asked() { [ "$(cksum </proc/self/fd/8)" != "$before" ]; }
     {
         within 20 is_asked || :
@@ -353,14 +358,14 @@ gate_is_taken() {
     job=$(cat "$D/up.gate")
     flock "$D/store/gate" sh -c 'while [ -e "$1" ]; do sleep 0.05; done' x "$D/gate" 3>&- &
     pids+=("$!")
-    # A renewal takes the store's file lock only if the store needs a repair. So wait until
-    # flock has that lock, and then delete the store's file PATH.mark, which makes the next
-    # renewal block.
+    # Make the next renewal block on the store's file lock. A renewal takes that lock only
+    # if the store needs a repair. So wait until flock has the lock, and then damage the
+    # store by deleting its file gate.mark.
     while flock -n "$D/store/gate" true; do sleep 0.02; done
     rm "$D/store/gate.mark"
     within 20 gone "$job"
-    # Block the store long enough that it could be mistaken for a stall, but not so long
-    # that lockrun gives up on the store's lock.
+    # Block the store long enough that the guardian could mistake the blocked lockrun for a
+    # stopped one, but not so long that lockrun gives up on the store's lock.
     sleep 2.5
     rm "$D/gate"
     ended "$started"

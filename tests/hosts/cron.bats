@@ -83,9 +83,9 @@ END
 @test "two people who were set up by the guide force the lock of a cron line" {
     recipe docs/cron.md 'persons:' | at_arbiter
     within 150 on locks 'lockctl ls | grep stuck.sh'
-    # Wait until the other hosts have skipped their runs of this minute. A force-release
-    # ends the period in which their runs count as duplicates (duplicate_window), so a host
-    # that started after the force-release would run the job.
+    # Wait until the other hosts have skipped their runs of this minute. For a while after
+    # one host has got the key, the others skip the job as a duplicate (duplicate_window). A
+    # force-release ends that period, so a host that started after it would run the job.
     for name in web2 web3; do
         within 60 on $name 'journalctl | grep "CMD.*stuck[.]sh" && ! pgrep -f "stuck[.]sh"'
     done

@@ -83,7 +83,8 @@ power_off() {
     rm "$D/$1.pid" "$D/$1.nspawn"
 }
 
-# guide HEADING [N]: run the Nth block of commands below that heading, on s1 or on $guide_host.
+# guide HEADING [N]: run the Nth block of commands below that heading of docs/operations.md,
+# on s1 or on $guide_host.
 guide() {
     local block
     block=$(awk -v heading="## $1" -v n="${2:-1}" '/^## / { below = $0 == heading }
@@ -170,7 +171,7 @@ start_long_job() {
     within 60 on web1 'test -s token'
 }
 
-# The long job still runs, with its first token.
+# Checks that the job of start_long_job still runs, with its first token.
 job_lives() {
     on web1 'systemctl is-active long; test "$(lockctl show jobs/long --json |
         grep -c "$(cat token)")" = 1'
@@ -190,7 +191,8 @@ runs_of() { for name in "${!ip[@]}"; do on "$name" "cat $1.ran 2>/dev/null || :"
 # sent.
 is_cron_idle() { for name in "${!ip[@]}"; do on "$name" '[ "$(pgrep -cx cron)" = 1 ]' || return; done; }
 
-# force_by_guide MACHINE KEY: alice asks, and bob approves, as docs/cron.md says.
+# force_by_guide MACHINE KEY: alice asks for a force-release of KEY, and bob approves it, as
+# docs/cron.md says.
 force_by_guide() {
     local as='setpriv --clear-groups --reuid' token approve
     token=$(on "$1" "lockctl show $2" | awk '$1 == "token" { print $2; exit }')

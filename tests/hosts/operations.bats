@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# The life of a cluster, by the commands of docs/operations.md: three servers and a host
-# with systemd, the packages and cron. The tests are the steps of one story.
+# Sets up and operates a cluster with the commands of docs/operations.md. It uses three
+# servers and a host, with systemd, our packages and cron. The tests are consecutive steps
+# of one scenario.
 load hosts
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
@@ -50,9 +51,10 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     done
 }
 
-# The cron line must run on only one machine each minute, although root has the same
-# identity on all servers. After a run, the key is kept for the same user on the same
-# machine only (duplicate_window in holdfast-class(5)).
+# The cron line must run on only one machine each minute. After a run, the key stays
+# reserved for a while, and only the same user on the same machine may take it again
+# (duplicate_window in holdfast-class(5)). The servers must count as different machines,
+# although root has the same identity on all of them.
 @test "cron and a long job start" {
     for name in "${!ip[@]}"; do
         write_job "$name" job :

@@ -2,7 +2,8 @@
 /*
  * A fixture for the unit tests of arbiter/net: a real HTTP server and its
  * clients in one process. The server's clock advances only when the test says
- * so. Each function fails the current test if something goes wrong.
+ * so. Each function fails the current test if something goes wrong. An
+ * "exchange" is one request that is waiting for its answer.
  */
 #ifndef HF_TESTS_NET_LAB_H
 #define HF_TESTS_NET_LAB_H

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A struct hf_sys for tests. The test controls the clocks, boot id and random
+ * A struct hf_sys (the table of functions through which our code reaches the
+ * operating system) for tests. The test controls the clocks, boot id and random
  * bytes. Calls are counted by kind; a chosen call fails with a chosen errno;
  * and writes fail after a given number of bytes. Everything else uses the real
  * file system. Pass `&fake.sys` to the code under test; the members from

@@ -15,7 +15,8 @@ setup() { network_setup; }
 teardown() { arbiter_teardown; }
 
 # Prints a row for each command: COMMAND|ARGUMENTS|STATUS|part of the output. All commands
-# run at once. Where the status is not 0, the text shows that the arbiter has answered.
+# run at once. Where the status is not 0, the expected output proves that the arbiter has
+# answered.
 rows() {
     cat <<'END'
 lockrun|--key=t/n/run -- echo ran|0|ran
@@ -117,8 +118,8 @@ all_work() {
     while IFS='|' read -r command arguments wanted text; do
         status=0
         wait "${running[$command]}" || status=$?
-        # Each arbiter counts its own refusals, so some commands rightly mention the one
-        # that is away. Ignore that line.
+        # Some commands ask every arbiter for the number of runs that it has refused, and so
+        # rightly report that one arbiter does not answer. Ignore that line.
         sed -i '/^lockctl: the runs that one arbiter has refused are not counted/d' "$command.out"
         [[ $status == "$wanted" && $(<"$command.out") == *"$text"* ]] &&
             lacks "$command.out" 'cannot reach|does not answer' && continue

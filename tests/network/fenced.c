@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Acquires the key in argv[1] with libholdfast, and holds it until the fence
- * callback reports that the deadline has come. Then it exits.
+ * Acquires the key in argv[1] with libholdfast, and holds it until the library
+ * reports, through its fence callback, that the lease is about to end. Then it
+ * exits.
  */
 #include <holdfast.h>
 #include <stdio.h>

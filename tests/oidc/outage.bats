@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests logins while their provider changes its key, hangs or is away.
+# Tests logins while the OIDC provider changes its key, hangs or is away.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load oidc

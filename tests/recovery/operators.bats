@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests a restore while a second operator advances the epoch, or restores another snapshot.
+# The epoch is the upper part of all fencing tokens, and a restore ends by advancing it.
 load ../etcd/restore
 
 # begin_restore: start a restore in the background, and return when it has begun to wait for
@@ -77,8 +78,9 @@ overtake_restore() {
     exits 0 'with epoch 1002' restore
 }
 
-# Begins to restore a cluster whose last epoch was 1500. Then kills the restore while it waits,
-# and takes the witness away.
+# Begins to restore a cluster whose last epoch was 1500. Then kills the restore while it
+# waits, and takes away the witness, the folder that records outside etcd which epochs have
+# been used.
 lose_witness_during_a_restore() {
     begin
     lockctl cluster snapshot

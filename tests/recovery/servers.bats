@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Brings a cluster back by the commands of docs/operations.md: after the loss of one member's
-# data, of all three servers, and of two servers. The tests are the steps of one story,
-# so each recovery meets what the earlier ones have left behind.
+# Brings a cluster back by the commands of docs/operations.md: after the loss of one
+# member's data, of all three servers, and of two servers. The tests are consecutive steps
+# of one scenario, so each recovery meets what the earlier ones have left behind.
 load ../hosts/hosts
 
 declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
@@ -22,7 +22,9 @@ renew_servers() {
     done
 }
 
-# Follows "Restore", and ends its wait from another terminal.
+# Runs the commands of the section "Restore" of docs/operations.md. The restore waits for
+# old leases to expire; the function ends that wait with a second command, as that section
+# describes.
 restore_by_guide() {
     local restore
     : >"$D/restore.log"
@@ -55,7 +57,8 @@ restore_by_guide() {
 }
 
 @test "the cluster is backed up, and a job runs after the backup" {
-    # New servers begin with the first epoch, so give the backup a later one.
+    # New servers begin with the first epoch (the upper part of all fencing tokens). Advance
+    # it before the backup, so that the two can be told apart.
     on s1 'lockctl epoch advance --yes --now --why=test'
     guide 'Back up the servers'
     on s1 'test "$(stat -c %a holdfast-backup.tar.gz)" = 600

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The simulated operator who advances the epoch; see control.h. */
+/*
+ * The simulated operator who advances the epoch; see control.h.
+ *
+ * The epoch is a counter that forms the high part of every fencing token. An
+ * advance raises the epoch and ends all holds. It normally waits until the
+ * deadlines of the holders have passed, so that their jobs have stopped.
+ */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,10 +80,11 @@ bool sim_admin_may_skip_deadlines(const struct sim_run *run)
 }
 
 /*
- * Return whether the admin must advance the epoch. A server store needs that
- * whenever it is sealed, which means that it grants nothing until its epoch is
- * advanced. A local store ends a seal by itself, so it needs the admin only if
- * an advance was begun and has not finished.
+ * Return whether the admin must advance the epoch. A store is "sealed" while it
+ * refuses all grants until its epoch is advanced, for example after a restore.
+ * A server store (a cluster) needs the admin whenever it is sealed. A local
+ * store normally gets its new epoch without an operator. It needs the admin
+ * only if an advance was begun and has not finished.
  */
 static bool is_needed(const struct sim_run *run)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the events that WATCH reports; see audit.h. */
+/*
+ * Checks the events that the lock service reports in its answers to WATCH
+ * requests; see audit.h. The expected events come from the oracle (oracle.h),
+ * which reads every commit of the store.
+ */
 #include "tests/sim/audit.h"
 
 #include <inttypes.h>
@@ -29,7 +33,8 @@ struct sim_audit {
     size_t count;
     size_t room;
     /*
-     * The index of the first expected event that the watch has not passed yet.
+     * The expected events before this index have already been checked against
+     * the answers to WATCH.
      */
     size_t next;
 };
@@ -106,10 +111,10 @@ struct hf_time sim_audit_wake_at(const struct sim_run *run)
 }
 
 /*
- * Return whether WATCH must report every event. It need not if the plan has the
- * fault `watch_lost`, with which the store omits changes from the watches that
- * the service sends to it. The service then misses some changes, and cannot
- * determine the causes of the remaining changes.
+ * Return whether WATCH must report every event. That is not required in a run
+ * with the fault `watch_lost`, which makes the store hide some changes from the
+ * service. The service then cannot report those changes, and cannot determine
+ * the causes of the other changes.
  */
 static bool must_be_whole(const struct sim_run *run)
 {

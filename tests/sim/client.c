@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The simulated clients and their processes; see client.h. */
+/*
+ * The simulated clients and their processes; see client.h.
+ *
+ * A "turn" is one call of sim_client_turn, in which a client does everything
+ * that is due at the current simulated time.
+ */
 #include "tests/sim/client.h"
 
 #include <inttypes.h>
@@ -467,8 +472,9 @@ static void watch_spin(struct sim_run *run, struct sim_client *client)
 }
 
 /*
- * Check that the job does not run past its deadline. This is called only in a
- * turn of the process, and so not while the process is paused.
+ * Check that the job does not run past its deadline, the time by which its
+ * process must have stopped it. This function is not called while the process
+ * is paused, because a paused process cannot stop its job.
  */
 static void check_deadline(struct sim_run *run,
                            const struct sim_process *process)

@@ -4,6 +4,9 @@
  * runs a simulated job (job.h). Like lockrun on a local store, the process uses
  * the product's session and deadline code, and runs the product's service on a
  * store handle of its own.
+ *
+ * "World time" is the true simulated time, from which the clock of a client may
+ * deviate. A "turn" is one call of sim_client_turn.
  */
 #ifndef HF_TESTS_SIM_CLIENT_H
 #define HF_TESTS_SIM_CLIENT_H
@@ -21,7 +24,8 @@ struct sim_transport {
 
 /*
  * One process of a client. It is kept until the end of the run, because the
- * oracle looks up the owner of each record.
+ * oracle, which checks the store's commits, needs to look up the process that
+ * owns each record.
  */
 struct sim_process {
     struct sim_process *older;
@@ -57,8 +61,9 @@ struct sim_process {
     bool over; /* The process has exited normally. */
     bool crashed;
     /*
-     * A restore of the store, or an epoch advance with --now, may legitimately
-     * have ended the lease of this process.
+     * The lease of this process may legitimately end before its deadline. That
+     * is so after a restore of the store, and after an operator has ended all
+     * holds without waiting (`lockctl epoch advance --now`).
      */
     bool may_lose_lease;
 
@@ -131,8 +136,9 @@ bool sim_process_is_paused(const struct sim_run *run,
 const char *sim_process_name(const struct sim_process *process);
 
 /*
- * Jobs write to registers, which stand for the resources that the keys protect.
- * Return the time at which the next write reaches its register, or NEVER.
+ * Each key protects a simulated resource, called its register. Jobs send writes
+ * to the registers, and the writes take time to arrive. Return the time at
+ * which the next write reaches its register, or NEVER.
  */
 struct hf_time sim_writes_wake_at(const struct sim_run *run);
 /*

@@ -161,13 +161,13 @@ static void turn_space(struct sim_run *run)
 }
 
 /*
- * Return whether the guarantees of locks can survive this restore. They can,
- * except in one case. After a cluster is restored (HF_SIM_RESTORE_NEW_LIFE),
- * the admin sets the epoch to the snapshot's epoch plus one. If the epoch was
- * already advanced after the snapshot was taken, the new epoch has been used
- * before. Only witnesses, which record the epoch outside the cluster, can
- * prevent this reuse. This simulator has no witnesses, so it skips such
- * restores.
+ * Return whether tokens are sure to keep rising after this restore. Each token
+ * begins with the store's epoch, a counter that must never be reused. After a
+ * cluster is restored (HF_SIM_RESTORE_NEW_LIFE), the simulated operator sets
+ * the epoch to the snapshot's epoch plus one. If the epoch was already advanced
+ * after the snapshot was taken, that number has been used before. A real site
+ * prevents this reuse by recording the epoch outside the cluster. This
+ * simulator keeps no such record, so it skips such restores.
  */
 static bool is_safe_to_restore(const struct sim_run *run,
                                const struct restore *restore)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * External events in a simulated run. The controller (control.c) pauses
- * clients, fills the store, and restores older states. The admin (admin.c) is
- * an operator who advances the epoch, either at planned times or because a
- * server store is sealed. A sealed store grants nothing until its epoch is
- * advanced.
+ * Two actors that cause external events in a simulated run. The controller
+ * (control.c) pauses clients, fills the store, and restores older states. The
+ * admin (admin.c) is an operator who advances the epoch, the counter that forms
+ * the high part of every token. The admin does so at planned times, and also
+ * when a server store refuses all grants until it gets a new epoch.
  *
  * Both have the same interface: _init creates the actor in the run, _clear
- * frees it, _wake_at returns the world time at which it next has work, and
+ * frees it, _wake_at returns the simulated time at which it next has work, and
  * _turn does the work that is due.
  */
 #ifndef HF_TESTS_SIM_CONTROL_H
@@ -22,7 +22,8 @@ void sim_control_turn(struct sim_run *run);
 
 /*
  * Tell the controller that a key has just been granted. That is the most
- * dangerous moment for a restore, so some restores are moved to follow it.
+ * dangerous moment for a restore, so the controller reschedules some restores
+ * to happen soon after a grant.
  */
 void sim_control_granted(struct sim_run *run);
 

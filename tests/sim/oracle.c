@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks each committed revision against the invariants; see oracle.h. */
+/*
+ * Checks each committed revision against the invariants; see oracle.h.
+ *
+ * A "row" is the oracle's copy of one record of a lock: a hold, a shared hold,
+ * a place in the queue, or a minimum hold. A minimum hold keeps a key locked
+ * for some time, even after its release. The store is "sealed" while it must
+ * grant nothing until it gets a new epoch (the high part of every token).
+ */
 #include "tests/sim/oracle.h"
 
 #include <inttypes.h>
@@ -158,10 +165,11 @@ static void lease_ended(struct sim_run *run, const struct row *row)
 }
 
 /*
- * A hold was deleted or overwritten, but not by the end of its lease. If the
- * hold's owner knew of the grant, check that the owner had requested the
- * release. Otherwise check that the owner had stopped waiting for that grant,
- * and that the key was not handed over to another process.
+ * Check a hold that was deleted or overwritten, but not by the end of its lease
+ * or by an advance of the epoch. That is correct in only two cases. In the
+ * first, the owner knew that it had the key, and has requested the release. In
+ * the second, the owner was never told of the grant and has stopped waiting,
+ * and the same revision does not give the key to another process.
  */
 static void hold_ended(struct sim_run *run, const struct row *row,
                        bool handed_over)
@@ -492,11 +500,10 @@ static void note_sessions(struct sim_oracle *oracle)
 }
 
 /*
- * Check that each hold is attached to the lease of its session. Also check that
- * the session has a record in the store, because an advance of the epoch finds
- * the leases through those records. The record may be missing only if the store
- * has the trait `shows_all_leases`, which lets the advance ask the store about
- * all leases.
+ * Check that each hold is attached to the lease of its session, and that the
+ * session has a record in the store. The service needs the session records to
+ * find all leases when it advances the epoch. They may be missing only if the
+ * store can report on all its leases by itself (the trait `shows_all_leases`).
  */
 static void check_attachment(struct sim_run *run)
 {

@@ -5,6 +5,10 @@
  * against the invariants in docs/internals/core-simulator.md. It reports a
  * violation with sim_violation. To be independent of the code under test, it
  * knows only the format of the records, and sends no request to the store.
+ *
+ * The epoch is a counter that forms the high part of every fencing token. The
+ * store keeps it in the "epoch record". An operator advances the epoch, for
+ * example after a restore.
  */
 #ifndef HF_TESTS_SIM_ORACLE_H
 #define HF_TESTS_SIM_ORACLE_H
@@ -50,8 +54,9 @@ void sim_oracle_released(struct sim_run *run, struct sim_process *process);
 /* The job of the process starts now. */
 void sim_oracle_job_starts(struct sim_run *run, struct sim_process *process);
 /*
- * A write with `token` has reached the register of `key`, whose highest token
- * so far was `high_before`. `taken` says whether the fence accepted the write.
+ * A job's write with `token` has reached the simulated resource that `key`
+ * protects. `high_before` is the highest token that the resource had seen
+ * before. `taken` says whether the resource's fence accepted the write.
  */
 void sim_oracle_write(struct sim_run *run, int key, uint64_t high_before,
                       uint64_t token, bool taken);

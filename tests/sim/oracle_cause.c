@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The part of the oracle that derives, from the changes of one revision, the
- * events that WATCH must report to the auditor (audit.h).
+ * The oracle (oracle.h) checks every commit of the simulated store. This part
+ * of it turns the changes of one revision into events, such as a grant or a
+ * release. The auditor (audit.h) then checks that the service reports those
+ * events in its answers to WATCH.
  */
 #include <string.h>
 
@@ -11,10 +13,16 @@
 /* A pattern to search for among the changes of the current revision. */
 struct wanted {
     bool is_delete;
-    /* Match holds and shares if true, and places in the queue if false. */
+    /*
+     * If true, match exclusive and shared holds. If false, match places in the
+     * queue.
+     */
     bool of_grants;
     const struct row *like;
-    /* The grant id must match that of `like`, not only the key. */
+    /*
+     * A change always has to have the same key as `like`. If this is true, it
+     * must also have the same grant id.
+     */
     bool same_grant;
 };
 

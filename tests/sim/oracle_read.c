@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The part of the oracle that parses the store's records into its own rows. */
+/*
+ * Parses the store's records into the structs of the oracle, which checks every
+ * commit of the simulated store (oracle.h).
+ */
 #include <stdlib.h>
 #include <string.h>
 

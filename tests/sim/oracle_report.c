@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The part of the oracle that follows restores, and that checks what clients
- * were told against what was committed.
+ * The oracle (oracle.h) checks every commit of the simulated store. This part
+ * of it checks what clients were told against what was committed. It also saves
+ * and restores the oracle's state together with the store's snapshots.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -170,7 +171,7 @@ static bool must_have_stopped(const struct sim_run *run,
     /*
      * The job is still running after its deadline. That is a violation, unless
      * the process that should have killed the job has died or is paused. The
-     * fence still checks the writes of such a job.
+     * writes of such a job are still checked by the fence of the resource.
      */
     return !other->crashed &&
            !(client->process == other && client->paused_until.ns > 0);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state of the oracle: its own copy of the store's records, built from the
- * stream of commits, and all grants so far. Private to tests/sim/oracle*.c.
+ * The state of the oracle, which checks every commit of the simulated store
+ * (oracle.h). The state has a copy of the store's records, built from the
+ * commits, and a list of all grants so far. A "row" is the copy of one record
+ * that belongs to a key. Private to tests/sim/oracle*.c.
  */
 #ifndef HF_TESTS_SIM_ORACLE_STATE_H
 #define HF_TESTS_SIM_ORACLE_STATE_H
@@ -14,7 +16,8 @@ enum { ROWS_MAX = 256, SESSIONS_MAX = 256, BATCH_MAX = 512 };
 /*
  * The kinds of record that belong to a key: an exclusive hold (hold/KEY), a
  * shared hold (share/KEY//GRANT), a place in the queue (wait/KEY//GRANT), and a
- * minimum hold (floor/KEY).
+ * minimum hold (floor/KEY), which keeps the key locked for some time even after
+ * its release. GRANT is the grant id, which identifies one request for the key.
  */
 enum row_kind { ROW_HOLD, ROW_SHARE, ROW_WAIT, ROW_FLOOR };
 
@@ -127,16 +130,23 @@ struct row *sim_row_find(struct state *state, enum row_kind kind, int key,
 /* Return the grant with this id, or NULL. */
 struct grant *sim_grant_find(struct sim_oracle *oracle,
                              const uint8_t id[HF_GRANT_ID_SIZE]);
-/* Update whether the store is sealed, and since when. */
+/*
+ * Update the oracle's note of whether the store is sealed, and since when. A
+ * sealed store must grant nothing until its epoch is advanced.
+ */
 void sim_oracle_update_seal(struct sim_run *run);
 
-/* Tell the auditor what this revision did (oracle_cause.c). Call this before
- * its changes are applied to the state. */
+/*
+ * Tell the auditor (audit.h) which events the service must report for the
+ * current revision. Call this before the revision's changes are applied to the
+ * state. Defined in oracle_cause.c.
+ */
 void sim_oracle_causes(struct sim_run *run);
 
 /*
  * Accept that the lease of every existing process may end before its deadline.
- * Call this after a restore, or after an epoch advance with --now.
+ * Call this after a restore, or after an operator has ended all holds without
+ * waiting (`lockctl epoch advance --now`).
  */
 void sim_oracle_allow_lost_leases(struct sim_run *run);
 

@@ -17,10 +17,11 @@ static const char *const fault_words[] = {
 #define BIT(name) (UINT32_C(1) << SIM_FAULT_##name)
 
 /*
- * The faults that each kind of store can have. The embedded store executes a
- * request either immediately or not at all. In the two local kinds (embedded
- * and shared), all clients read the same clock, and leases neither end early
- * nor are removed late.
+ * The faults that each kind of store can have; plan.h describes the kinds.
+ * SIM_EMBEDDED executes a request either immediately or not at all.
+ * SIM_EMBEDDED and SIM_SHARED are on the same machine as their clients. So with
+ * those two, all clients read the same clock, and leases neither end early nor
+ * are removed late.
  */
 static const uint32_t kind_faults[SIM_KIND_COUNT] = {
     [SIM_EMBEDDED] = BIT(UNKNOWN) | BIT(FAILED) | BIT(WATCH) | BIT(SPACE) |
@@ -75,9 +76,9 @@ static uint64_t guess(const void *context, struct hf_bytes key)
 {
     (void)context;
     /*
-     * If the key is the prefix of a lock's waiters or shared holds, guess that
-     * there are 0, 1 or 2000 of them, depending on the last character of the
-     * lock's name.
+     * A key that ends with two slashes is the prefix of a lock's waiters or
+     * shared holds. Pretend that 0, 1 or 2000 records have that prefix. The
+     * last character of the lock's name selects the number.
      */
     if (key.size > 2 && key.data[key.size - 2] == '/')
         return (const uint64_t[]){0, 1, 2000}[key.data[key.size - 3] % 3];
@@ -94,9 +95,10 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->traits = (struct hf_store_traits){
         .cheap_conflict = !server, .local = !server, .keeps_epoch = !server};
     /*
-     * Give three in four server stores the traits of the etcd store. One of
-     * those traits is count_seen, a function that estimates the number of
-     * records. Here count_seen is either NULL or guess(), which is often wrong.
+     * Let three in four server stores offer the optional features (traits) of
+     * the etcd store. One of these is count_seen, a function that estimates a
+     * number of records. Here count_seen is either NULL or guess(), whose
+     * estimates are often wrong.
      */
     if (server && store->seed % 4) {
         store->traits.shows_all_leases = true;
@@ -105,9 +107,9 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->expires_by_itself = server;
     store->first_revision = 1 + hf_sim_random_below(random, 1 << 20);
     /*
-     * In most runs, revisions rise in steps of one. If a restore sets the
-     * revision back, the same revisions are then issued again. One local store
-     * in three takes larger steps.
+     * In most runs, revisions rise in steps of one, so that a restore which
+     * sets the revision back causes the same revisions to be issued again. In
+     * one third of the runs with a local store, the steps can be larger.
      */
     if (!server && hf_sim_random_below(random, 3) == 0)
         store->revision_step_max = 1 + hf_sim_random_below(random, 9);

@@ -72,7 +72,10 @@ struct sim_plan {
     struct hf_span keep_max;
     /* The mean interval at which some client is paused, or 0 for never. */
     struct hf_span pause_every;
-    /* The probability that a client is paused right after one of its turns. */
+    /*
+     * The probability that a client is paused right after it has done some work
+     * (sim_client_turn).
+     */
     uint32_t pause_chance;
     struct hf_span pause_max;
     int restores;
@@ -82,7 +85,10 @@ struct sim_plan {
      * processes.
      */
     struct hf_time faults_end_at;
-    /* One clock per client. The last one is for the admin and the auditor. */
+    /*
+     * One clock per client, and a last one for the simulated operator
+     * (control.h) and the auditor (audit.h).
+     */
     struct hf_sim_clock clocks[SIM_CLIENTS_MAX + 1];
     struct hf_sim_options store;
 };

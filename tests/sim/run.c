@@ -14,7 +14,10 @@
 
 /* A run that takes more steps than this is considered endless. */
 enum { STEPS_MAX = 200000 };
-/* The epoch with which a server store is initialized. */
+/*
+ * The initial epoch (the high part of every token) of a store of the kind
+ * SIM_SERVER.
+ */
 enum { FIRST_EPOCH = 1000 };
 
 void sim_print(struct sim_run *run, const char *format, ...)
@@ -83,7 +86,10 @@ struct hf_wall sim_wall(const struct sim_run *run)
 
 /* ---- setting up ---- */
 
-/* Create the epoch record, as the operator of a new cluster does first. */
+/*
+ * Write the initial epoch to the store, as the operator of a new cluster must
+ * do before any lock can be granted.
+ */
 static void write_first_epoch(struct sim_run *run)
 {
     struct hf_store *store = hf_sim_open(run->world);

@@ -2,8 +2,10 @@
 /*
  * One run of the simulator of one store (docs/internals/core-simulator.md).
  * This header defines the state that the parts of the run share: the store, the
- * clients, the admin, the fenced registers and the oracle. "World time" is the
- * true simulated time, from which the clocks of the clients may deviate.
+ * clients, the operator (admin), the registers, and the oracle, which checks
+ * the invariants. A "register" is the simulated resource that one key protects.
+ * Its fence refuses writes with outdated tokens. "World time" is the true
+ * simulated time, from which the clocks of the clients may deviate.
  */
 #ifndef HF_TESTS_SIM_RUN_H
 #define HF_TESTS_SIM_RUN_H
@@ -102,9 +104,9 @@ struct sim_run {
 };
 
 /*
- * Generate a plan from `choices`, and run it. Returns true if no invariant was
- * violated. The caller sets `history` and `verbose` in `run`; this function
- * fills in the rest.
+ * Generate a random scenario (plan.h) from `choices`, and run it. Returns true
+ * if no invariant was violated. The caller sets `history` and `verbose` in
+ * `run`; this function fills in the rest.
  */
 bool sim_run_plan(const struct sim_choices *choices, struct sim_run *run);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The simulator: runs the real service, session and deadline code over a
- * simulated store, once for each seed. The oracle checks each run.
+ * simulated store, once for each seed. The oracle (oracle.h) checks that no run
+ * violates the guarantees of locks.
  *
  *   simulate --seeds A-B [--jobs N]   print only the seeds that fail
  *   simulate --seed N                 one run, with its whole history

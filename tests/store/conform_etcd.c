@@ -7,7 +7,8 @@
  *
  * Each test's store has a key prefix of its own in the cluster. The handles
  * read a simulated clock, so a lease can expire within milliseconds of real
- * time. etcd's real clock matters only for heartbeats; see end_heartbeats.
+ * time. etcd's real clock matters only for the etcd leases with which the
+ * handles show that they are alive; see end_heartbeats.
  */
 #include <poll.h>
 #include <signal.h>
@@ -39,7 +40,10 @@ struct bench {
     struct hf_time now;
     char prefix[40];
     struct handle *handles[HANDLES_MAX];
-    /* The names of closed handles whose heartbeat has not been revoked yet. */
+    /*
+     * The ids of the closed handles whose heartbeat leases have not been
+     * revoked yet; see end_heartbeats.
+     */
     uint64_t closed[64];
     size_t closed_count;
 };
@@ -260,9 +264,9 @@ static void die(struct bench *bench, victim_fn *script, void *shared,
                 size_t bytes);
 
 /*
- * The store may notice an expiry only at its next periodic read of the lease
- * records. `removal_max` covers the wait for that read, and two more round
- * trips.
+ * The store keeps a record of each lease in etcd, and may notice an expiry only
+ * at its next periodic read of those records. `removal_max` covers the wait for
+ * that read, and two more round trips.
  */
 static const struct adapter etcd = {.name = "etcd",
                                     .removal_max = {2500 * INT64_C(1000000)},

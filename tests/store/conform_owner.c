@@ -194,8 +194,8 @@ static struct hf_wall wall(struct bench *bench)
 }
 
 /*
- * Advance the clock in small steps, and run the loop after each. After a large
- * jump the store would conclude that its process had been suspended.
+ * Advance the clock in small steps, and call turn() after each step. After a
+ * large jump the store would conclude that its process had been suspended.
  */
 static void pass(struct bench *bench, struct hf_span span)
 {

@@ -5,6 +5,10 @@
  * Where store.h leaves a choice to the store, the adapter says what its store
  * does. The helpers that check an answer fail the current test if the answer is
  * not the expected one.
+ *
+ * A transaction has one or more "branches". Each branch has conditions, a list
+ * of actions for the case that they hold (`then`), and a list for the case that
+ * they do not (`otherwise`).
  */
 #ifndef HF_TESTS_STORE_KIT_H
 #define HF_TESTS_STORE_KIT_H

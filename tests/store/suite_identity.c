@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Conformance tests for a store's revision, its identity, and its epoch_min. */
+/*
+ * Conformance tests for a store's revision, its identity, and its epoch_min.
+ *
+ * The identity consists of a random id and of epoch_min. The epoch is a counter
+ * that forms the high part of every fencing token. epoch_min is the lowest
+ * epoch in which the store is sure not to repeat a revision.
+ */
 #include <string.h>
 
 #include "tests/store/kit.h"
@@ -214,7 +220,7 @@ static void a_transaction_with_an_epoch_raises_epoch_min(void **state)
     after = identity_of(kit, kit->b);
     assert_int_equal(after.epoch_min, epoch);
     assert_memory_equal(after.id, before.id, sizeof(after.id));
-    /* A request that expects the old epoch is refused. */
+    /* A request that expects the identity with the old epoch_min is refused. */
     {
         struct hf_store_request request = {.kind = HF_STORE_TXN};
 

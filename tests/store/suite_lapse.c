@@ -8,8 +8,8 @@
 #include "tests/store/kit.h"
 
 /*
- * After NEARLY_MS a lease has nearly expired. The time that then remains is
- * longer than the time that the requests of a test take.
+ * After NEARLY_MS a lease has nearly expired. The remaining 3 s are enough for
+ * the requests of a test to finish before the lease expires.
  */
 enum { TTL_MS = 20000, NEARLY_MS = TTL_MS - 3000 };
 
@@ -74,8 +74,9 @@ static void keys_of_a_lapsed_lease_are_deleted_in_one_revision(void **state)
     watch_begin(&watch, "", before);
     kit_run(kit, kit->b, &watch);
     /*
-     * If this answer has only the two deletions, the put of the new key comes
-     * in the watch's next answer.
+     * The watch must report the deletion of the lease's two keys, and the new
+     * put of "k/1". If this answer has only the deletions, the put comes in the
+     * next answer.
      */
     if (watch.change_count == 2) {
         watch.after = watch.revision;

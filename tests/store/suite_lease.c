@@ -220,7 +220,9 @@ static void only_an_undisturbed_lease_has_version_1(void **state)
 
     /*
      * The bits of `i` choose which handle disturbs the lease, whether that
-     * transaction sets `is_last`, and which handle then renews the lease.
+     * transaction announces that the lease is about to be revoked (`is_last`),
+     * and which handle then renews the lease. To disturb a lease is to change
+     * its keys in a way that its client must learn of.
      */
     for (int i = 0; i < 8; i++) {
         hf_lease_id lease = grant(kit, kit->a, TTL_MS);

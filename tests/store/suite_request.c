@@ -349,8 +349,8 @@ static void the_largest_transaction_is_taken(void **state)
 }
 
 /*
- * The highest `way` of build_bad. Each value from 0 to BAD_WAYS gives a
- * different invalid request.
+ * build_bad builds a different invalid request for each value of its parameter
+ * `way` from 0 to BAD_WAYS.
  */
 enum { BAD_WAYS = 15 };
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Conformance tests for transactions: puts, deletes, conditions and branches.
+ *
+ * A transaction has one or more branches. Each branch has its own conditions,
+ * and the two lists of actions `then` and `otherwise`.
  */
 #include <string.h>
 

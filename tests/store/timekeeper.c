@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests how the etcd store expires leases. A handle is one open store. The
- * handle that last wrote a lease's record is the timekeeper of that lease: it
- * runs the lease's timer, and deletes the record when the timer fires.
+ * Tests how the etcd store expires leases. The store does not leave that to
+ * etcd. It keeps a record of each lease in etcd, and uses a long-lived etcd
+ * lease (the backing lease) only to delete the lease's keys with one
+ * revocation. A handle is one open store. The handle that last wrote a lease's
+ * record is the timekeeper of that lease: it runs the lease's timer, and
+ * deletes the record when the timer fires.
  *
  * The tests use three handles on the real etcd at HF_ETCD. The clock advances
  * only when a test says so, and a handle that the test does not run behaves
@@ -219,10 +222,10 @@ static void send_only(struct hf_store *store)
 }
 
 /*
- * Once the timekeeper has sent the deletion of a lease's record, it must not
- * confirm a renewal of that lease with a read. The read might reach etcd before
- * the deletion, and still find the record. From then on, only a write may
- * confirm a renewal.
+ * The timekeeper can normally confirm a renewal just by reading the lease's
+ * record. But once it has sent the deletion of that record, it must confirm
+ * renewals with a write. A read might reach etcd before the deletion, and still
+ * find the record.
  */
 static void no_read_renews_a_lease_whose_end_was_sent(void **state)
 {
@@ -379,9 +382,9 @@ static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
 }
 
 /*
- * The sweep is the store's periodic scan of etcd. Any client may ask to see all
- * leases, as often as it likes, so such requests must not keep the sweep from
- * finishing.
+ * The sweep is the store's periodic scan of etcd. A request to show all leases
+ * may start a sweep. Any client may send such requests as often as it likes, so
+ * they must not restart a sweep that is in progress, or it might never finish.
  */
 static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 {
@@ -400,10 +403,11 @@ static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 }
 
 /*
- * After a loss of data the store is sealed: it grants nothing until its epoch
- * is advanced. The advance waits for the longest TTL of the leases. A write
- * that has not been answered yet may have been committed before the store was
- * sealed, so the advance must also allow for the TTL of that write's lease.
+ * After a loss of data, the store grants nothing until an operator has advanced
+ * its epoch (the high part of every token). The advance first waits for the
+ * longest TTL that any lease may have. A write that has not been answered yet
+ * may already have been committed, so the TTL of that write's lease must count
+ * too.
  */
 static void an_advance_waits_for_a_grant_without_an_answer(void **state)
 {

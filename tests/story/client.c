@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Executes the lines of a story that begin with a client's name, and compares
- * the answers with what the line expects. story.c describes the language.
+ * A story is a test script for the lock service. This file executes those lines
+ * of a story that begin with a client's name, and compares each answer with the
+ * one that the line expects. story.c describes the language.
  */
 #include "tests/story/story.h"
 

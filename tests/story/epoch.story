@@ -1,4 +1,5 @@
-# Tests epochs and sealed stores.
+# Tests epochs. The epoch is a counter that forms the high part of every token, and an
+# advance raises it. A store is sealed while it grants nothing until its epoch is advanced.
 
 chapter tokens_rise_after_an_advance
 c1 open -> done

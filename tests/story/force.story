@@ -1,6 +1,6 @@
 # Tests forced releases: one operator asks that a hold be ended, and a second operator
-# approves. Each client counts as a different person who is an operator, and has its own
-# lock service.
+# approves. Each client acts as a different operator, and has its own instance of the lock
+# service.
 
 chapter an_advisory_key_is_free_when_its_holder_has_stopped
 store shared

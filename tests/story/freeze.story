@@ -1,6 +1,7 @@
-# Tests freezes, with which an operator stops new grants of all keys that have a prefix. The
-# client c9 freezes the prefix t/n/, which all keys of a story have. Each client has its own
-# lock service, and the services of the other clients do not know of the freeze at first.
+# Tests freezes, with which an operator stops new grants of all keys with a given prefix.
+# The client c9 freezes the prefix t/n/, which all keys in this file have. Each client has
+# its own instance of the lock service. The instances of the other clients do not know of the
+# freeze at first.
 
 chapter a_grant_that_was_decided_before_the_freeze_does_not_commit
 c1 open 60s -> done

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Stories: readable scripts that test core and service over the simulated store.
+# Stories are readable scripts that test src/core and src/service on the simulated store.
 check_PROGRAMS += tests/story/story
 tests_story_story_SOURCES = tests/story/client.c tests/story/story.c \
 	tests/story/story.h

@@ -1,5 +1,6 @@
-# Tests several clients of one service that wait for the same key. Only the first of them
-# watches and polls the store, but the others must be served as if they did so too.
+# Tests several clients that wait for the same key through one instance of the lock service.
+# The service watches and polls the store only for the first of them, but must serve the
+# others just as well.
 
 chapter the_clients_of_one_service_are_served_in_order
 one service

@@ -1,4 +1,5 @@
-# Tests one service for clients with different identities, as in an arbiter.
+# Tests the lock service as it runs in an arbiter, where its clients have different
+# identities.
 
 chapter nobody_uses_the_session_of_another
 store shared

@@ -1,6 +1,6 @@
 # Tests slots, which let a fixed number of jobs run at once. Each slot is an ordinary key,
-# such as k/slot-1. A class that has slots can lock only its slots and the keys on which its
-# jobs queue for a slot, such as k/next-slot.
+# such as k/slot-1. If a lock class has slots, its jobs may lock only two kinds of key: the
+# slots, and the keys on which they queue for a slot, such as k/next-slot.
 
 chapter a_class_with_two_slots_has_no_third_holder
 c1 open -> done

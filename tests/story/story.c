@@ -14,7 +14,7 @@
  *   c1 acquire KEY [shared] [wait TIME] -> granted T1 | busy c2 [place N] |
  *                                          lost | failed WORD | waiting
  *   c1 hears -> granted T1    the answer to a waiting acquire, or "silence"
- *   c1 freezes|thaws -> done  freezes or thaws all keys of the story
+ *   c1 freezes|thaws -> done  stops or resumes new grants of all keys
  *   c1 renew -> stands | gone | lost | failed WORD
  *   c1 release [T1] [last] -> done | not-held | failed WORD
  *                             releases T1, or else the client's newest grant;
@@ -24,7 +24,8 @@
  *   c1 acquire KEY batch ...  with a class that has a duplicate window: the
  *                             answer is "duplicate" if another owner has just
  *                             run the same job
- *   c1 on-machine N           sets the owner id of c1 to N, or with 0 to none
+ *   c1 on-machine N           sets the owner id of c1 to N, or with 0 to none;
+ *                             an owner is an identity with an owner id
  *   c1 ends-min-hold [T1] -> done | not-held | failed WORD
  *                             ends a minimum hold; with T1, c1 acts as the
  *                             owner of hold T1; without T1, c1 reports that
@@ -43,6 +44,7 @@
  *   c1 dies [alone]           with "alone", c1's job survives
  *   c1 job started|gone -> done
  *   c1 advance [now] -> epoch N | failed WORD
+ *                             raises the epoch, the high part of every token
  *   why TEXT                  the trace since the last request has this text
  *   pass TIME                 time passes; all clients get their turns
  *   fault NAME [CHANCE]       a fault of sim.h; "calm" ends all faults
@@ -220,8 +222,8 @@ struct client *story_client_of(struct story *story, const char *name)
 }
 
 /*
- * Append the events in a watch's answer to the client's text, and send the next
- * watch request.
+ * Record the events in a watch's answer as text, for the client's next "sees"
+ * line to check. Then send the next watch request.
  */
 static void note_events(struct story *story, struct client *client)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The state of the program that runs stories, shared by story.c and client.c. A
- * story is a test script for the core; story.c describes its language.
+ * story is a test script for the lock service; story.c describes its language.
  */
 #ifndef TESTS_STORY_STORY_H
 #define TESTS_STORY_STORY_H
@@ -48,7 +48,7 @@ struct story {
     uint64_t tokens[TOKENS_MAX];
     uint64_t commits;
     uint8_t grants;
-    /* The core's decisions since the last line that made a request. */
+    /* The lock service's decisions since the last line that made a request. */
     char trace[TRACE_SIZE];
     const char *words[WORDS_MAX];
     size_t count;

@@ -1,6 +1,6 @@
 # Tests requests whose answer is missing, or whose outcome is unknown. A fault hits only
 # some requests, but the same ones in each run. The `why` lines search the trace of the
-# core's decisions, to check that the fault has hit the intended request.
+# lock service's decisions, to check that the fault has hit the intended request.
 
 chapter an_unknown_grant_that_was_done_is_found
 c1 open -> done

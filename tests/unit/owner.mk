@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Tests of an arbiter's own store.
+# Tests of the SQLite store that a single arbiter keeps for itself.
 owner_programs = \
 	tests/unit/test_owner_commit \
 	tests/unit/test_owner_core \

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A SQLite VFS for the tests of an arbiter's own store. It counts writes and
- * syncs, and can make a chosen call fail, or kill the process at a chosen call.
- * It offers no shared memory, so the tests also show that the store needs none.
+ * A SQLite VFS for the tests of the store that a single arbiter keeps for
+ * itself. It counts writes and syncs, and can make a chosen call fail, or kill
+ * the process at a chosen call. It offers no shared memory, so the tests also
+ * show that the store needs none.
  */
 #ifndef HF_TESTS_OWNER_DISK_H
 #define HF_TESTS_OWNER_DISK_H

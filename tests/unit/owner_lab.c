@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fixture for the tests of an arbiter's own store; see owner_lab.h. */
+/*
+ * The fixture for the tests of the SQLite store that a single arbiter keeps for
+ * itself; see owner_lab.h.
+ */
 #include "tests/unit/owner_lab.h"
 
 #include <stdio.h>

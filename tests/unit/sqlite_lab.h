@@ -5,9 +5,11 @@
  * requests. Most helpers abort the process if they find an unexpected result,
  * so they also work in child processes, where cmocka's assertions do not.
  *
- * docs/internals/sqlite-store.md explains the files of the store: the database,
- * the superblock (DB.mark), the commit record (DB.run/head), and one session
- * file for each lease (DB.run/s-LEASE).
+ * These are the main files of the store (docs/internals/sqlite-store.md lists
+ * all). The database, DB, has the keys. The superblock, DB.mark, has an upper
+ * bound on the revisions issued so far. The commit record, DB.run/head, notes
+ * the last commit. Each lease has a session file, DB.run/s-LEASE, which
+ * describes the lease and lists its keys.
  */
 #ifndef HF_TESTS_SQLITE_LAB_H
 #define HF_TESTS_SQLITE_LAB_H
@@ -94,8 +96,9 @@ bool lab_exists(struct lab *lab, struct hf_store *store, const char *key);
 struct hf_store_identity lab_identity(struct lab *lab, struct hf_store *store);
 uint64_t lab_revision(struct lab *lab, struct hf_store *store);
 /*
- * Put the key "epoch" in a transaction that raises epoch_min, the lowest epoch
- * that the store allows, to `number`.
+ * Put the key "epoch" in a transaction that raises the store's epoch_min to
+ * `number`. epoch_min is the lowest value that the store allows for the epoch,
+ * the high part of every token.
  */
 enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
                                 uint32_t number);
@@ -106,9 +109,10 @@ enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
  */
 hf_lease_id lab_hold(struct lab *lab, struct hf_store *store, const char *key);
 /*
- * Check that the store still works after it was damaged. The key "held" must
- * still be taken, and a put of another key must get a revision above `before`.
- * The handle `holder` must be able to renew `lease` and release "held".
+ * Check that the store still works after it was damaged. The caller has put the
+ * key "held" through the handle `holder`, under `lease`. That key must still be
+ * taken, and a put of another key must get a revision above `before`. `holder`
+ * must then be able to renew the lease and release the key.
  */
 void lab_check_goes_on(struct lab *lab, struct hf_store *holder,
                        hf_lease_id lease, uint64_t before);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests the estimate of how many different keys a namespace locks in an hour.
+ * Tests the estimate of how many different keys are locked within one namespace
+ * in an hour.
  */
 #include "arbiter/reply/cardinality.h"
 

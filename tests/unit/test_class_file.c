@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests the parser of class files: their fields, defaults and error messages.
+ * Tests the parser of class files, which define the rules for a class of locks:
+ * their fields, defaults and error messages.
  */
 #include "service/class_file.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests a whole client on the embedded store under failures. The client opens
- * the store, acquires a key and releases it. This is repeated with one fault at
- * a time: each system call fails in turn, the process dies at each system call
- * in turn, and each allocation fails in turn.
+ * Tests a whole client under failures, on the embedded (local SQLite) store.
+ * The client opens the store, acquires a key and releases it. This is repeated
+ * with one fault at a time: each system call fails in turn, the process dies at
+ * each system call in turn, and each allocation fails in turn.
  *
  * Whatever the client was told must be true. While the client holds the key, no
  * other client may get that key. Every failure must come with a reason. After

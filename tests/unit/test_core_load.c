@@ -87,7 +87,8 @@ static void a_grant_costs_the_same_beside_many_waiters(void **state)
     is_same(&counts[0], &counts[1]);
     /*
      * Opening a session, acquiring and releasing are three store requests. Each
-     * takes two steps: one to send it, and one for its answer.
+     * takes two steps of the core: one to send the request, and one to handle
+     * its answer.
      */
     assert_int_equal(counts[0].steps, 6);
     assert_int_equal(counts[0].requests, 3);
@@ -166,10 +167,10 @@ static void many_idle_waiters_poll_as_often_as_few(void **state)
 }
 
 /*
- * With 8,000 keys that have waiters, each key must be polled a quarter as often
- * as a single key. The test only pretends that there are so many keys, by
- * setting the core's count of them. The simulated store would be too slow for
- * that many real waiters.
+ * The core limits itself to 2,000 polls of the store a second. So if 8,000 keys
+ * have waiters, it must poll each key a quarter as often as it polls a single
+ * key. The simulated store would be too slow for that many waiters, so the test
+ * only sets the core's count of such keys to 8,000.
  */
 static void waiters_for_many_keys_share_2000_polls_a_second(void **state)
 {

@@ -52,8 +52,8 @@ the_deadline_comes_first_while_clocks_differ_by_one_in_128(void **state)
         assert_true(is_dead_in_time(ttls[i], 0));
         assert_true(is_dead_in_time(ttls[i], 7812));
         /*
-         * The safety margin is no larger than documented: it does not cover
-         * 8,000 ppm.
+         * The deadline's margin for clock drift must be no larger than
+         * documented, so it must not cover a drift of 8,000 ppm.
          */
         assert_false(is_dead_in_time(ttls[i], 8000));
     }

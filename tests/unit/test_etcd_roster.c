@@ -67,10 +67,11 @@ static void an_empty_store_learns_how_many_there_were(void **state)
 }
 
 /*
- * An arbiter's place is a hash of its host name and the path of its state file.
- * An arbiter that joins the roster normally replaces the others that have the
- * same place. But arbiters in two containers may have the same host name and
- * the same path. If the replaced arbiter joins again, both must count.
+ * An arbiter's "place" is a hash of its host name and the path of its state
+ * file. When an arbiter joins the roster, an older entry with the same place is
+ * assumed to belong to an arbiter that no longer exists, and need not report.
+ * But two live arbiters in two containers may have the same place. So if the
+ * older arbiter joins again, the roster must expect reports from both.
  */
 static void two_live_arbiters_in_one_place_both_count(void **state)
 {

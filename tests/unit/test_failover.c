@@ -402,8 +402,9 @@ static void every_request_gets_past_a_dead_address(void **state)
     for (enum hf_request_kind kind = 0; kind < HF_REQUEST_COUNT; kind++) {
         if (kind == HF_REQUEST_JOB || kind == HF_REQUEST_SESSION_OPEN)
             /*
-             * Skip these two kinds. The remote transport does not send JOB to
-             * an arbiter, nor a SESSION_OPEN that names no key.
+             * Skip the two requests that would not reach an arbiter. The remote
+             * transport sends no JOB request. It sends a SESSION_OPEN only if
+             * that has a key, and the requests of this test have none.
              */
             continue;
         for (enum fault fault = REFUSES; fault <= OVERLOADED; fault++) {

@@ -244,9 +244,10 @@ static void input_of_another_size_changes_nothing(void **state)
 /*
  * Check the state after an attempt to write "new" with token 7, which returned
  * `err`. Before the attempt the file contained "old", written with token 5. The
- * file must now be wholly old or wholly new, unless the mark records an
- * interrupted append. If the file is new, the mark must have token 7. In every
- * case, the next write must succeed.
+ * file must now have either its old contents or its complete new contents,
+ * unless the mark records that an append was interrupted. If the file has the
+ * new contents, the mark must have token 7. In every case, the next write must
+ * succeed.
  */
 static void check_after_write(struct fixture *fixture, enum how how,
                               enum hf_err err)
@@ -497,8 +498,8 @@ static void mark_path(struct fixture *fixture, char *to, size_t size)
 }
 
 /*
- * The mark file has two copies of the mark, which are written alternately.
- * Damage the copy that was written by write number `turn`.
+ * The file .NAME.fence stores the token in two copies, which are written
+ * alternately. Damage the copy that was written by write number `turn`.
  */
 static void damage_mark(struct fixture *fixture, uint64_t turn)
 {

@@ -220,9 +220,9 @@ static void what_was_written_is_read_back(void **state)
 
 /*
  * A text may be invalid UTF-8, because a character was truncated or the text is
- * in another character set. Decoding turns each invalid byte into a two-byte
- * character, so the text grows. The encoder therefore shortens the text, so
- * that the decoded text fits into its struct member.
+ * in another character set. After encoding and decoding, each invalid byte has
+ * become a two-byte character, so the text has grown. The encoder must shorten
+ * such a text, so that the decoded text still fits into its struct member.
  */
 static void bytes_that_are_no_utf8_are_read_back(void **state)
 {

@@ -374,8 +374,8 @@ static void ask_who(void)
 {
     int key = (int)draw(0, KEYS - 1);
     /*
-     * Choose a time halfway between two ticks, so that no change coincides with
-     * it.
+     * Changes happen only at multiples of TICK_MS. Choose a time halfway
+     * between two such multiples, so that no change coincides with it.
      */
     int64_t at_ms =
         draw(START_MS / TICK_MS, model.now_ms / TICK_MS - 1) * TICK_MS +
@@ -436,7 +436,8 @@ static void ask_last_run(void)
 
 /*
  * Check that the trail returns each change once and in order. The changes must
- * include the grant of every hold that is not affected by damage or loss.
+ * include the grant of every hold, unless the test has damaged, trimmed or
+ * withheld rows from the time of that hold.
  */
 static void ask_changes(void)
 {

@@ -288,8 +288,9 @@ static void reading_creates_no_files(void **state)
     assert_int_equal(hf_sim_world_commits(bed->world), 0);
     reader->ops->close(reader);
     /*
-     * Unlike the read-only client, a client that may write creates the record
-     * of the current epoch with its first request.
+     * Unlike the read-only client, a client that may write initializes the
+     * store with its first request. That one commit creates the record of the
+     * epoch, the high part of every token.
      */
     ask(bed, bed->transport, &list);
     assert_int_equal(hf_sim_world_commits(bed->world), 1);

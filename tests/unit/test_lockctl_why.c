@@ -154,7 +154,10 @@ static void a_kept_key_says_until_when(void **state)
     why.waiting = 2;
     says(&why, "the kernel reports that its holder is dead: --hold-min keeps "
                "it locked until 2026-06-01T12:00:41Z (41s more); 2 waiting");
-    /* A minimum hold that has expired no longer keeps the key locked. */
+    /*
+     * A minimum hold keeps a key locked for a fixed time after its grant. This
+     * one has expired, so it no longer does.
+     */
     infos[0].lease_remaining_ms = -1;
     why.info_count = 1;
     why.waiting = 0;

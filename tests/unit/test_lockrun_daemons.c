@@ -141,7 +141,11 @@ static void a_zombie_that_is_reaped_may_hide_a_worker(void **state)
     assert_false(has_only_daemons(reap_youngest));
 }
 
-/* The worker is a child of the guardian, but is missing from every list. */
+/*
+ * The guardian is the process that supervises the job; here it is the test
+ * itself. The worker is a child of the guardian, but is missing from both
+ * lists.
+ */
 static void a_worker_that_the_lists_miss_is_found(void **state)
 {
     bool is_released;

@@ -230,8 +230,11 @@ static void inherited_children_get_no_signal(void **state_)
     tree_clear(&tree);
 }
 
-/* Sends SIGTERM to a job of `count` hidden processes. Only `left` of them are
- * still in the job when their pidfds have been opened. */
+/*
+ * Send SIGTERM to a job of `count` processes whose entries in /proc cannot be
+ * read. Only `left` of them are still in the job after their pidfds have been
+ * opened.
+ */
 static void signal_hidden_job(int count, int left)
 {
     struct pids refused = {.list = NULL};
@@ -246,9 +249,10 @@ static void signal_hidden_job(int count, int left)
 }
 
 /*
- * Before lockrun signals a hidden process, it searches the job again to confirm
- * that the process still belongs to the job. One search must confirm many
- * processes. A separate search for each could delay SIGKILL until after the
+ * A hidden process is one whose entry in /proc cannot be read. Before lockrun
+ * signals such a process, it lists the job's processes again, to confirm that
+ * the process still belongs to the job. One new list must serve to confirm many
+ * processes. Making a list for each of them could delay SIGKILL until after the
  * lease has ended.
  */
 static void many_hidden_processes_take_few_searches(void **state_)

@@ -53,9 +53,10 @@ static void each_key_has_one_cluster_and_its_prefixes_lead_there(void **state)
 }
 
 /*
- * hf_map_gains must be exact. If it overlooked that a cluster gains a key, that
- * key could get a lower token than before. If it reported a gain where there is
- * none, the cluster would be drained needlessly.
+ * hf_map_gains must be exact. If it overlooked that a key moves to a cluster,
+ * that key could get a lower token than it had in its old cluster. If it
+ * reported a gain where there is none, changing the map would needlessly wait
+ * until all locks in that cluster are released.
  */
 static void a_cluster_gains_exactly_if_a_key_moves_to_it(void **state)
 {

@@ -81,8 +81,9 @@ static void the_least_important_connection_is_closed_first(void **state)
     }
     /*
      * Another client connects, so the server must close a connection. Clients 8
-     * to 11 have sent nothing yet, but a new connection is protected for its
-     * first second. So the server closes the oldest long poll.
+     * to 11 have sent nothing yet, but the server does not close a connection
+     * that is less than a second old. So it closes the connection with the
+     * oldest long poll.
      */
     fds[12] = net_lab_connect(lab);
     assert_ptr_equal(net_lab_next(lab), waiting[0]);

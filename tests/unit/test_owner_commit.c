@@ -144,9 +144,9 @@ static void one_turn_has_an_order(void **state)
 /* ---- failures ---- */
 
 /*
- * Check that the keys in the store agree with the answers that the requests
- * got. If the outcome of a put was UNKNOWN, its key must be absent until the
- * store is restarted. After a restart the key may or may not exist.
+ * Check that the keys in the store agree with the answers to the puts in
+ * `crowd`. If the outcome of a put was UNKNOWN, its key must be absent until
+ * the store is restarted. After a restart the key may or may not exist.
  */
 static void check_crowd(struct owner_lab *lab, const struct crowd *crowd,
                         bool is_restarted)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests an arbiter's own SQLite store across restarts, kills and suspensions,
- * and after an older copy of its files was restored. After such a loss the
- * store pauses: it grants no lock until the longest possible lease has expired.
+ * and after an older copy of its files was restored. A restore may lose locks
+ * that jobs still hold, so the store then pauses: it grants no lock until the
+ * longest possible lease has expired.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -344,8 +345,7 @@ static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
     assert_int_equal(lab->error.code, HF_ERR_SUSPENDED);
     assert_non_null(strstr(lab->error.text, "30 s"));
     /*
-     * A key without a lease, like the epoch record, can be written during the
-     * pause.
+     * A key without a lease is no lock, so it can be written during the pause.
      */
     assert_true(owner_put(lab, "epoch", 0) > before);
     for (int i = 0; i < 3; i++) {
@@ -566,8 +566,8 @@ static void a_restart_does_not_end_the_pause(void **state)
 }
 
 /*
- * A lease in the restored copy was granted when the classes allowed a longer
- * TTL than they do now. The pause must cover that longer TTL.
+ * A lease in the restored copy was granted when the configuration allowed a
+ * longer TTL than it does now. The pause must cover that longer TTL.
  */
 static void the_pause_covers_the_longest_lease(void **state)
 {
@@ -595,8 +595,9 @@ static void the_pause_covers_the_longest_lease(void **state)
 }
 
 /*
- * The test runs chown, chmod, touch and cp -al on the files three times: while
- * the store is open, after a clean stop, and after a kill.
+ * Changes to the files' metadata must not be mistaken for a restore. The test
+ * runs chown, chmod, touch and cp -al on the files three times: while the store
+ * is open, after a clean stop, and after a kill.
  */
 static void chown_chmod_and_backups_cause_no_pause(void **state)
 {
@@ -648,11 +649,12 @@ static void an_operator_sees_the_pause_and_can_end_it(void **state)
 }
 
 /*
- * The new epoch must exceed every epoch that was used after the copy was taken.
- * If all files were replaced, the store does not know those epochs, and can
- * only add a safety margin to the epoch in the copy. If the commit record (the
- * file in which the store notes its last commit) has survived, the store knows
- * the last epoch exactly.
+ * After a restore the store raises its epoch, the counter that forms the high
+ * part of every token. The new epoch must exceed every epoch that was used
+ * after the copy was taken. If all files were replaced, the store does not know
+ * those epochs, and can only add a safety margin to the epoch in the copy. If
+ * the commit record (the file in which the store notes its last commit) has
+ * survived, the store knows the last epoch exactly.
  */
 static void the_epoch_rises_above_those_after_the_copy(void **state)
 {
@@ -705,8 +707,9 @@ static void the_stores_refuse_each_other(void **state)
     owner_open(lab);
     (void)owner_put(lab, "k", 0);
     /*
-     * Try to open the database as lockrun's store twice: while the arbiter has
-     * it open, and after the arbiter has closed it.
+     * lockrun must not be able to use the arbiter's database as its own local
+     * store. Try that twice: while the arbiter has it open, and after the
+     * arbiter has closed it.
      */
     for (int i = 0; i < 2; i++) {
         assert_int_equal(

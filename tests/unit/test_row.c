@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests api/row.h: what the timestamps of an audit row prove about when its
- * change happened.
+ * Tests api/row.h: each row of the audit history records one change of a lock.
+ * The tests check what the timestamps of a row prove about when that change
+ * happened.
  */
 #include "api/row.h"
 

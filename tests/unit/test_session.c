@@ -19,8 +19,8 @@ struct script {
     size_t asked_count;
     bool local;
     /*
-     * `renewal` is the answer to RENEW. `stands` is whether that answer says
-     * that the hold still exists.
+     * The transport answers each RENEW request with `renewal`. If `stands` is
+     * true, the answer says that the hold still exists.
      */
     enum hf_answer renewal;
     bool stands;
@@ -363,8 +363,9 @@ static void a_renewal_does_not_wait_beyond_a_deadline(void **state)
     assert_int_equal(stands_until(&script, session, 5800), 5953);
     hf_session_free(session, script.now, wall);
     /*
-     * After a long stall all deadlines have passed. The renewal still gets half
-     * a second, so that the store can say whether the lease has survived.
+     * The process was suspended for so long that all deadlines have passed. The
+     * session still waits half a second for a renewal, so that the store can
+     * say whether the lease has survived.
      */
     script_init(&script, true);
     session = holding(&script);
@@ -408,8 +409,9 @@ static void doubt_is_over_when_a_renewal_succeeds(void **state)
     script.renewal = HF_ANSWER_DONE;
     assert_int_equal(at(&script, session, 3000), HF_SESSION_RENEWED);
     /*
-     * hf_session_stall reports the delay of a renewal only if SIGTERM was
-     * already due. This renewal was late, but succeeded before that time.
+     * hf_session_stall reports how late a renewal was, but only if the renewal
+     * succeeded after the job should have got SIGTERM. This renewal was late,
+     * but not that late.
      */
     assert_int_equal(hf_session_stall(session).ns, 0);
     assert_false(hf_session_in_doubt(session));

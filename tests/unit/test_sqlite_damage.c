@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests how the embedded store repairs itself when its files are damaged. */
+/*
+ * Tests how the embedded (local SQLite) store repairs itself when its files are
+ * damaged.
+ */
 #include <fcntl.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -261,7 +264,8 @@ static void check_history(struct lab *lab, bool both)
     hf_store_request_clear(&watch);
     lab_close(store);
     /*
-     * A handle that may write replaces the damaged file, and does so only once.
+     * Unlike a read-only handle, a writable handle replaces the damaged
+     * database file. It must do so only once.
      */
     store = lab_open(lab);
     assert_int_equal(lab_run(lab, store, &watch), HF_OUTCOME_FAILED);

@@ -4,6 +4,12 @@
  * one fault at a time: each system call fails in turn, the process dies at each
  * system call in turn, and each allocation fails in turn. Every answer must
  * still be true.
+ *
+ * The embedded store is a SQLite database that the processes of one machine
+ * share. Each lease also has a "session file", which describes the lease and
+ * lists its keys. A "repair" is what a process does when it finds that the
+ * store's files are damaged or disagree: it restores the keys from the session
+ * files.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -231,8 +237,9 @@ static void lose_it(struct lab *lab, struct hf_store *store, hf_lease_id lease)
     assert_int_equal(lab_release(lab, other, "one"), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
     /*
-     * This read removes the key from the handle's cache of the keys of its
-     * lease. The renewal must still be refused afterwards.
+     * The handle caches the keys of its lease. This read shows the handle that
+     * "one" is gone, so the handle drops that key from its cache. The renewal
+     * must still be refused afterwards.
      */
     assert_false(lab_exists(lab, store, "one"));
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
@@ -350,7 +357,10 @@ static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
         lab_copy(lab->path, lab_file(lab, "-newer"));
         lab_put_back(lab, "-older");
         was_cut = cut_repair(lab, n);
-        /* The directory contains only ".", ".." and the commit record. */
+        /*
+         * No session file is left: the directory contains only ".", ".." and
+         * the file "head", which notes the last commit.
+         */
         if (!was_cut)
             assert_int_equal(folder_count(lab_file(lab, ".run")), 3);
         lab_put_back(lab, "-newer");
@@ -471,8 +481,9 @@ static bool put_in_outage(struct lab *lab, struct hf_store *holder,
     (void)lab_try_take(lab, holder, "held", lease, NULL, NULL);
     was_cut = end_outage(lab);
     /*
-     * This request makes the holder take the store lock again, but does not
-     * update the holder's cache of the keys of its lease.
+     * Make the holder lock the database once more after the outage. This
+     * request is used because it does not refresh the holder's cached list of
+     * its keys.
      */
     (void)lab_proof(lab, holder, lease);
     (void)lab_try_take(lab, other, "held", 0, &held, &revision);
@@ -489,9 +500,10 @@ static void a_put_that_cannot_be_undone_leaves_no_key_in_the_cache(void **state)
 }
 
 /*
- * A put is attempted during an outage. If another handle then finds the key
- * absent, that handle may take a conflicting lock. So a later repair must not
- * make the key appear.
+ * The holder tries to put the key "held" while its system calls fail. If
+ * another handle then finds the key absent, that handle may take a conflicting
+ * lock. So the key must stay absent even after a later repair, which the test
+ * causes by restoring an older copy of the database.
  */
 static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
                                 hf_lease_id lease, unsigned int n)
@@ -605,11 +617,10 @@ static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
     hf_lease_id lease;
 
     /*
-     * Simulate a process that is dying in the middle of a commit. The process
-     * has released the store lock, which guards each transaction. But it still
-     * holds its liveness lock, a kernel lock whose offset encodes the revision
-     * that the process relies on. This state makes the next process repair the
-     * store.
+     * Make the next process start a repair, by simulating a process that is
+     * dying in the middle of a commit. The dying process has already unlocked
+     * the database. But it still holds the kernel lock with which each holder
+     * announces the revision that it relies on (its "liveness lock").
      */
     make_first(lab);
     dying = lab_open(lab);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Tests how other processes see the job of a lease in the embedded store: what
- * they can learn from the lease's session file (see sqlite_lab.h) alone, and
- * which cgroup the next holder kills.
+ * they can learn from the lease's session file alone, and which cgroup the next
+ * holder kills.
+ *
+ * A session file is the file that the store keeps for each lease. It records,
+ * among other things, whether the lease's job has started, and its cgroup.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -122,8 +125,9 @@ static void the_phase_of_the_job_counts_when_its_client_is_dead(void **state)
 }
 
 /*
- * The state that the lock hooks below share. The hooks act on an expired lease
- * while another handle makes repeated attempts to take the key of that lease.
+ * The state of the two hooks below, which replace the system call that locks a
+ * file. A handle makes repeated attempts to take the key of an expired lease,
+ * and the hooks change that lease between two attempts.
  */
 static struct {
     struct lab *lab;
@@ -178,8 +182,9 @@ the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
 }
 
 /*
- * A lock hook that renews the holder's lease just before the handle `other`
- * makes its second attempt to take the key.
+ * A replacement for the system call that locks a file. It renews the holder's
+ * lease just before the handle `other` makes its second attempt to take the
+ * key.
  */
 static int lock_and_renew(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                           struct hf_span limit)

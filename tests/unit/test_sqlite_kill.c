@@ -203,7 +203,7 @@ static void put_back_older(struct lab *lab)
 
 /*
  * Restore copies that were taken without the store lock. Such a copy may be
- * torn by a commit, in which case the store quarantines it.
+ * torn by a commit, in which case the store moves it aside as damaged.
  */
 static void put_back_torn(struct lab *lab)
 {
@@ -244,9 +244,10 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     if (!make_trouble)
         assert_int_equal(board->indefinite, 0);
     /*
-     * If a holder's session file was deleted, the store cannot prove that the
-     * holder is dead. Its key then stays taken for one more TTL after another
-     * client first asks for the key. So the test may have to wait twice.
+     * The store needs the file that describes a lease (its session file) to
+     * prove that the holder is dead. If the test has deleted that file, the
+     * holder's key stays taken for one more TTL after another client first asks
+     * for the key. So the test may have to wait twice.
      */
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
     store = lab_open(lab);

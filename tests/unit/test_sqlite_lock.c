@@ -4,6 +4,9 @@
  * that are held for too long, and handles that must refuse requests because
  * they are read-only or were inherited across a fork. The "store lock" is the
  * exclusive lock that a process takes before it uses the database.
+ *
+ * Next to its database, DB, the store has the directory DB.run. That directory
+ * contains the "commit record", a small file that notes the last commit.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -193,10 +196,10 @@ static void a_commit_record_held_too_long_is_named_itself(void **state)
 }
 
 /*
- * The next two functions report every file as being on another device. When the
- * store looks for the process that has locked its database, it then finds a
- * lock on a file with the right inode number, but seemingly on a different file
- * system. The store must not name the owner of that lock in its error message.
+ * If the store cannot lock its database, its error message names the process
+ * that holds the lock. It must not name a process that has locked a file with
+ * the same inode number on a different file system. To simulate that case, the
+ * next two functions report every file as being on another device.
  */
 static struct sys_fake elsewhere;
 
@@ -450,7 +453,7 @@ a_commit_record_of_another_file_system_is_another_commit_record(void **state)
     assert_true(lab_take(lab, store, "key", 0));
     /*
      * The store lock is taken twice: first with the old commit record, and then
-     * with the new one. Each time that takes two file locks, which makes four.
+     * with the new one. Each time, two files are locked, so the count is four.
      */
     assert_int_equal(store_lock_takings, 4);
     lab_close(store);

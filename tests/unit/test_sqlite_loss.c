@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests how the embedded store repairs itself when its files are deleted or
- * replaced with older copies. If holds may have been lost, the store has a
- * grace period in which it grants no new locks. sqlite_lab.h lists the files of
- * the store: the database, the superblock, the commit record and the session
- * files.
+ * Tests how the embedded SQLite store repairs itself when its files are deleted
+ * or replaced with older copies. If holds may have been lost, the store has a
+ * grace period in which it grants no new locks.
+ *
+ * Besides the database, three kinds of file matter here. The "superblock" has
+ * an upper bound on the revisions issued so far. The "commit record" notes the
+ * last commit. Each lease has a "session file", which lists its keys. If
+ * revisions may be issued a second time, the store keeps tokens rising by
+ * raising the "epoch", which is their high part.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -474,8 +478,8 @@ static void hold_and_wait(struct lab *lab, void *argument)
 }
 
 /*
- * All files are deleted. Only the kernel locks that running holders keep (their
- * liveness locks) reveal the loss.
+ * All files are deleted. The loss is revealed only by the kernel locks that
+ * running holders keep on the store's directory and on its parent.
  */
 static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
 {

@@ -3,6 +3,10 @@
  * Tests when the embedded store can prove that a holder is dead. The evidence
  * comes from file locks, cgroups and reboots. With such a proof, the store
  * frees the holder's key before the TTL has passed.
+ *
+ * The store keeps a "session file" for each lease. The holder locks that file,
+ * and its job inherits the descriptor. So while the file is locked, the holder
+ * or its job is alive.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -420,7 +424,10 @@ static unsigned int ask_for_none(struct lab *lab, struct hf_store *store,
                                  bool *held)
 {
     struct hf_condition none = {.kind = HF_IF_PREFIX_ABSENT, .key = {"q/", 2}};
-    /* Add a write, because only a request that writes removes dead leases. */
+    /*
+     * Add a write, because the store removes the leases of dead holders only in
+     * a request that writes.
+     */
     struct hf_action write = {.kind = HF_DO_DELETE, .key = {"nothing", 7}};
     struct hf_branch branch = {.conditions = &none,
                                .condition_count = 1,

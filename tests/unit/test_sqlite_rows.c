@@ -58,8 +58,9 @@ static void add_row(struct maker *maker)
 
     scribble(maker, bytes, sizeof(bytes));
     /*
-     * With this prefix, a key of 3 bytes is "one", which the test later tries
-     * to take. A longer key belongs to the queue "one//".
+     * Let half of the keys begin with "one//". If such a key is cut to 3 bytes
+     * it is "one", which the test later tries to take. If it is longer, it is
+     * an entry in the wait queue of "one".
      */
     if (below(maker, 2))
         memcpy(bytes, "one//", 5);

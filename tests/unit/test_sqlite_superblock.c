@@ -3,6 +3,9 @@
  * Tests that the revisions of the embedded store always rise, whatever the
  * clock does and whichever file is lost. The superblock is the small synced
  * file that records an upper bound on the revisions issued so far.
+ *
+ * Where revisions might repeat, the store raises the "epoch" instead. The epoch
+ * is the high part of every token, and the revision is the low part.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -416,8 +419,8 @@ static void an_epoch_in_use_is_remembered_when_all_else_is_lost(void **state)
     assert_int_equal(unlink(lab->path), 0);
     assert_int_equal(epoch(lab), 7);
     /*
-     * When the superblock is lost too, the new epoch is above the one that was
-     * used.
+     * When the superblock is lost too, the store must choose an epoch above 7,
+     * the one that was used before.
      */
     lose_superblock(lab);
     reboot(lab);
@@ -476,9 +479,10 @@ static void a_state_from_before_a_raise_raises_it_again(void **state)
 }
 
 /*
- * Older copies of the database, the superblock and the commit record are
- * restored soon after a boot. The next revision must still be above all earlier
- * ones, whether or not the wall clock is trusted.
+ * Older copies of the database, the superblock and the commit record (the file
+ * that notes the last commit) are restored soon after a boot. The next revision
+ * must still be above all earlier ones, whether or not the wall clock is
+ * trusted.
  */
 static void revisions_never_stand_still(void **state)
 {

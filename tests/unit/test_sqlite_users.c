@@ -214,8 +214,8 @@ static bool repairs_damage(struct lab *lab)
 }
 
 /*
- * The repair has to work in a sticky directory, where no member may rename or
- * remove the files of another.
+ * The repair of a damaged store has to work in a sticky directory, where no
+ * member of the group may rename or remove the files of another member.
  */
 static void a_member_repairs_another_members_damaged_store(void **state)
 {
@@ -275,9 +275,9 @@ static void wait_as_first(struct lab *lab, void *argument)
 
 /*
  * The first user holds the key "waits". The second user hands the key "held"
- * over to the first user, and so writes to the first user's session file. The
- * database is lost before the first user has seen the new key. The repair must
- * still restore "waits".
+ * over to the first user, and so writes to the file that lists the keys of the
+ * first user's lease. The database is lost before the first user has seen the
+ * new key. The repair must still restore "waits".
  */
 static void a_waiter_survives_a_loss_after_another_users_hand_over(void **state)
 {

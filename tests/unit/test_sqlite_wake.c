@@ -110,8 +110,8 @@ static void a_writer_wakes_a_watcher(void **state)
         expect_woken(lab, waiter, &request, "hold/a");
         after = request.revision;
         /*
-         * The watcher has only one registration, however often it resumes its
-         * watch.
+         * A watcher registers for wake-ups with a row in the table `watcher`.
+         * It must have only one such row, however often it resumes its watch.
          */
         assert_int_equal(count_registrations(lab), 1);
     }
@@ -289,8 +289,8 @@ static void a_writer_removes_dead_watchers(void **state)
 }
 
 /*
- * These watchers die while watching keys that nobody writes, so no write cleans
- * them up.
+ * These watchers die while watching keys that nobody writes, so no write ever
+ * tries to wake them and finds that they are dead.
  */
 static void many_dead_watchers_do_not_pile_up(void **state)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the core's in-memory queues of the clients that wait for each key. */
+/*
+ * Tests the lock service's in-memory queues of the clients that wait for each
+ * key.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 

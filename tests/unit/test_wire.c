@@ -306,10 +306,11 @@ static void an_answer_of_something_else_is_a_failure(void **state)
 }
 
 /*
- * Packing compresses a request, and unpacking restores it. The test makes each
- * allocation fail in turn. After such a failure, the request either stays as it
- * was (packed or unpacked), or is unpacked without its member `blockers`. That
- * member lists the records that keep the request from getting its key.
+ * Packing compresses a request in memory, and unpacking restores it. The test
+ * makes each allocation fail in turn. If packing or unpacking fails, the
+ * request must stay as it was. The one exception is that unpacking may succeed
+ * but lose the member `blockers`, the list of the records that keep the request
+ * from getting its key.
  */
 static void a_packed_request_comes_back_the_same(void **state)
 {

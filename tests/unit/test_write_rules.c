@@ -3,6 +3,10 @@
  * Tests that the access rules of a lock class are applied to every kind of
  * request that writes. A kind is exempt only if its row in request.def says so.
  * The rules that need a store are tested in tests/arbiter/identity.bats.
+ *
+ * A lock class is a named set of rules, such as who may use the class and which
+ * keys it reserves. The "core" is the state machine in src/core that applies
+ * these rules.
  */
 #include <stdio.h>
 #include <string.h>
@@ -114,8 +118,9 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             break;
         case HF_RULES_SESSION:
             /*
-             * A session request has no key, so only the first four attempts
-             * apply.
+             * A request to open a session has no key. So try only the first
+             * four entries of `attempts`; the others violate rules on keys and
+             * modes.
              */
             try_all(kind, 4);
             break;
@@ -132,8 +137,9 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
         case HF_RULES_OWN:
             if (kind == HF_REQUEST_FORGET) {
                 /*
-                 * FORGET names no class, so only the attempts with a forbidden
-                 * key are refused.
+                 * FORGET, which retires a job, names no class. So the first
+                 * four entries of `attempts` pass, and the next three are
+                 * refused because of their keys.
                  */
                 for (size_t j = 0; j < 7; j++)
                     assert_int_equal(submit(kind, &attempts[j], &error), j < 4);

@@ -346,8 +346,11 @@ static void without_memory_reading_says_so(void **state)
         assert_int_equal(err, failed ? HF_ERR_NOMEM : HF_ERR_OK);
         hf_yaml_clear(&yaml);
     }
-    /* At least our own two allocations were made to fail. Those of libyaml
-     * count too if it is linked statically. */
+    /*
+     * The parser in base/yaml.c makes two allocations, and both must have been
+     * made to fail. If libyaml is linked statically, `n` also counts its
+     * allocations.
+     */
     assert_true(n > 2);
 }
 

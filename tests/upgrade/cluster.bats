@@ -69,8 +69,9 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "no run of the short job has failed, and its tokens have kept rising" {
-    # These runs take longer than the lease of the long job. So its lockrun, which is still of
-    # the previous version, has to renew the lease with an upgraded arbiter.
+    # Wait for 60 more runs of the short job, which take longer than the lease of the long
+    # job. So the long job's lockrun, which is still of the previous version, has to renew
+    # the lease with an upgraded arbiter.
     within 300 has_more_short_runs_than $(($(short_runs) + 60)) ||
         { on web1 'journalctl -u short'; false; }
     on web1 'systemctl is-active short; systemctl stop short'
@@ -87,7 +88,8 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "a snapshot of the previous version passes the drill" {
-    # The timers of these machines are off, so no snapshot was saved since the upgrade.
+    # The systemd timers of these machines are off, so no snapshot was saved since the
+    # upgrade. This trial restore therefore uses a snapshot of the previous version.
     on s1 'lockctl cluster drill'
 }
 

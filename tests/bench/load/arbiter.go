@@ -71,8 +71,9 @@ type grant struct {
 	sent                  time.Time
 }
 
-// acquire asks one arbiter after the other until the key is granted. member is the JSON
-// member that names the session, or the TTL of a new session.
+// acquire asks one arbiter after the other until the key is granted. member is a JSON
+// member for the request, which either names an existing session or gives the TTL of a new
+// one.
 func acquire(key, member string) grant {
 	g := grant{key: key}
 	body := fmt.Sprintf(`{%s,"grant":"%032x"}`, member, rand.Uint64())

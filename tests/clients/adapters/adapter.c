@@ -68,8 +68,9 @@ static void report(struct holdfast_session *session, struct lock *lock,
 
 /*
  * Present the key's token to the PostgreSQL fence. If `writes` is true, call
- * holdfast.guard and then insert a row. Otherwise call holdfast.claim.
- * PostgreSQL runs all statements of one query string in a single transaction.
+ * holdfast.guard, which checks the token, and then insert a row. Otherwise call
+ * holdfast.claim, which shuts out older tokens. PostgreSQL runs all statements
+ * of one query string in a single transaction.
  */
 static void run_sql(struct holdfast_session *session, const char *key,
                     bool writes)

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests real PostgreSQL drivers, used as docs/fencing.md says, when another holder takes
-# over in the middle of their work. tests/peers/drivers/README.md describes the scripts.
+# over in the middle of their work. tests/peers/drivers/README.md describes the scripts. The
+# "guard" is the SQL code in the database that refuses outdated fencing tokens.
 
 load ../../fence/lib
 load ../../fence/pg
@@ -215,7 +216,8 @@ recipe_holds() {
     resume new 0
     [ "$(counter)" = 99 ]
 
-    # Without BEGIN and COMMIT, the guard ends before the write, which must then be refused.
+    # holdfast.guard accepts a token only for its own transaction. Without BEGIN and COMMIT,
+    # the write is in another transaction, and must be refused.
     recipe postgresql-guard | grep -v -e BEGIN -e COMMIT >careless
     expect 1 fenced "${driver[@]}" careless
     contains LK004

@@ -12,8 +12,8 @@ enum { LEASES = 4, LEASE_TTL_S = 86400, DEPTH_MAX = 2, OPS_MAX = 128 };
 
 /*
  * There must be at most twelve keys. With more, etcd's sort no longer keeps the
- * order of keys that were created in the same revision. The store does not rely
- * on that order, but the comparison would fail.
+ * order of keys that were created in the same revision. Holdfast's etcd store
+ * does not rely on that order, but the comparison would fail.
  */
 static const char *const keys[] = {"a",   "a/",  "a/1", "a/2", "a/3", "a0",
                                    "b/1", "b/2", "b/3", "c",   "c/1", "d"};

@@ -9,8 +9,8 @@
 
 /*
  * Append one line with all fields of `message` that are set. The headers of the
- * answers inside a transaction are omitted, because the store never reads them
- * and so the model does not fill them in.
+ * answers inside a transaction are omitted, because Holdfast's etcd store never
+ * reads them, and so the simulator's model of etcd does not fill them in.
  */
 void print_message(const ProtobufCMessage *message, struct hf_buf *to);
 

@@ -22,7 +22,8 @@ recipe_read() { psql -XqAt -c 'SELECT v FROM job'; }
 # A missing token is NULL.
 token_and_session() { echo "nullif('$LOCK_TOKEN', '')::bigint, '$LOCK_SESSION'"; }
 
-# change_row FILE STATEMENT: print what the statement returns. It is refused if it changes no row.
+# change_row FILE STATEMENT: print what the statement returns. A statement that changes no
+# row counts as refused by the fence.
 change_row() {
     local said
     said=$(refused_if 'out of range for type bigint' \

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests that a recipe's claim does not wait forever for an older holder that is suspended
-# within a transaction, and that the documented query finds that holder.
+# within a transaction, and that the documented query finds that holder. A claim is the step
+# by which a new holder records its token before it reads.
 
 load ../lib
 load ../recipe

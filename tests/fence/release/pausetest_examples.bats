@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Runs the pause tests in docs/fencing.md and lockfence(1), as they are printed.
+# Runs the examples of `lockfence pausetest` in docs/fencing.md and lockfence(1), as they
+# are printed.
 
 load ../lib
 load ../snippet

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A client of the fault-injection gate (docs/gate.md) that uses libholdfast. It
- * holds a key until its fence callback is called. Until then, it appends a line
- * to the gate's history every 250 ms, to record that it is still acting as the
- * holder.
+ * holds a key until the library calls its fence callback, which means that the
+ * lock is lost or about to expire. Until then, it appends a line to the gate's
+ * log of events every 250 ms, to record that it is still acting as the holder.
  *
  * usage: holder NAME STORE KEY TTL-MS
  */

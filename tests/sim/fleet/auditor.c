@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares the answers of the history tools with the truth; see auditor.h. */
+/*
+ * Compares the answers of the history tools with the truth; see auditor.h.
+ *
+ * The auditor records what each simulated job really did, and checks `lockaudit
+ * who` and `lockctl jobs` against those records.
+ */
 #include "tests/sim/fleet/auditor.h"
 
 #include <inttypes.h>
@@ -43,8 +48,8 @@ static struct {
     size_t count;
     size_t room;
     /*
-     * The number of jobs that had started when auditor_all_is_lost was last
-     * called. `lockctl jobs` need not count them.
+     * The number of jobs that had started when the store last lost all its data
+     * (auditor_all_is_lost). `lockctl jobs` need not count those jobs.
      */
     size_t lost;
 } auditor;
@@ -162,12 +167,13 @@ static int64_t wall_at_start(void)
 }
 
 /*
- * Read the whole timeline of a key, and look for a time at which the timeline
- * shows a job as the holder although that job did not hold the key. Set *at to
- * that time, or return false if there is none. Such a mismatch is not yet a
- * failure, because a timeline may be wrong where it also shows a gap in the
- * history. The caller runs `lockaudit who` for the time *at, and checks the
- * tool's answer.
+ * Look for a time at which `lockaudit who` is likely to answer wrongly. To do
+ * so, list all holders of `key` since the simulation began, and find a hold
+ * whose reported start is at a time when its job did not hold the key. Set *at
+ * to that time, or return false if there is no such hold. The mismatch is not
+ * itself a failure, because the list may be wrong for periods for which it
+ * reports that the history is incomplete. The caller asks the tool about the
+ * time *at, and checks that answer.
  */
 static bool find_misplaced_hold(struct tool_place place, const char *key,
                                 int64_t *at)

@@ -3,13 +3,14 @@
  * The auditor checks the history that the tools report. It records what each
  * job really did. From time to time it runs `lockctl jobs` or `lockaudit who`,
  * on a machine whose clock is right, and compares the answer with its records.
- * If the plan has any fault, the answer "not known" is always accepted.
+ * If the simulation injects any fault, the answer "not known" is always
+ * accepted.
  *
  * The names of the checks, and when each fails:
  *   who: an answer omits a holder, or names a holder at the wrong time.
  *   jobs: an answer omits a run or a failure, or reports a wrong outcome.
  *   silent: the last run has failed, but jobs --check exits with 0.
- *   ignorant: an answer is "not known", although the plan has no fault.
+ *   ignorant: an answer is "not known", although no fault is injected.
  */
 #ifndef TESTS_SIM_FLEET_AUDITOR_H
 #define TESTS_SIM_FLEET_AUDITOR_H

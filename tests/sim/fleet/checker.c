@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the guarantees of locks while the fleet runs; see checker.h. */
+/*
+ * Checks the guarantees of locks while the fleet runs; see checker.h.
+ *
+ * A "line" (struct line in checker.h) is one job of the workload: a command
+ * line that several hosts run repeatedly under the same key. A "run" is one
+ * attempt of one host to run a line. A "minimum hold" keeps a key locked for a
+ * fixed time after its grant, even if the job ends sooner. A "duplicate window"
+ * is similar, but only keeps other hosts from repeating the job.
+ */
 #include "tests/sim/fleet/checker.h"
 
 #include <inttypes.h>
@@ -158,10 +166,10 @@ void checker_grant_sent(const char *path)
 }
 
 /*
- * Return whether the arbiter of this client, which is being killed now, is sure
- * to notice the death before it grants the key to the client. That is so if the
- * client is still requesting the key, there has been no fault since it began to
- * ask, and no recent grant of the key is on its way to a client.
+ * The client of `run` is being killed. Return whether its arbiter is sure to
+ * notice the death before it grants the key to that client. This requires three
+ * things. The client is still requesting the key. There has been no fault since
+ * it began to ask. And no recent grant of the key is on its way to any client.
  */
 static bool is_death_noticed_in_time(const struct run *run)
 {
@@ -218,9 +226,9 @@ static int64_t wait_limit(const struct run *run)
 }
 
 /*
- * Fail if the run has waited too long for a free key. The periods in which the
- * key is free are added up, so that other clients cannot hide a stuck waiter by
- * taking the key from time to time.
+ * Fail if the run has waited too long for a free key. All periods in which the
+ * key was free during the wait are added up. So a stuck waiter is detected even
+ * if other clients take the key from time to time.
  */
 static void check_wait(struct run *run)
 {
@@ -247,9 +255,10 @@ static void check_line(struct line *line)
         if (run->stage != RUN_ASKING)
             line->held_at = world.now;
         /*
-         * If a request is still unanswered after a second and its host has no
-         * guarantee of service, the key may have been granted without the
-         * answer reaching the client.
+         * A request has been unanswered for a second, at a time when faults
+         * allow the service to fail for this host. The key may have been
+         * granted without the answer reaching the client, so assume that a
+         * lease which nobody renews holds the key.
          */
         if (paths_promised_since(run->host, MAY_REFUSE) > world.now &&
             run->stage == RUN_ASKING && world.now > run->asked_at + SECOND)
@@ -326,7 +335,10 @@ static void check_overlap(const struct run *run)
     }
 }
 
-/* Record that a user has seen `epoch` in the cluster that has the line's key.
+/*
+ * Record that the cluster with the line's key has reached `epoch` (the high
+ * part of its tokens), as shown by a job's token or by the answer to an
+ * operator's request.
  */
 static void note_epoch(struct line *line, uint32_t epoch)
 {

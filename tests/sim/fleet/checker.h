@@ -8,7 +8,11 @@
  *
  * A "line" is one command line that several hosts run under the same key
  * (plan.h). A host has a "healthy path" if it can reach an arbiter that can
- * reach a quorum of etcd (paths.h).
+ * reach a quorum of etcd (paths.h). A "minimum hold" keeps a key locked for a
+ * fixed time after its grant. A "duplicate window" is similar, but only keeps
+ * other hosts from repeating the job. The "epoch" is the high part of every
+ * token. An operator's advance of the epoch ends all holds, and waits for their
+ * jobs to stop unless it has the option --now.
  *
  * The names of the checks, and when each fails:
  *   overlap: two jobs of one line run at the same time.
@@ -69,17 +73,18 @@ struct run {
 struct line {
     const struct line_plan *plan;
     /*
-     * The key of the line. In CLASS_NAMED, which makes its keys from a
-     * template, this is instead the command's path that is inserted into the
-     * template.
+     * The key of the line. If the line's class is CLASS_NAMED, its key is made
+     * from a template, and this member is the text that replaces {command path}
+     * in that template.
      */
     char key[32];
     TAILQ_HEAD(, run) runs;
 
     /*
-     * The next three members are times that record operators' actions on the
-     * line. Each is NEVER while the operator's action is in progress or its
-     * outcome is unknown, and afterwards the time at which the action ended.
+     * Operators can freeze the line's key, stop its jobs, or cause its jobs to
+     * overlap. The next three members hold the time until which each kind of
+     * action may have an effect. A member is NEVER if that time is not known,
+     * for example because the outcome of the action is unknown.
      */
     int64_t frozen_until;
     /* Runs that began before this time may be stopped. */
@@ -121,14 +126,18 @@ struct line {
 /* The first fleet.plan.line_count elements are in use. */
 extern struct line lines[LINES_MAX];
 
-/* Initialize `lines` from the plan, and start the periodic checks. */
+/*
+ * Initialize `lines` from the scenario in fleet.plan, and start the periodic
+ * checks.
+ */
 void checker_begin(void);
 
 /*
- * Report an event that may restart the timers of leases, or may leave a request
- * in flight without its client. A key that was in use may then stay taken for
- * longer. Call this at the start and the end of a fault, unless
- * checker_clean_stop or checker_stray_request applies instead.
+ * Report an event after which a key that was in use may stay taken for longer
+ * than usual. Such an event either restarts the timers of leases, or leaves a
+ * request in flight for which no client waits. Call this at the start and the
+ * end of each fault, except for those that are reported with checker_clean_stop
+ * or checker_stray_request.
  */
 void checker_disturbance(void);
 /*

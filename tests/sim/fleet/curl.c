@@ -161,7 +161,9 @@ static bool run_script(struct script *script)
     status = ask(script, "POST", target, body, MAX_TIME, &script->grant);
     if (task_is_killed())
         /*
-         * checker_killed has already accounted for what is left in the store.
+         * The client was killed. Return true ("nothing is left in the store")
+         * anyway, because checker_killed has already allowed for the lease that
+         * the client leaves behind.
          */
         return true;
     if (status != 201 || world.now >= run->deadline) {

@@ -12,8 +12,9 @@
 #include "tests/sim/fleet/checker.h"
 
 /*
- * Carry out `run` in the current task. Returns true if the client has left
- * nothing behind in the store.
+ * Acquire the key of `run`, run its job and release the key, all in the current
+ * task (task.h). Returns true if the client has left nothing behind in the
+ * store.
  */
 bool curl(struct run *run);
 

@@ -2,6 +2,8 @@
 /*
  * The disk of a simulated server: its state files, and the worker threads that
  * block while they write to the disk.
+ *
+ * A "task" is a coroutine that simulates a process or a thread (task.h).
  */
 #ifndef TESTS_SIM_FLEET_DISK_H
 #define TESTS_SIM_FLEET_DISK_H

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Faults of the network, the arbiters, etcd and the hosts; see fault.h. */
+/*
+ * Faults of the network, the arbiters, etcd and the hosts; see fault.h.
+ *
+ * The "plan" (plan.h) is the random scenario of one simulation. It lists the
+ * faults, with their start times and durations. A "server" is a machine that
+ * runs an arbiter, and a "host" is a machine that runs jobs.
+ */
 #include "tests/sim/fleet/fault.h"
 
 #include <sys/param.h>

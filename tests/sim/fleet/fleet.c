@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builds the fleet of a plan, and runs one simulation; see fleet.h. */
+/*
+ * Builds the simulated machines that a scenario (plan.h) calls for, and runs
+ * one simulation; see fleet.h.
+ */
 #include "tests/sim/fleet/fleet.h"
 
 #include <stdio.h>

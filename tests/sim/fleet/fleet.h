@@ -12,7 +12,9 @@
 #include "tests/sim/fleet/server.h"
 
 /*
- * The minimum hold of CLASS_MIN_HOLD, and the duplicate window of CLASS_BATCH.
+ * How long after a grant a job may not be started again. In CLASS_MIN_HOLD this
+ * applies to all hosts (a minimum hold). In CLASS_BATCH it applies only to the
+ * other hosts (a duplicate window).
  */
 #define HOLD_MIN (8 * SECOND)
 
@@ -22,8 +24,9 @@ struct host {
     size_t first_server;
     bool is_revoked;
     /*
-     * The rules of CLASS_OPEN as lockrun has cached them on this host. The name
-     * is empty if nothing is cached.
+     * The rules of CLASS_OPEN, the lock class whose jobs may run without a lock
+     * during an outage, as lockrun has cached them on this host.
+     * open_rules.name is empty if nothing is cached.
      */
     struct hf_class open_rules;
 };
@@ -43,7 +46,8 @@ struct fleet {
     struct host stranger;
 
     /*
-     * The lock classes and the shard map in the configuration of all servers.
+     * The configuration that all servers share: the lock classes, and the shard
+     * map, which assigns keys to clusters.
      */
     struct hf_class classes[CLASS_KINDS];
     struct hf_map map;
@@ -60,9 +64,10 @@ struct cluster *fleet_any_cluster(struct hf_sim_random *random);
 struct host *fleet_any_host(struct hf_sim_random *random);
 
 /*
- * Run the simulation of world.seed, with only those parts of its plan whose
- * bits are set in `parts` (see plan.h). The trails are written to the existing
- * directory `folder`. A failed check ends the process.
+ * Run the simulation of world.seed. `parts` has one bit for each job and each
+ * fault of the seed's scenario (plan.h); those whose bits are clear are
+ * omitted. The arbiters write their history files to the existing directory
+ * `folder`. A failed check ends the process.
  */
 void fleet_run(uint64_t parts, const char *folder);
 

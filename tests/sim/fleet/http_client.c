@@ -270,7 +270,8 @@ void http_client_set_headers(struct hf_http_client *client,
 /* ---- the real transport -------------------------------------------------- */
 
 /*
- * Each machine has only one user, so the owner id is derived from the machine.
+ * An owner id identifies one user on one machine. A simulated machine has only
+ * one user, so the id is derived from the machine alone.
  */
 static void read_owner_id(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE])
 {

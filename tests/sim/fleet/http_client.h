@@ -2,8 +2,8 @@
 /*
  * The simulated network between a client and the arbiters: an implementation of
  * struct hf_http_client that connects to the simulated servers. A client
- * belongs to the task that creates it, and each answer wakes that task. The
- * client's `close` operation frees it.
+ * belongs to the task (simulated process) that creates it, and each answer
+ * wakes that task. The client's `close` operation frees it.
  */
 #ifndef TESTS_SIM_FLEET_HTTP_CLIENT_H
 #define TESTS_SIM_FLEET_HTTP_CLIENT_H
@@ -33,8 +33,9 @@ void http_client_ask(struct hf_http_client *client, size_t address,
                      struct hf_http_call *call);
 
 /*
- * Create the product's remote transport on top of `client`. The transport takes
- * ownership of the client.
+ * Create the transport that real clients use to send their requests to
+ * arbiters, with `client` as its HTTP client. The transport takes ownership of
+ * `client`.
  */
 struct hf_transport *transport_new(struct machine *machine,
                                    struct hf_http_client *client);

@@ -237,8 +237,9 @@ static bool run_locked(struct process *process)
     result = supervise(process);
     if (task_is_killed())
         /*
-         * Report a clean exit, because checker_killed has already accounted for
-         * what the killed client has left in the store.
+         * The client was killed. Return true ("nothing is left in the store")
+         * anyway, because checker_killed has already allowed for the lease that
+         * the client leaves behind.
          */
         return true;
     if (result.ending == HF_ENDING_EXIT)

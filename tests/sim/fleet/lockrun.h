@@ -10,9 +10,10 @@
 #include "tests/sim/fleet/checker.h"
 
 /*
- * Carry out `run` in the current task. Returns true if the client has left
- * nothing behind in the store. If the task is killed, the result may be true
- * anyway, because checker_killed accounts for what such a client leaves.
+ * Acquire the key of `run`, run its job and release the key, all in the current
+ * task (task.h). Returns true if the client has left nothing behind in the
+ * store. If the task is killed, the result may be true even though a lease
+ * remains. The checker learns of that case through checker_killed.
  */
 bool lockrun(struct run *run);
 

@@ -9,6 +9,10 @@
  *
  * Each simulation is a child process, so a crash is reported like a failed
  * check.
+ *
+ * Each seed generates a scenario, called its plan (plan.h). The "parts" of a
+ * plan are its jobs and its faults. --parts is a bit mask that selects which of
+ * them are used.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -4,6 +4,8 @@
  * connections: their packets arrive in order or not at all. While a link is
  * cut, its packets are queued. They arrive when the link is restored, even if
  * their sender closed the connection long before.
+ *
+ * A "task" is a coroutine that simulates a process (task.h).
  */
 #ifndef TESTS_SIM_FLEET_NETWORK_H
 #define TESTS_SIM_FLEET_NETWORK_H

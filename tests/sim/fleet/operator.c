@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The actions of simulated operators; see operator.h. */
+/*
+ * The actions of simulated operators; see operator.h.
+ *
+ * A "line" (struct line in checker.h) is one job of the workload: a command
+ * line that several hosts run repeatedly under the same key. The epoch is a
+ * counter that forms the high part of every fencing token. Advancing it ends
+ * all holds. The "shard map" assigns keys to etcd clusters, and a "move" is the
+ * procedure that puts a new shard map into effect.
+ */
 #include "tests/sim/fleet/operator.h"
 
 #include <inttypes.h>
@@ -20,8 +28,8 @@
 static bool is_set_up;
 static struct etcd_data *first_snapshots[CLUSTERS_MAX];
 /*
- * The highest epoch seen so far. At a real site, witnesses record this value
- * outside etcd, so that it survives a restore.
+ * The highest epoch seen so far. A real site stores this value outside etcd, so
+ * that it survives a restore.
  */
 static uint32_t highest_epoch;
 /*
@@ -139,8 +147,8 @@ static void advance_until_done(struct hf_sim_random *random,
             /*
              * If the cluster has lost all its data, it may look to the arbiters
              * like a new cluster. Leases from before the loss may still be in
-             * use, so lockctl itself waits until they have expired. The length
-             * of that wait is longest_ttl in lockctl-cluster(8).
+             * use, so wait until they have expired. The real lockctl does the
+             * same; see longest_ttl in lockctl-cluster(8).
              */
             if (is_set_up && !epoch.epoch && !epoch.checks.failed[0]) {
                 auditor_all_is_lost();
@@ -464,8 +472,8 @@ void operator_rebuild(struct fault *fault)
 }
 
 /*
- * No hold in a corrupt cluster can be trusted, so the operator advances the
- * epoch after the repair.
+ * Simulate etcd's alarm CORRUPT, and its repair. No hold in a corrupt cluster
+ * can be trusted, so the operator then ends all holds by advancing the epoch.
  */
 void operator_repair(struct fault *fault)
 {
@@ -556,9 +564,10 @@ void operator_revoke(struct fault *fault)
 /* ---- freezes and forced releases ----------------------------------------- */
 
 /*
- * Record that `line` is frozen until the time `until`. For a line of
- * CLASS_NAMED, the operator freezes the prefix that all keys of that class
- * share, so all lines of the class are frozen.
+ * Tell the checker that the key of `line` is frozen, and so may be refused to
+ * everybody, until the time `until`. If the line's class is CLASS_NAMED, the
+ * operator freezes a prefix that all keys of that class share. So in that case,
+ * record the freeze for every line of the class.
  */
 static void note_freeze(const struct line *line, int64_t until)
 {
@@ -646,10 +655,10 @@ void operator_force(struct fault *fault)
         line = run->line;
         SAY("asks to force the release of %s", run->name);
         /*
-         * In a fenced class, a forced release ends the hold before the job has
-         * stopped, so that job may overlap with the next one. In any other
-         * class the hold lasts until the job has stopped, and jobs must not
-         * overlap.
+         * If the job's class uses fencing tokens, a forced release ends the
+         * hold before the job has stopped, so that job may overlap with the
+         * next one. In any other class the hold lasts until the job has
+         * stopped, and jobs must not overlap.
          */
         if (line->plan->class == CLASS_FENCED)
             line->may_overlap_until = NEVER;

@@ -4,6 +4,9 @@
  * that takes a struct fault implements one kind of fault in fault.def, and runs
  * in the task of that fault. An operator retries an epoch advance, a restore or
  * a move of keys until it succeeds.
+ *
+ * The epoch is a counter that forms the high part of every fencing token.
+ * Advancing it ends all holds. The "shard map" assigns keys to etcd clusters.
  */
 #ifndef TESTS_SIM_FLEET_OPERATOR_H
 #define TESTS_SIM_FLEET_OPERATOR_H
@@ -18,18 +21,24 @@ void operator_set_up(void);
 /* Return whether the task of operator_set_up has finished. */
 bool operator_has_set_up(void);
 
-/* Apply a policy in which a key template or a quota has changed. */
+/*
+ * Change the key template or a quota of one lock class, and tell the arbiters
+ * to apply the new rules.
+ */
 void operator_apply(struct fault *fault);
 /* Revoke the certificate of a random host. */
 void operator_revoke(struct fault *fault);
 /*
- * Freeze the key of a random command line (plan.h) for the duration of the
- * fault.
+ * Pick one of the workload's jobs at random, and freeze its key for the
+ * duration of the fault. A frozen key is not granted to anybody.
  */
 void operator_freeze(struct fault *fault);
 /* Force the release of a random hold, with a second operator's approval. */
 void operator_force(struct fault *fault);
-/* Advance the epoch of a random cluster, sometimes with --now. */
+/*
+ * Advance the epoch of a random cluster. Sometimes use --now, which does not
+ * wait for running jobs to stop.
+ */
 void operator_advance(struct fault *fault);
 /* Restore a random cluster from a snapshot, and advance its epoch. */
 void operator_restore(struct fault *fault);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tracks which hosts have a healthy path to the store; see paths.h. */
+/*
+ * Tracks which hosts have a healthy path to the store; see paths.h.
+ *
+ * A path is healthy if the host can reach an arbiter that can reach a quorum of
+ * etcd.
+ */
 #include "tests/sim/fleet/paths.h"
 
 #include <sys/param.h>
@@ -13,7 +18,7 @@
 #define SETTLE (12 * SECOND)
 /*
  * How long the arbiters get to notice that the store accepts requests again, or
- * that a move or an overload has ended.
+ * that an overload or a move of keys between clusters has ended.
  */
 #define RECOVER (6 * SECOND)
 

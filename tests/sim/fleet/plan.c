@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Generates and prints the plan of a seed; see plan.h. */
+/* Generates and prints a plan, the random scenario of one seed; see plan.h. */
 #include "tests/sim/fleet/plan.h"
 
 #include <stdio.h>
@@ -37,9 +37,9 @@ static void draw_fleet(struct plan *plan)
 }
 
 /*
- * Turn a command line into a long-running service: one host holds the key for
- * as long as it can, and the others stand by. So when a fault begins, the key
- * normally has a holder, and often has a waiter.
+ * Make the job that `line` describes behave like a long-running service: one
+ * host holds the key for as long as it can, and the others stand by. So when a
+ * fault begins, the key normally has a holder, and often has a waiter.
  */
 static void make_service(struct line_plan *line, bool has_curl)
 {

@@ -5,9 +5,10 @@
  * its own number of faults, so that over many seeds each kind occurs both alone
  * and in combinations. This is swarm testing (Groce and others, 2012).
  *
- * The command lines and the faults of a plan are called its parts, and are
- * numbered from 0. A run can omit some parts, which is how a failing plan is
- * shrunk to a minimal one.
+ * The workload consists of "lines". A line is one job: a command line that
+ * several hosts run repeatedly under the same key. The lines and the faults of
+ * a plan are called its parts, and are numbered from 0. A simulation can omit
+ * some parts, which is how a failing plan is shrunk to a minimal one.
  */
 #ifndef TESTS_SIM_FLEET_PLAN_H
 #define TESTS_SIM_FLEET_PLAN_H
@@ -51,8 +52,10 @@ enum class_kind {
     /* Has quorum_loss: open, so jobs may run without a lock in an outage. */
     CLASS_OPEN,
     CLASS_NAMED, /* Makes its keys from a template, which operators change. */
-    CLASS_MIN_HOLD, /* Has a minimum hold. */
-    CLASS_BATCH,    /* Has a duplicate window. */
+    /* A key stays locked for a fixed time after its grant (a minimum hold). */
+    CLASS_MIN_HOLD,
+    /* After a grant, other hosts may not repeat the job for a fixed time. */
+    CLASS_BATCH,
     CLASS_KINDS
 };
 

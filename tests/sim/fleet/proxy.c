@@ -90,9 +90,10 @@ static void repeat(void *argument)
 
 /*
  * Return whether the arbiters could recognize a copy of this request as a
- * duplicate. The proxy copies no other requests. The result is false only for a
- * POST without a grant id, because a copy of such an ACQUIRE is
- * indistinguishable from a new request.
+ * duplicate; the proxy copies only such requests. The only requests that they
+ * cannot recognize are POSTs without a grant id, the id that a client chooses
+ * for its attempt to acquire a key. A copy of such a POST looks like a new
+ * request.
  */
 static bool can_be_recognized(const struct hf_buf *request)
 {

@@ -24,8 +24,9 @@
 #define RESTART_AFTER (2 * SECOND)
 
 /*
- * The index of the policy's state file. The lower indexes are the state files
- * of the clusters.
+ * The files on a simulated disk are numbered. This is the number of the
+ * arbiter's state file for the policy (the rules of the lock classes). The
+ * lower numbers are its state files for the etcd clusters.
  */
 enum { POLICY_FILE = CLUSTERS_MAX };
 
@@ -415,8 +416,8 @@ void server_trim_trails(const struct server *server)
             hf_history_open(HF_HISTORY_TRAIL, path, false, &history, &error))
             continue;
         /*
-         * The error is ignored: it occurs only if another fault damaged the
-         * trail.
+         * The error is ignored: it occurs only if another fault has damaged the
+         * history file.
          */
         (void)hf_history_trim(history, &trim, &error);
         hf_history_close(history);

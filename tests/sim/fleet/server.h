@@ -62,9 +62,14 @@ void server_start(struct server *server);
  */
 void server_trim_trails(const struct server *server);
 
-/* Delete the state files and the trails. The arbiter must not be running. */
+/*
+ * Delete the state files and the history files. The arbiter must not be
+ * running.
+ */
 void server_wipe_disk(struct server *server);
-/* Overwrite the header of each trail. The arbiter must not be running. */
+/*
+ * Overwrite the header of each history file. The arbiter must not be running.
+ */
 void server_damage_trails(const struct server *server);
 
 #endif

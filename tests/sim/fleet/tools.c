@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the history tools of the product in the simulator; see tools.h. */
+/* Runs `lockctl jobs` and `lockaudit who` in the simulator; see tools.h. */
 #include "tests/sim/fleet/tools.h"
 
 #include <stdio.h>

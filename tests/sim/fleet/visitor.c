@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients that query or flood the arbiters; see visitor.h. */
+/*
+ * Visitors: simulated clients that run no jobs, but query the arbiters or flood
+ * them with requests; see visitor.h.
+ */
 #include "tests/sim/fleet/visitor.h"
 
 #include <stdio.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Starts the runs of the command lines on the hosts; see workload.h. */
+/*
+ * Starts the simulated jobs on the hosts; see workload.h. A "line" (struct line
+ * in checker.h) is one job of the workload: a command line that several hosts
+ * run repeatedly under the same key. A "run" is one attempt of one host to run
+ * a line.
+ */
 #include "tests/sim/fleet/workload.h"
 
 #include <stdio.h>
@@ -56,7 +61,10 @@ static void start_run(struct event *event)
     run->random.state = hf_sim_random_next(&entry->random);
     run->wait = plan->wait;
     if (plan->class == CLASS_BATCH && one_in(&run->random, 6))
-        /* Somebody runs the cron line by hand, and waits for the key. */
+        /*
+         * Simulate a person who starts the cron job by hand, and waits for the
+         * key.
+         */
         run->wait = 20 * SECOND;
     run->is_curl = plan->has_curl && one_in(&run->random, 2);
     run->is_shared =

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The workload starts the runs of the plan's command lines on the hosts. A line
- * that does not wait for its key is started periodically, as by cron. A line
- * that waits is run in a loop.
+ * Starts the simulated jobs on the hosts. A "line" is one job of the scenario
+ * (plan.h): a command line that several hosts run under the same key. A "run"
+ * is one attempt of one host to run a line. A line that does not wait for its
+ * key is started periodically, as by cron. A line that waits is run in a loop.
  */
 #ifndef TESTS_SIM_FLEET_WORKLOAD_H
 #define TESTS_SIM_FLEET_WORKLOAD_H

@@ -181,7 +181,10 @@ struct machine *machine_new(const char *format, ...)
     va_start(arguments, format);
     vsnprintf(machine->name, sizeof(machine->name), format, arguments);
     va_end(arguments);
-    /* Keep the real file functions, because the trail is a real SQLite file. */
+    /*
+     * Keep the real file functions, because the arbiters keep their history in
+     * real SQLite files.
+     */
     hf_sys_init_real(&machine->sys);
     machine->sys.steady = read_steady;
     machine->sys.wall = read_wall;

@@ -6,6 +6,8 @@
  *
  * Time does not advance while an event is handled. All randomness is derived
  * from the seed, so a seed always produces the same sequence of events.
+ *
+ * A "task" is a coroutine that simulates a process or a thread (task.h).
  */
 #ifndef TESTS_SIM_FLEET_WORLD_H
 #define TESTS_SIM_FLEET_WORLD_H
@@ -32,7 +34,7 @@ enum detail {
      * Faults, jobs, operators' actions, and the arbiters' warnings and errors.
      */
     DETAIL_STORY,
-    /* In addition, each request and each decision of the core. */
+    /* In addition, each request and each decision of the lock service. */
     DETAIL_VERBOSE
 };
 
@@ -90,8 +92,8 @@ void world_end(void);
 void *world_alloc(size_t size);
 /*
  * Return a random generator that depends only on the seed, `purpose` and
- * `number`. Since each part of a plan has a generator of its own, omitting one
- * fault changes the rest of the simulation as little as possible.
+ * `number`. Since each job and each fault has a generator of its own, omitting
+ * one fault changes the rest of the simulation as little as possible.
  */
 struct hf_sim_random world_random(const char *purpose, uint64_t number);
 /* Return a random number from `least` to `most`, inclusive. */

@@ -48,7 +48,9 @@ struct sim_lease *sim_lease_insert(struct sim_state *state,
     return copy;
 }
 
-/* Convert `ttl_ms` on the store's clock into a duration in the world's time. */
+/*
+ * Convert `ttl_ms` on the store's clock into a duration in true simulated time.
+ */
 static struct hf_span world_span(const struct sim_state *state, int64_t ttl_ms)
 {
     struct hf_span span = hf_span_ms(ttl_ms);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The simulated store, which the stories, the simulator and unit tests link. List new files
-# of this directory below, including headers and tables.
+# The simulated store, a library for tests/story, the simulator and the unit tests. List new
+# files of this directory below, including headers and tables.
 check_LIBRARIES += tests/sim/store/libhf_sim.a
 tests_sim_store_libhf_sim_a_SOURCES = \
 	tests/sim/store/clock.h \

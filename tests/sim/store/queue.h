@@ -67,8 +67,8 @@ struct sim_op *sim_heap_first(const struct sim_heap *heap);
 
 /*
  * Make a deep copy of a request, for an execution whose answer is discarded.
- * The guard of a renewal and the input of a watch are not copied. Free the copy
- * with sim_request_free.
+ * The member `guard` of a renewal and the parameters of a watch are not copied.
+ * Free the copy with sim_request_free.
  */
 struct hf_store_request *sim_request_copy(const struct hf_store_request *from);
 void sim_request_free(struct hf_store_request *request);

@@ -2,6 +2,9 @@
 /*
  * The handles of the simulated store, and the delays and faults of their
  * requests; see sim.h.
+ *
+ * The "world" is the state of the store that all handles share, including the
+ * simulated clock.
  */
 #include "tests/sim/store/sim.h"
 
@@ -191,8 +194,8 @@ void hf_sim_world_free(struct hf_sim_world *world)
     while ((op = sim_heap_first(&world->heap))) {
         sim_heap_remove(&world->heap, op);
         /*
-         * All handles are closed, so each remaining request is a copy that we
-         * own.
+         * All handles are closed, so each remaining request is a copy that
+         * orphan() has made, and must be freed here.
          */
         sim_request_free(op->request);
         free(op);

@@ -161,8 +161,9 @@ enum hf_sim_restore {
     HF_SIM_RESTORE_NEW_ID,
     /*
      * Like a store that cannot tell which revisions it has issued. Revisions
-     * continue from that of the snapshot, and epoch_min, the lowest epoch that
-     * the store allows, is raised.
+     * continue from that of the snapshot, so some are issued twice. To keep
+     * tokens rising, the store raises epoch_min, the lowest value that it
+     * allows for the epoch (the high part of a token).
      */
     HF_SIM_RESTORE_EPOCH,
     /*

@@ -75,9 +75,10 @@ static void set_identity(struct sim_state *state,
     case HF_SIM_RESTORE_RISING:
         state->revision = state->revision_top;
         /*
-         * If epoch_min was raised after the snapshot was taken, the snapshot's
-         * revisions may have been issued again since. So raise epoch_min once
-         * more.
+         * Within one value of epoch_min, no revision may be issued twice (see
+         * store/store.h). If epoch_min was raised after the snapshot was taken,
+         * the revisions that follow the snapshot may already have been issued
+         * under the current value. So raise epoch_min once more.
          */
         if (snapshot->epoch_min < state->identity.epoch_min)
             state->identity.epoch_min++;

@@ -58,7 +58,10 @@ static void drop_entry(struct sim_entry *entry)
     sim_blob_drop(entry->value);
 }
 
-/* Drop entries that neither the oracle nor a watch will read. */
+/*
+ * Drop the log entries that neither hf_sim_world_committed nor a watch will
+ * read any more.
+ */
 static void log_trim(struct sim_state *state)
 {
     struct sim_log *log = &state->log;

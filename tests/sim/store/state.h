@@ -4,6 +4,9 @@
  * functions that modify them. Outstanding requests and their faults are in
  * sim.c; only the faults of leases are implemented here. Private to
  * tests/sim/store.
+ *
+ * The "world's time" is the true simulated time, from which the clock of the
+ * store may deviate.
  */
 #ifndef HF_SIM_STORE_STATE_H
 #define HF_SIM_STORE_STATE_H
@@ -42,8 +45,8 @@ struct sim_lease {
     struct hf_lease_left left;
     bool has_cgroup;
     /*
-     * The revision of the last transaction that named this lease in `disturbs`
-     * (see store/store.h).
+     * The revision of the last transaction that changed the lease's keys in a
+     * way that its client must learn of (`disturbs` in store/store.h).
      */
     uint64_t disturbed;
     struct sim_key *keys;
@@ -163,9 +166,9 @@ enum hf_lease_proof sim_lease_proof(const struct sim_state *state,
 int64_t sim_lease_remaining_ms(const struct sim_state *state,
                                const struct sim_lease *lease);
 /*
- * Return whether `process` may remove the lease. It may if the store leaves the
- * removal of leases to its clients, the lease belongs to another process, and
- * either the lease has expired or its holder is provably dead.
+ * Return whether `process` may remove the lease. Three things must be true. The
+ * store leaves the removal of leases to its clients. The lease belongs to
+ * another process. And the lease has expired, or its holder is provably dead.
  */
 bool sim_lease_may_be_removed(const struct sim_state *state,
                               const struct sim_lease *lease, uint32_t process);

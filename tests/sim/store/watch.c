@@ -104,8 +104,8 @@ static bool watch_collect(struct sim_state *state, struct sim_op *op)
         return true;
     }
     /*
-     * The first entry has already passed is_reported, so it is not tested
-     * again.
+     * is_reported has already returned true for the first entry, and must not
+     * be called for that entry again.
      */
     do {
         const struct sim_entry *entry = sim_log_entry(&state->log, number);
