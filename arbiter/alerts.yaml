@@ -148,7 +148,8 @@ groups:
       summary: A quota ({{ $labels.quota }}) has refused jobs.
       description: lockctl quota names the namespace.
   - alert: HoldfastTrailBehind
-    # etcd keeps its history for five minutes. A trail that lags more loses changes.
+    # The trail is the arbiter's history of the locks, which it copies from etcd. etcd keeps
+    # old revisions for five minutes, so a trail that lags by more than that loses changes.
     expr: holdfast_trail_lag_seconds > 120 or holdfast_trail_ok == 0
     for: 1m
     labels: {severity: warning}
@@ -161,15 +162,17 @@ groups:
 - name: holdfast-audit
   rules:
   - alert: HoldfastAuditBehind
-    # Add the age of the file, because a process that has died no longer updates the lag.
+    # Add the age of the metrics file to the lag that it reports. If lockaudit has died,
+    # the lag in the file no longer grows.
     expr: holdfast_audit_lag_seconds + time() - holdfast_audit_report_timestamp_seconds > 600
     labels: {severity: warning}
     annotations:
       summary: The audit trail is more than 10 minutes behind.
       description: Check lockaudit tail on {{ $labels.instance }}, and its sink.
   - alert: HoldfastAuditGap
-    # A gap is usually found when lockaudit starts, so the first sample of the counter may
-    # already be above 0. The second part of the expression catches that case.
+    # A gap is a range of changes that is missing from the audit trail. lockaudit usually
+    # finds a gap when it starts, so the first sample of the counter may already be above 0.
+    # The second part of the expression catches that case.
     expr: |
       increase(holdfast_audit_gaps_total[1h]) > 0
         or (holdfast_audit_gaps_total > 0 unless holdfast_audit_gaps_total offset 1h)

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fair queuing and overload detection. admission.h explains seats and tickets,
- * and docs/internals/load.md the design.
+ * Fair queuing and overload detection; see admission.h and
+ * docs/internals/load.md.
+ *
+ * A "ticket" tracks one request. While the request is being served, it occupies
+ * a number of "seats" that reflects its cost. An "identity" is the
+ * authenticated name of a client. A request has one of three priorities: urgent
+ * (such as a renewal), grant (such as an ACQUIRE) or query (such as a LIST). A
+ * "turn" is one iteration of the event loop.
  */
 #include "arbiter/admission/admission.h"
 
@@ -37,14 +43,16 @@ static const struct {
 enum {
     SCAN_SEATS = 4,
     COUNT_SEATS = 32, /* a grant's minimum cost near a namespace quota */
-    /* If a SHOW returns more records than this, the next SHOWs of the same
-     * identity are charged SCAN_SEATS extra; see scans_until. */
+    /* If a SHOW, which reads the holders and waiters of one key, returns more
+     * records than this, the next SHOWs of the same identity are charged
+     * SCAN_SEATS extra; see scans_until. */
     SCAN_RECORDS = 64,
     /* A request costs one more seat for every BYTES_PER_SEAT bytes of its body,
      * since a renewal may list 500 holds. */
     BYTES_PER_SEAT = 512,
-    /* A release or force request costs one more seat for every ROWS_PER_SEAT
-     * waiters and shared holds of its key, which etcd may have to read. */
+    /* A release or force-release request costs one more seat for every
+     * ROWS_PER_SEAT waiters and shared holds of its key, which etcd may have to
+     * read. */
     ROWS_PER_SEAT = 8,
     /* A grant costs one more seat for every COUNTED_PER_SEAT waiters and shared
      * holds of its key, which etcd only has to count. */
@@ -72,8 +80,9 @@ enum {
 #define LOG_EVERY hf_span_ms(10000)
 
 struct admission_ticket {
-    /* Links the ticket into the queue of its flow, or into the `seated` list of
-     * its level. */
+    /* While the request is queued, this links the ticket into the queue of its
+     * struct flow. While the request has seats, it links the ticket into the
+     * `seated` list of its struct level. */
     TAILQ_ENTRY(admission_ticket) entry;
     struct account *account;
     struct hf_exchange *exchange;     /* set only while the ticket is queued */
@@ -89,8 +98,8 @@ struct admission_ticket {
      * measured from this time. */
     struct hf_time since;
     struct hf_time served_at;
-    /* Seats that were given up after SEAT_LIMIT, but still count against the
-     * limit of the identity. */
+    /* The seats that the request gave up because it ran for longer than
+     * SEAT_LIMIT, but that still count against the limit of its identity. */
     unsigned int overdue_seats;
 };
 TAILQ_HEAD(tickets, admission_ticket);
@@ -112,7 +121,8 @@ struct account {
      * namespace. */
     struct hf_time counts_until;
     /* A flow holds the identity's requests of one priority. The extra flow at
-     * the end is for costly urgent requests. */
+     * the end is for urgent requests that may make etcd read many rows
+     * (`is_costly`). */
     struct flow {
         TAILQ_ENTRY(flow) entry; /* in level.flows while `queue` is not empty */
         struct tickets queue;
@@ -128,8 +138,8 @@ struct admission {
     const struct shard_list *shards;
     struct policy *policy;
 
-    /* The limit of all requests in progress, and the limits for each
-     * identity. */
+    /* The maximum number of requests in progress for all clients together,
+     * followed by the limits for each identity. */
     size_t operations_max;
     struct identity_limit connections;
     struct identity_limit requests;
@@ -153,8 +163,8 @@ struct admission {
     /* When that series ends, unless another slow renewal extends it. */
     struct hf_time slow_until;
     struct hf_time window_ends;
-    /* The seats that non-urgent requests have asked for in the current
-     * window. */
+    /* The seats that non-urgent requests have asked for in the current period
+     * of length DEMAND_WINDOW, which ends at `window_ends`. */
     size_t demand;
     struct hf_time loaded_until;
     bool is_overloaded;
@@ -232,8 +242,9 @@ static void free_idle_accounts(struct admission *admission)
 
 /* ---- tickets ------------------------------------------------------------- */
 
-/* Return the flow of a ticket. Costly urgent requests have a separate flow, so
- * that they do not delay the renewals of the same identity. */
+/* Return the flow of a ticket. Urgent requests that may make etcd read many
+ * rows (`is_costly`) have a separate flow, so that they do not delay the
+ * renewals of the same identity. */
 static struct flow *flow_of(const struct admission_ticket *ticket)
 {
     return &ticket->account
@@ -374,9 +385,12 @@ enum hf_err admission_check(struct admission *admission,
     if (request->kind != HF_REQUEST_RELEASE)
         return refuse_over_limit(admission, request->caller.identity, limit,
                                  error);
-    /* A RELEASE is never refused. But its identity may add no more records, so
-     * remove the outcome of the job from the request. The key is then released
-     * without storing that outcome. */
+    /*
+     * The identity has reached its limit of records in the store. A RELEASE is
+     * never refused, but it would add a record that says how the job ended. So
+     * remove that outcome from the request: the key is then released, and no
+     * record is added.
+     */
     request->in.hold.result.ending = HF_ENDING_UNKNOWN;
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
                        "%s has reached its limit of records, so the outcome "
@@ -540,10 +554,12 @@ exceeded_limit(const struct admission *admission,
         (ticket->priority != HF_PRIORITY_URGENT ||
          flow_of(ticket)->requests >= admission->connections.most))
         return &admission->connections;
-    /* Allow twice the limit for grants here. A client that waits for a key
-     * counts twice whenever it polls: its original ACQUIRE is still running,
-     * and the poll is queued as a second request. admission_check applies the
-     * real limit to new grants. */
+    /*
+     * Allow twice the limit for grants here. A client that waits for a key
+     * repeats its ACQUIRE at intervals, and then counts twice: the original
+     * ACQUIRE is still running, and the repetition is queued as a second
+     * request. admission_check applies the real limit to new grants.
+     */
     if (ticket->priority == HF_PRIORITY_GRANT)
         requests_max *= 2;
     if (flow_of(ticket)->requests >= requests_max)
@@ -633,8 +649,8 @@ static void admit_ticket(struct admission *admission, struct level *level,
     }
 }
 
-/* Take the seats back from requests that only wait for a key or a change, and
- * from requests that have exceeded SEAT_LIMIT. */
+/* Take the seats back from requests that only wait for a key or, in a WATCH,
+ * for a change, and from requests that have exceeded SEAT_LIMIT. */
 static void unseat_waiting(struct level *level, struct hf_time now)
 {
     struct admission_ticket *next = TAILQ_FIRST(&level->seated);
@@ -649,10 +665,11 @@ static void unseat_waiting(struct level *level, struct hf_time now)
         } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
                                    now)) {
             /*
-             * For a query or a costly request, keep counting the seats against
-             * the limit of the identity, although other identities may now use
-             * them. Otherwise an identity could exceed its limit by sending
-             * requests that run for longer than SEAT_LIMIT.
+             * Other identities may now use the seats. But for a query, or an
+             * urgent request that reads many rows, the seats still count
+             * against the limit of its own identity. Otherwise an identity
+             * could exceed its limit by sending requests that run for longer
+             * than SEAT_LIMIT.
              */
             if (ticket->priority == HF_PRIORITY_QUERY || ticket->is_costly)
                 ticket->overdue_seats = ticket->seats;

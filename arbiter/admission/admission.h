@@ -76,15 +76,17 @@ bool admission_has_seats(const struct admission_ticket *ticket);
 /*
  * Check the load and the limits of the client's identity before the request
  * goes to the lock service. `operations` is the number of requests in progress.
- * A RELEASE always passes, but if its identity has reached --identity-records,
- * the job's outcome is removed from the request. Error: OVERLOADED.
+ * A RELEASE always passes. But if its identity has reached the limit
+ * --identity-records, the report of how the job ended is removed from the
+ * request, because storing it would add a record. Error: OVERLOADED.
  */
 enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,
                             size_t operations, struct hf_request *request,
                             struct hf_error *error);
-/* Report that the lock service of `shard` has answered the request of this
- * ticket. This updates the overload detection and the usage of the identity. */
+/* Report that the lock service of `shard` (one of the arbiter's stores) has
+ * answered the request of this ticket. This updates the overload detection and
+ * the usage of the identity. */
 void admission_answered(struct admission *admission,
                         const struct admission_ticket *ticket,
                         const struct shard *shard,

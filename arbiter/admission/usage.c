@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts the sessions and records of each identity; see usage.h. */
+/*
+ * Counts the sessions and records that each identity (the authenticated name of
+ * a client) has in the store; see usage.h. A session is a lease together with
+ * the granted locks, or "holds", that are attached to it. Each counted item is
+ * a struct charge.
+ */
 #include "arbiter/admission/usage.h"
 
 #include <stdlib.h>
@@ -10,9 +15,11 @@ enum {
     /* The TTL that we assume for a session that has not been renewed at this
      * arbiter yet. */
     UNKNOWN_TTL_MS = 60000,
-    /* The store's count of keys lags behind a change by at most this time. */
+    /* The store can estimate how many keys are attached to a lease
+     * (count_keys). That estimate lags behind a change by at most this time. */
     LAG_MS = 1000,
-    /* During that lag, the store's count may be too high by this many holds. */
+    /* For LAG_MS after a change, the store's count of the keys on a lease may
+     * be too high by this many holds. */
     LAG_HOLDS = 16,
     /* How long a session or record that should have expired still counts
      * against its identity, if the store cannot tell whether it still exists.
@@ -87,13 +94,13 @@ static int64_t count_keys(const struct usage *usage, hf_lease_id lease)
  * item's lease still has keys. Returns true if the item must still count
  * against its identity.
  *
- * An etcd store cannot tell while its cluster is unreachable, nor while it
- * reads all keys again afterwards. Leases often end late at exactly those
- * times, so we assume that the item still exists. We assume so for at most
- * NO_COUNTS_MS, because an identity's limit covers all clusters together.
- * Without this bound, the items in an unreachable cluster could keep the
- * identity at its limit for the whole outage, and so block its requests to the
- * healthy clusters.
+ * An etcd store cannot answer that question while its cluster is unreachable,
+ * nor while it reads all keys again after the outage. Leases often end late at
+ * exactly those times, so without an answer we assume that the item still
+ * exists. We assume so for at most NO_COUNTS_MS, because an identity's limit
+ * covers all clusters together. Without this bound, the items in an unreachable
+ * cluster could keep the identity at its limit for the whole outage, and so
+ * block its requests to the healthy clusters.
  */
 static bool recheck_overdue(struct charge *charge, struct hf_time now)
 {
@@ -182,9 +189,9 @@ static struct charge *extend_charge(struct usage *usage,
 }
 
 /* This request stores the outcome of a job. Return the id of the charge for
- * that record. The id is derived from the lock key, so that a later outcome for
- * the same key gets the same charge: the later outcome overwrites the record,
- * and does not add one. */
+ * that record. The id is derived from the lock key, the identity and the kind
+ * of request. So a repetition of the request gets the same charge: the later
+ * outcome overwrites the record, and does not add one. */
 static uint64_t record_id(const struct usage *usage,
                           const struct usage_account *account,
                           const struct hf_request *request)
@@ -248,10 +255,11 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
 }
 
 /*
- * Charge a record that has a lease of its own, such as a minimum hold. Each
- * such record gets a new lease, even if its key is the same as before. So each
- * record is a separate charge. The charge is dropped after `ms`, or later if
- * the store still has the record then.
+ * Charge a record that has a lease of its own, such as a minimum hold (a record
+ * that keeps a key taken for some time after its grant). Each such record gets
+ * a new lease, even if its key is the same as before. So each record is a
+ * separate charge. The charge is dropped after `ms`, or later if the store
+ * still has the record then.
  */
 static void add_fixed_lease(struct usage *usage, struct usage_account *account,
                             const struct shard *shard, hf_lease_id lease,

@@ -74,8 +74,9 @@ struct arbiter_options {
     struct hf_opt_number trail_days;
     struct hf_opt_number trail_size; /* MiB */
     struct hf_opt_span etcd_compact_every;
-    /* The shard map, from the settings "clusters" and "tiers". If they are
-     * used, `store` equals stores[0]. */
+    /* The shard map, which assigns each lock key to one of several etcd
+     * clusters. It comes from the settings "clusters" and "tiers". If those
+     * settings are present, the member `store` equals stores[0]. */
     struct hf_map_config shards;
     const char *stores[HF_CLUSTERS_MAX]; /* in the order of shards.clusters */
     /* A hash of the configuration file's contents, to detect a later change. */

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the settings "clusters" and "tiers", which make up the shard map. Only
- * config.c uses this module.
+ * Reads the settings for the shard map, which assigns each lock key to one of
+ * several etcd clusters. The setting "clusters" lists the clusters, and "tiers"
+ * divides them into groups that serve different keys. Only config.c uses this
+ * module.
  */
 #ifndef ARBITER_CONFIG_CONFIG_MAP_H
 #define ARBITER_CONFIG_CONFIG_MAP_H
 
 #include "arbiter/config/config.h"
 
-/* If the file has these settings, check them, and fill in `shards`, `stores`
- * and `store` in `options`. The strings point into `yaml`. Error: CONFIG (with
- * file, line and column). */
+/* If the file has the settings "clusters" and "tiers", check them, and fill in
+ * `shards`, `stores` and `store` in `options`. The strings point into `yaml`.
+ * Error: CONFIG (with file, line and column). */
 enum hf_err arbiter_config_map(const struct hf_yaml *yaml,
                                struct arbiter_options *options,
                                struct hf_error *error);

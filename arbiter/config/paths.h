@@ -23,9 +23,12 @@ enum hf_err arbiter_database(const struct arbiter_options *options,
 /* Return the member URLs in the setting "store: etcd:URL,...", or NULL if the
  * store is not etcd. The result points into `options`. */
 const char *arbiter_cluster(const struct arbiter_options *options);
-/* Write the path of the folder of the built-in CA to `to`. The folder is next
- * to the SQLite database. If the store is etcd, the folder is where it would be
- * with the default database, ARBITER_DATABASE. Error: USAGE. */
+/*
+ * Write the path of the folder of the built-in CA to `to`. The folder is next
+ * to the SQLite database. If the store is etcd, there is no database, and the
+ * folder is next to the default path of the database, ARBITER_DATABASE. Error:
+ * USAGE.
+ */
 enum hf_err arbiter_tls_folder(const struct arbiter_options *options,
                                char to[PATH_MAX], struct hf_error *error);
 /* Does the arbiter use its built-in CA? It does unless the settings name

@@ -17,7 +17,7 @@ static bool is_person_name(const char *name)
 }
 
 /* Does the node name exactly one identity? Groups and wildcards are refused,
- * because they could match several people. */
+ * because several people could match them. */
 static bool is_identity(const struct hf_yaml_node *node)
 {
     static const char *const kinds[] = {"unix:", "cert:", "oidc:", "spiffe://"};

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The settings "persons", "readers" and "proxies", which are about identities.
- * "persons" says which identities belong to the same human being; this matters
- * because a force-release needs two different people. "readers" lists the
- * identities that have read-only access.
+ * The settings "persons", "readers" and "proxies", which are about identities
+ * (the authenticated names of clients). "persons" says which identities belong
+ * to the same human being; this matters because ending somebody else's lock by
+ * force needs two different people. "readers" lists the identities that have
+ * read-only access.
  */
 #ifndef ARBITER_PERSONS_H
 #define ARBITER_PERSONS_H

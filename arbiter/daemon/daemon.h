@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state of the arbiter daemon. The daemon runs one node (see
- * arbiter/node/node.h), and gives that node access to the operating system
- * through struct arbiter_platform.
+ * The state of the arbiter daemon. The daemon runs one node (the logic of an
+ * arbiter, without any I/O; see arbiter/node/node.h), and gives that node
+ * access to the operating system through struct arbiter_platform.
  */
 #ifndef ARBITER_DAEMON_DAEMON_H
 #define ARBITER_DAEMON_DAEMON_H
@@ -18,7 +18,8 @@ struct daemon {
     bool is_on_etcd;
     struct arbiter_node *node;
 
-    /* The stores of the node's shards. The shards own and close them. */
+    /* One store for each etcd cluster, or the one SQLite database. Each store
+     * belongs to a struct shard in the node, which closes it. */
     struct daemon_store {
         struct hf_store *store;
         char label[SHARD_LABEL_SIZE];
@@ -29,8 +30,9 @@ struct daemon {
     struct hf_tls *tls; /* NULL if no address uses TLS */
     /* When the certificate files were last checked for changes. */
     struct hf_time tls_checked_at;
-    /* The error from reloading the certificate files, and when to log it. The
-     * code is OK if there was no error, or if it has been logged. */
+    /* The error from reloading the certificate files, and when to log it.
+     * tls_trouble.code is HF_ERR_OK if there was no error, or if the error has
+     * been logged. */
     struct hf_error tls_trouble;
     struct hf_time tls_trouble_due;
     struct arbiter_oidc oidc;

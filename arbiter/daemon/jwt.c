@@ -211,8 +211,8 @@ static const char *check_login_claims(const struct arbiter_oidc_options *rules,
 }
 
 /* Check that the token names a user. Returns the reason for refusing the token,
- * or NULL. Logging in again would not be enough to correct these faults, so
- * each reason also tells the user what to fix before the next login. */
+ * or NULL. A new login would produce a token with the same fault, so each
+ * reason also tells the user what to fix first. */
 static const char *check_user(const struct arbiter_oidc_options *rules,
                               const json_t *claims)
 {

@@ -191,13 +191,14 @@ enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
         if (err != HF_ERR_SUSPENDED)
             return err;
         cluster->fetch_at = cluster->not_before;
-        /* The token names a signing key that we do not have, so it cannot be
-         * verified. If we have no usable keys of the issuer, or the last fetch
-         * has failed, the token may be genuine. In that case return the
-         * identity that it claims, so that the pod can go on renewing its
-         * session. Otherwise our keys are up to date, so clear the identity:
-         * anybody can forge a token with an unknown key, including a pod whose
-         * real token has expired. */
+        /*
+         * The token names a signing key that we do not have, so it cannot be
+         * verified. If we have usable keys of the issuer and the last fetch has
+         * succeeded, clear the identity, because anybody can forge a token with
+         * an unknown key. Otherwise we may lack the key only because we cannot
+         * fetch it. Then return the identity that the token claims, so that the
+         * pod can go on renewing its lease.
+         */
         if (usable_keys(cluster, sys) && !cluster->has_failed)
             identity[0] = '\0';
         return err;

@@ -180,8 +180,9 @@ static void report_reload(struct daemon *daemon, const char *what,
 
 /*
  * Handle SIGHUP: read the certificates again. An arbiter on SQLite also reads
- * the classes again. An arbiter on etcd also reads its credentials for etcd
- * again. If a file has an error, the old versions of all files of that kind
+ * the files of the lock classes again. An arbiter on etcd also reads its
+ * credentials for etcd again. Each of these three kinds of file is reloaded as
+ * a whole: if one file has an error, the old versions of all files of its kind
  * stay in force.
  */
 static void reload(struct daemon *daemon, const struct arbiter_notify *notify)

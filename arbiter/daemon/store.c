@@ -2,6 +2,11 @@
 /*
  * Opens the arbiter's store, and finds the files that belong to it; see
  * store.h.
+ *
+ * An arbiter remembers which stores it has served, so that it notices if its
+ * settings are switched to another store by mistake. For that it keeps "state
+ * files" in its state directory (the setting etcd.state): one for each etcd
+ * cluster, and one with the path of its SQLite database.
  */
 #include "arbiter/daemon/store.h"
 
@@ -29,8 +34,8 @@
 
 enum { STATE_NAME_SIZE = HF_CLUSTER_NAME_SIZE + sizeof("etcd-.json") };
 
-/* Write the name of a cluster's state file to `to`. `cluster` is "" if there is
- * no shard map. */
+/* Write the name of a cluster's state file to `to`. `cluster` is "" if the
+ * settings have only a single, unnamed cluster. */
 static void state_name(const char *cluster, char to[STATE_NAME_SIZE])
 {
     snprintf(to, STATE_NAME_SIZE, "etcd%s%s.json", *cluster ? "-" : "",
@@ -57,11 +62,13 @@ static bool is_state_in_use(const struct arbiter_options *options,
     return false;
 }
 
-/* An arbiter keeps one state file for each etcd cluster that it has served.
+/*
+ * An arbiter keeps one state file for each etcd cluster that it has served.
  * Fail with CONFIG if `folder` has such files, but none of them is for a
- * cluster in the settings. One matching file is enough, because the file of a
- * cluster may remain after its keys were moved away and the cluster was removed
- * from the settings. */
+ * cluster in the settings. If at least one file matches, the other files are
+ * ignored. They may be left over from clusters that were emptied and then
+ * removed from the settings.
+ */
 static enum hf_err check_state_files(const struct arbiter_options *options,
                                      const char *folder, struct hf_error *error)
 {
@@ -71,8 +78,8 @@ static enum hf_err check_state_files(const struct arbiter_options *options,
     DIR *files = opendir(folder);
 
     if (!files)
-        /* If the store needs this folder, opening the store reports the
-         * error. */
+        /* Ignore a folder that cannot be opened. If the store needs the folder,
+         * opening the store will report the error. */
         return HF_ERR_OK;
     while ((entry = readdir(files))) {
         if (is_state_in_use(options, entry->d_name))
@@ -161,9 +168,12 @@ enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
     if (arbiter_database(options, database, error) ||
         check_same_database(options, database, error))
         return error->code;
-    /* The settings name a SQLite database. Also search its folder for state
+    /*
+     * The settings name a SQLite database. Also search its folder for state
      * files of etcd clusters: if the etcd settings were removed by mistake, the
-     * setting etcd.state, which names their folder, is probably gone too. */
+     * setting etcd.state is probably gone too, and the search above has then
+     * missed those files.
+     */
     return check_state_files(options, dirname(database), error);
 }
 

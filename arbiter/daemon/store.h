@@ -14,12 +14,12 @@
 
 /*
  * Check that the settings have not switched the arbiter to another store by
- * accident. This fails if the arbiter has state files of etcd clusters, and
- * none of them belongs to a cluster in `options`. (The etcd store itself checks
- * that a cluster matches its state file.) It also fails if `options` name a
- * SQLite database other than the one that is recorded in the state directory.
- * Nothing is modified. Errors: CONFIG, whose message names the file to remove;
- * USAGE.
+ * accident. The arbiter keeps a state file for each etcd cluster that it has
+ * served. The check fails if there are such files, and none of them belongs to
+ * a cluster in `options`. (The etcd store itself checks that a cluster matches
+ * its state file.) The check also fails if `options` name a SQLite database
+ * other than the one that is recorded in the state directory. Nothing is
+ * modified. Errors: CONFIG, whose message names the file to remove; USAGE.
  */
 enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
                                           struct hf_error *error);
@@ -48,8 +48,9 @@ enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
 /* Return how many commits have written to the store since it was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 
-/* Open the files that hold the arbiter's copy of the policy. They are next to
- * its database, or next to its etcd state files. Errors: USAGE, CONFIG. */
+/* Open the files that hold the arbiter's copy of the policy (the lock classes,
+ * the people and the revoked identities). The files are next to its database,
+ * or next to its etcd state files. Errors: USAGE, CONFIG. */
 enum hf_err arbiter_policy_files(const struct arbiter_options *options,
                                  struct policy_files *files,
                                  struct hf_error *error);

@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * ACQUIRE requests, with their implicit sessions and long polls; see acquire.h.
+ *
+ * A session is a lease with the locks that are attached to it. If an ACQUIRE
+ * names no session, the arbiter opens one for it. A client waits for a key with
+ * a series of long polls: the arbiter ends each poll with the status 202, and
+ * the client repeats its ACQUIRE with the same grant id, which is a random id
+ * for one acquisition. The "wait" is the client's place in the queue of the
+ * key, which the arbiter keeps between the polls.
  */
 #include "arbiter/dispatch/acquire.h"
 
@@ -26,17 +33,16 @@
  * arbiters. */
 #define FAILOVER_LIMIT hf_span_ms(8000)
 /*
- * When our store is slow, we send a waiter away, that is, we tell it to try
- * other arbiters. If the waiter comes back, we do not send it away for slowness
- * again during STAY_TIME.
+ * When our store is slow, we "send a waiter away": we tell it to try other
+ * arbiters. If the waiter comes back, we let it stay, and do not send it away
+ * for slowness again during STAY_TIME.
  *
- * If all arbiters are slow, each of them sends the waiter away in turn. The
- * waiter should then end up here again, because this arbiter holds its place in
- * the key's queue. But the other arbiters follow the same rule as we do: each
- * remembers the waiter for FAILOVER_LIMIT after sending it away, and lets the
- * waiter stay if it returns within that time. So STAY_TIME must be longer than
- * FAILOVER_LIMIT. When we next send the waiter away, the other arbiters have
- * then forgotten it, and do not let it stay.
+ * STAY_TIME must be longer than FAILOVER_LIMIT, for this reason. If all
+ * arbiters are slow, the waiter should end up at this arbiter, which holds its
+ * place in the key's queue. But every arbiter that sends the waiter away
+ * remembers it for FAILOVER_LIMIT, and lets it stay if it returns within that
+ * time. So before we send the waiter away a second time, the other arbiters
+ * must have forgotten it. They then send it away again, and it returns to us.
  */
 #define STAY_TIME hf_span_ms(9000)
 
@@ -123,10 +129,12 @@ static void abandon_own_session(struct dispatcher *dispatcher,
 
 /* ---- long polls ---------------------------------------------------------- */
 
-/* Compress the request of a waiter to save memory, until the lock service or
- * the client needs it again. A request that admission control still counts as
- * running (it has "seats") is left alone, because admission control reads
- * it. */
+/*
+ * Compress the request of a waiter to save memory, until the lock service or
+ * the client needs the request again. Do not compress a request that admission
+ * control still counts as running (admission_has_seats), because admission
+ * control reads such requests.
+ */
 static void pack_waiter(struct pending_request *pending)
 {
     if (pending->box.request->waiter &&
@@ -161,7 +169,7 @@ static void reply_still_waiting(struct dispatcher *dispatcher,
 }
 
 /* Return how long the client is willing to wait for the key. The request must
- * not be packed. */
+ * not be compressed (see pack_waiter). */
 static int64_t wait_ms_of(const struct pending_request *pending)
 {
     return pending->asked ? pending->asked->wait_ms
@@ -217,7 +225,7 @@ static bool may_poll_late(const struct dispatcher *dispatcher,
 
 /* Should the client try another arbiter, because this arbiter's store is slow
  * or unreachable? If so, `why` is set to the reason. `pending` must have an
- * exchange. */
+ * exchange, that is, an HTTP request that is waiting for its answer. */
 static bool should_fail_over(const struct dispatcher *dispatcher,
                              const struct pending_request *pending,
                              struct hf_error *why)
@@ -321,10 +329,11 @@ static void open_session(struct dispatcher *dispatcher,
 }
 
 /*
- * The client has repeated an ACQUIRE that is still in progress here. Move the
- * exchange of the repetition, `again`, to the existing request. We must never
- * run two operations for one grant id, because cancelling the first operation
- * would release the key that the second operation was granted.
+ * The client has repeated an ACQUIRE that is still in progress here. `again` is
+ * the repetition. Move its exchange (the unanswered HTTP request) to the
+ * original, `pending`. We must never run two operations for one grant id,
+ * because cancelling the first operation would release the key that the second
+ * operation was granted.
  */
 static void resume_acquire(struct dispatcher *dispatcher,
                            struct pending_request *pending,
@@ -413,8 +422,9 @@ void acquire_begin(struct dispatcher *dispatcher,
     submit_acquire(dispatcher, pending);
 }
 
-/* Release the key, and end its minimum hold, for a client that has cancelled
- * its wait before it learned of the grant. */
+/* The client has cancelled its wait before it learned of the grant, so release
+ * the key. Also end the grant's minimum hold, which would otherwise keep the
+ * key taken for some time after the release. */
 static void release_grant(struct dispatcher *dispatcher,
                           struct pending_request *pending)
 {
@@ -443,9 +453,9 @@ void acquire_withdraw(struct dispatcher *dispatcher,
         if (waiting->exchange)
             reply_still_waiting(dispatcher, waiting);
         /* Release the key only if the session belongs to the client. If the
-         * arbiter has opened the session, it undoes the grant by closing the
-         * session. This avoids a release, which would appear in the history as
-         * a job that ran. */
+         * arbiter has opened the session, undo the grant by closing the session
+         * instead, because a release would appear in the history as a job that
+         * ran. */
         if (waiting->stage == PENDING_GRANTED && !waiting->has_own_session)
             release_grant(dispatcher, waiting);
         take_back_own_session(dispatcher, waiting, false);
@@ -499,10 +509,10 @@ static bool is_surely_not_granted(const struct hf_request *request)
 
 /*
  * If the session that the arbiter has just opened is already lost, open another
- * session, but only once for each request. A new session is lost if this
- * arbiter opened it in an epoch that had already ended. The client has never
- * seen the lost session, so the client need not be told. Returns true if a new
- * session is being opened.
+ * session, but only once for each request. This happens if the store's epoch
+ * had been raised, as it is after a restore, and this arbiter opened the
+ * session in the old epoch. The client has never seen the lost session, so the
+ * client need not be told. Returns true if a new session is being opened.
  */
 static bool reopen_session(struct dispatcher *dispatcher,
                            struct pending_request *pending)

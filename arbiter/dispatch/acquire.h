@@ -5,11 +5,12 @@
  * - If it names no session, the arbiter opens a session for it. The arbiter
  *   renews that session each time the client polls, and closes it if the key is
  *   not granted. So `curl` needs only one request to take a lock.
- * - A long wait is a series of long polls with the same grant id. The arbiter
- *   ends each poll with 202, and the client then repeats its request, as it
- *   also does after a lost connection. The wait continues for a short time
- *   between two polls, so that the client keeps its place in the queue. If no
- *   further poll comes, the wait is cancelled.
+ * - A long wait is a series of long polls with the same grant id (a random id
+ *   for one acquisition). The arbiter ends each poll with the status 202, and
+ *   the client then repeats its request, as it also does after a lost
+ *   connection. The wait continues for a short time between two polls, so that
+ *   the client keeps its place in the queue. If no further poll comes, the wait
+ *   is cancelled.
  *
  * This module is private to arbiter/dispatch. Each function may free `pending`.
  */
@@ -45,8 +46,8 @@ void acquire_timer(struct dispatcher *dispatcher,
  * again. */
 void acquire_end_poll(struct dispatcher *dispatcher,
                       struct pending_request *pending);
-/* Cancel the ACQUIRE and leave the key's queue. `pending` must have no
- * exchange. */
+/* Cancel the ACQUIRE and leave the key's queue. No HTTP request may be waiting
+ * for the answer (pending->exchange is NULL). */
 void acquire_give_up(struct dispatcher *dispatcher,
                      struct pending_request *pending);
 

@@ -2,6 +2,9 @@
 /*
  * Passes requests to the shards, and their answers to the clients; see
  * dispatch.h.
+ *
+ * A shard is one store (an etcd cluster or a SQLite database) with its lock
+ * service. An exchange is an HTTP request that is waiting for its answer.
  */
 #include "arbiter/dispatch/dispatch.h"
 
@@ -48,11 +51,12 @@ size_t dispatch_count(const struct dispatcher *dispatcher)
 /* ---- requests ------------------------------------------------------------ */
 
 /*
- * Fail if the request would be answered from our copy of the policy, and we
- * have lost contact with etcd, so that the copy may be outdated. To describe or
- * list classes, contact with any cluster is enough: outdated rules do no harm,
- * because every grant checks the rules again. To answer that a class does not
- * exist, we need contact with the cluster that stores the policy.
+ * Some requests are answered from this arbiter's copy of the lock classes. Fail
+ * such a request if we have lost contact with etcd, because the copy may then
+ * be outdated. To answer that a class does not exist, we need contact with the
+ * cluster that stores the classes. To describe or list classes, contact with
+ * any cluster is enough: outdated rules in such an answer do no harm, because
+ * every grant checks the rules again.
  */
 static enum hf_err check_contact(const struct dispatcher *dispatcher,
                                  const struct hf_request *request,
@@ -288,8 +292,8 @@ static struct shard *next_shard(struct dispatcher *dispatcher,
         return NULL;
     next = route_to_next_shard(dispatcher->shards, pending->shard, request,
                                &pending->listed);
-    /* A write to all clusters, such as a freeze, is completed even if its
-     * client has disconnected. */
+    /* A write to all clusters, such as a freeze (which blocks grants below a
+     * key prefix), is completed even if its client has disconnected. */
     if (pending->exchange ||
         hf_request_row(request)->effect == HF_EFFECT_WRITES)
         return next;
@@ -356,8 +360,8 @@ static void run_shard(struct dispatcher *dispatcher, struct shard *shard)
 
     probe_tick(shard->probe);
     trail_tick(shard->trail);
-    /* Rows from the trail go through the lock service, which removes those that
-     * the client may not see. */
+    /* Rows from the trail (the history file) go through the lock service, which
+     * removes the rows that the client may not see. */
     while ((request = trail_next_answer(shard->trail))) {
         if (request->answer == HF_ANSWER_FAILED)
             handle_answer(dispatcher, request);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The dispatcher takes the requests that admission control has let through,
- * passes each to the lock service of its shard, and sends the answer to the
- * client. ACQUIRE needs extra handling; see acquire.h.
+ * passes each to the lock service of its shard (one of the arbiter's stores),
+ * and sends the answer to the client. ACQUIRE needs extra handling; see
+ * acquire.h.
  */
 #ifndef ARBITER_DISPATCH_DISPATCH_H
 #define ARBITER_DISPATCH_DISPATCH_H
@@ -33,8 +34,8 @@ void dispatch_free(struct dispatcher *dispatcher);
 void dispatch_request(struct dispatcher *dispatcher,
                       struct hf_exchange *exchange,
                       struct admission_ticket *ticket);
-/* Report that the client of an exchange has disconnected. The dispatcher does
- * not use the exchange afterwards. */
+/* Report that the client of an exchange (an unanswered HTTP request) has
+ * disconnected. The dispatcher does not use the exchange afterwards. */
 void dispatch_disconnect(struct dispatcher *dispatcher,
                          struct hf_exchange *exchange);
 /* Handle the timers that are due, and all answers from the shards, from their

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Join tokens, and the enrollment and renewal of hosts; see enrollment.h. */
+/*
+ * Join tokens, and the enrollment and renewal of hosts; see enrollment.h.
+ *
+ * A host enrolls by presenting a join token, which is a secret from an
+ * operator, and gets a client certificate in return.
+ */
 #include "arbiter/dispatch/enrollment.h"
 
 #include <stdio.h>
@@ -180,10 +185,13 @@ static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
     return HF_ERR_OK;
 }
 
-/* Return whether this arbiter can renew the client's certificate. The arbiter
- * must use its built-in CA, which is then the only CA that it trusts, and the
- * certificate must name a host. The client must also be connected directly:
- * behind a proxy, we cannot tell which CA has signed its certificate. */
+/*
+ * Return whether this arbiter can renew the client's certificate. The
+ * certificate must name a host, and must be from the built-in CA. We know that
+ * it is from that CA if the arbiter uses the built-in CA, and so trusts no
+ * other, and if the client is connected directly. Behind a proxy, we cannot
+ * tell which CA has signed the certificate.
+ */
 static bool is_renewable(const struct dispatcher *dispatcher,
                          const struct pending_request *pending)
 {
@@ -195,9 +203,12 @@ static bool is_renewable(const struct dispatcher *dispatcher,
            strcmp(identity, pending->caller.identity) == 0;
 }
 
-/* Prepare a HOST_RENEW. The new certificate gets the same start time as the old
+/*
+ * Prepare a HOST_RENEW. A revocation covers the certificates whose validity
+ * began before it, and the new certificate gets the same start time as the old
  * one. So every revocation that covers the old certificate also covers the new
- * one, even a revocation that has not reached this arbiter yet. */
+ * one, even a revocation that has not reached this arbiter yet.
+ */
 static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
                                    const struct hf_peer *peer,
                                    struct hf_enrollment_in *in,
@@ -225,7 +236,8 @@ static enum hf_err prepare_input(const struct dispatcher *dispatcher,
     struct hf_request *request = pending->box.request;
     struct hf_enrollment_in *in = &request->in.enrollment;
 
-    /* The policy is needed to tell whether a name is reserved or revoked. */
+    /* Fail if no policy is in force, because the policy says which host names
+     * are reserved or revoked. */
     if (policy_require(dispatcher->policy, error))
         return error->code;
     if (request->kind == HF_REQUEST_JOIN_TOKEN_CREATE)
@@ -257,7 +269,8 @@ void enrollment_begin(struct dispatcher *dispatcher,
         pending_refuse(dispatcher, pending, 0, &error);
         pending_free(dispatcher, pending);
     } else {
-        /* The enrollment records are in the same cluster as the policy. */
+        /* The records of hosts and join tokens are in the cluster that also
+         * stores the policy (the lock classes and the revocations). */
         pending->shard = &shards[policy_home(dispatcher->policy) - shards];
         pending_submit(dispatcher, pending);
     }

@@ -166,8 +166,9 @@ void pending_reply(struct dispatcher *dispatcher,
     struct hf_request *request = pending->box.request;
     struct hf_session_ref session = request->session;
 
-    /* Reveal a session that the arbiter has opened only together with a grant.
-     * Without a grant the client has no use for the session. */
+    /* If the arbiter has opened a session for this request, put the session
+     * into the answer only if the key was granted. Without a grant the client
+     * has no use for the session. */
     if (pending->has_own_session && request->answer != HF_ANSWER_GRANTED)
         memset(&request->session, 0, sizeof(request->session));
     reply_answer(dispatcher->replier, detach_exchange(pending), status,

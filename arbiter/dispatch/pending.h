@@ -3,6 +3,10 @@
  * A pending request is a request that the arbiter is working on. This header
  * also defines the dispatcher, which owns all pending requests. The header is
  * private to arbiter/dispatch.
+ *
+ * An exchange is an HTTP request that is waiting for its answer. A shard is one
+ * of the arbiter's stores with its lock service. A ticket is the record that
+ * admission control (arbiter/admission) keeps for a request.
  */
 #ifndef ARBITER_DISPATCH_PENDING_H
 #define ARBITER_DISPATCH_PENDING_H
@@ -53,8 +57,8 @@ struct pending_request {
     uint64_t name;
     enum pending_stage stage;
     bool has_own_session; /* the arbiter has opened the session `opened` */
-    /* The arbiter has opened a second session, because the first belonged to an
-     * epoch that had ended. */
+    /* The arbiter has opened a second session, because the first was already
+     * invalid: the store's epoch had been raised, as it is after a restore. */
     bool was_reopened;
     /* The client was told to try another arbiter, and has not come back yet. */
     bool was_sent_away;
@@ -65,9 +69,9 @@ struct pending_request {
      * other times it is NULL. */
     struct hf_acquire_in *asked;
     struct hf_timer timer; /* ends the long poll, or cancels the wait */
-    /* The connection on which the last 202 was sent, and when.
-     * last_poll_connection is 0 if we do not expect another poll on that
-     * connection. */
+    /* The connection on which we ended the last long poll with 202 (still
+     * waiting), and when we did so. last_poll_connection is 0 if we do not
+     * expect another poll on that connection. */
     uint64_t last_poll_connection;
     struct hf_time last_poll_at;
     /* Until this time, a slow etcd is no reason to send the client to another
@@ -96,8 +100,8 @@ bool pending_admit(struct dispatcher *dispatcher,
 /* Pass the request to the lock service of its shard. */
 void pending_submit(struct dispatcher *dispatcher,
                     struct pending_request *pending);
-/* Cancel the request in the lock service. A waiting request may be packed to
- * save memory (see struct hf_request_box); the caller must unpack it first. */
+/* Cancel the request in the lock service. A waiting request may be compressed
+ * to save memory; the caller must first restore it with hf_request_unpack. */
 void pending_cancel(struct dispatcher *dispatcher,
                     struct pending_request *pending);
 /*
@@ -112,10 +116,10 @@ void pending_submit_for(struct dispatcher *dispatcher,
                         const struct hf_session_ref *session);
 
 /*
- * Like pending_submit_for, but submit a SESSION_CLOSE that undoes any grant
- * that the ACQUIRE `from` has got, including its minimum hold. With
- * `unless_adopted`, the session stays open if another arbiter has given that
- * session to the client.
+ * Like pending_submit_for, but submit a SESSION_CLOSE that undoes any grant to
+ * the ACQUIRE `from`. This also ends the grant's minimum hold, which would
+ * otherwise keep the key taken for some time. With `unless_adopted`, the
+ * session stays open if another arbiter has given that session to the client.
  */
 void pending_take_back(struct dispatcher *dispatcher,
                        struct pending_request *from,

@@ -60,8 +60,9 @@ static enum hf_err check_class(const struct hf_classes *classes,
  * ARBITER_UNENROLLED. Second, a pod whose token cannot be verified may still
  * use its session, so that its job is not killed just because the signing keys
  * of its Kubernetes cluster cannot be fetched. Accepting the pod is safe
- * because a session id is signed together with the identity and the session's
- * secret, and the lock service refuses the request unless all three match.
+ * because a session id contains a signature over the owner's identity and a
+ * secret that the owner has chosen. The lock service refuses the request unless
+ * the claimed identity and the secret match that signature.
  */
 static int authenticate(const struct arbiter_context *context,
                         const struct policy_document *document,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Authorization: identifies the sender of a request, and checks that it may
- * send this kind of request. The rules of a class are checked later, in
- * src/core/policy.c.
+ * send this kind of request. The access rules of the lock class that the
+ * request names are checked later, in src/core/policy.c.
  */
 #ifndef ARBITER_DISPATCH_PERMIT_H
 #define ARBITER_DISPATCH_PERMIT_H

@@ -2,6 +2,10 @@
 /*
  * Routes requests to shards, and merges the answers of several shards; see
  * route.h and docs/internals/shards.md.
+ *
+ * A shard is one of the arbiter's stores, such as an etcd cluster. The shard
+ * map assigns each lock key to one cluster. The arbiter has a map in its
+ * settings ("our map"), and each cluster stores a map too.
  */
 #include "arbiter/dispatch/route.h"
 
@@ -84,9 +88,9 @@ static struct shard *by_name(struct shard_list *shards, const char *name,
  * Return true, and set `error`, if any cluster has a shard map that differs
  * from this arbiter's map. Our map may then be outdated, so we must grant
  * nothing. We must not even grant in a cluster whose map equals ours, because
- * that cluster may have been restored from a snapshot with the old map. Sealed
- * clusters, which refuse all grants because they may have lost data, are
- * ignored.
+ * that cluster may have been restored from a snapshot with the old map. The map
+ * of a sealed cluster is not compared. (A cluster is sealed, and refuses all
+ * grants, if it may have lost data.)
  */
 static bool has_other_map(const struct shard_list *shards,
                           struct hf_error *error)
@@ -102,11 +106,13 @@ static bool has_other_map(const struct shard_list *shards,
     return false;
 }
 
-/* Return true if a session that no shard recognizes certainly does not exist.
- * Otherwise set `error` and return false. There is no certainty while a cluster
- * is unreachable. There is also none while keys are being moved between
- * clusters, because the new shard map may have clusters that this arbiter does
- * not know. */
+/*
+ * No shard has recognized the session of a request. Return true if we can
+ * conclude that the session does not exist. Otherwise set `error` and return
+ * false. We cannot conclude that while a cluster is unreachable. Nor can we
+ * while keys are being moved between clusters, because the new shard map may
+ * have clusters that this arbiter does not know.
+ */
 static bool can_check_all_sessions(const struct shard_list *shards,
                                    struct hf_error *error)
 {

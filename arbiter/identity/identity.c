@@ -22,9 +22,9 @@
 
 enum { NAMES_BYTES_MAX = 512 * 1024 };
 
-/* Write the identity "cert:NAME". Blanks separate the entries in a client's
- * list of names, so blanks and '%' are percent-encoded. Returns the length,
- * like snprintf. */
+/* Write the identity "cert:NAME". Blanks and '%' in NAME are percent-encoded,
+ * because the identity is later put into a blank-separated list of the client's
+ * names. Returns the length, like snprintf. */
 static int format_certificate_identity(const char *name,
                                        char to[HF_IDENTITY_SIZE])
 {
@@ -223,8 +223,8 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
     enum hf_request_kind kind = request->kind;
 
     /* Anonymous clients may send only the requests that the web page needs. The
-     * answers to these requests omit the keys that a class reserves for certain
-     * identities. */
+     * answers to these requests omit the keys that a lock class restricts to
+     * certain identities. */
     if (strcmp(identity, ARBITER_ANONYMOUS) == 0) {
         if (kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
             kind == HF_REQUEST_EXPECT_LIST || kind == HF_REQUEST_FORCE_LIST ||
@@ -232,11 +232,13 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
             return HF_ERR_OK;
         return hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     }
-    /* A reader may send every request that does not write, which includes
-     * renewals. It may also release a key and close a session. Readers cannot
-     * open sessions, so any session that a reader has was opened before the
-     * identity was made a reader. The job of that session should be able to
-     * keep its lock and end normally. */
+    /*
+     * A reader (an identity in the setting "readers") may send every request
+     * that does not write, which includes renewals. It may also release a key
+     * and close a session. Readers cannot open sessions, so any session that a
+     * reader has was opened before the identity was made a reader. The job of
+     * that session should be able to keep its lock and end normally.
+     */
     if (hf_request_row(request)->effect != HF_EFFECT_WRITES ||
         kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_SESSION_CLOSE ||
         !arbiter_is_reader(policy->members, policy->member_count, identity))

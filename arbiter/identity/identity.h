@@ -60,7 +60,7 @@ enum hf_err identity_check_reader(const struct policy_document *policy,
 /*
  * Is the peer on the Unix socket, and either root or the user that runs the
  * arbiter? Only these two may send the requests whose SENDER in api/request.def
- * is ROOT, such as applying the policy or advancing the epoch.
+ * is ROOT, such as those of "lockctl policy apply".
  */
 bool identity_is_root(const struct arbiter_context *context,
                       const struct hf_peer *peer);

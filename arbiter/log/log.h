@@ -11,10 +11,12 @@
 
 #include "arbiter/platform/platform.h"
 
-/* Write one line. Control characters are replaced by '?', so that text from a
- * client cannot forge log lines. Never log the id of a session or of a grant,
- * because another process with the client's identity might be able to use
- * it. */
+/*
+ * Write one line. Control characters are replaced by '?', so that text from a
+ * client cannot forge log lines. Never log a session id or a grant id. Another
+ * process that authenticates as the same client might be able to use such an id
+ * to act on the client's locks.
+ */
 void arbiter_log(enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Return how many lines have been dropped. The log never blocks: it drops a

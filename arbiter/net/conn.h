@@ -18,12 +18,12 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
 void hf_conn_free(struct hf_conn *conn);
 /* Queue the connection for processing by hf_server_next. */
 void hf_conn_set_ready(struct hf_conn *conn);
-/* Recompute the state of the connection, and move it to the list for that
- * state. */
+/* Recompute the state of the connection (enum hf_conn_state), and move the
+ * connection to the server's list for that state. */
 void hf_conn_update_state(struct hf_conn *conn, struct hf_time now);
 /* Close the socket immediately. If the user of the server has not answered the
- * connection's exchange yet, hf_server_next will report the exchange as
- * GONE. */
+ * connection's request yet, hf_server_next will report that request with the
+ * event HF_EXCHANGE_GONE. */
 void hf_conn_close(struct hf_conn *conn);
 /* Send bytes, and buffer what the socket does not accept at once. An error
  * closes the connection. */

@@ -49,8 +49,8 @@ static void send_answer(struct hf_conn *conn, int status,
     send_scratch(conn, now);
 }
 
-/* Take the answered exchange back from the caller, so that the connection can
- * read its next request. */
+/* The caller has answered the request. Mark the request as finished, so that
+ * the connection can read its next request. */
 static void finish_exchange(struct hf_conn *conn, struct hf_time now)
 {
     conn->is_with_caller = false;

@@ -439,10 +439,10 @@ void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
         int fd;
 
         if (server->count.connections >= server->options.connections_max) {
-            /* Close another connection only in the first iteration. epoll has
-             * told us that at least one client is waiting. In a later
-             * iteration, we might close a connection and then find no client to
-             * accept. */
+            /* The server is full. Close a connection to make room, but only in
+             * the first iteration, for which epoll has told us that a client is
+             * waiting. In a later iteration, we might close a connection and
+             * then find no client to accept. */
             if (i == 0 && !make_room(server, now))
                 pause_all(server, now);
             if (i > 0 || server->is_paused)

@@ -2,6 +2,9 @@
 /*
  * The event loop of the HTTP server: polls the connections, reads their
  * requests, and enforces the time limits.
+ *
+ * "The caller" is the code that uses server.h and answers the requests. An
+ * exchange (struct hf_exchange) is one request that is waiting for its answer.
  */
 #include "arbiter/net/server.h"
 
@@ -69,9 +72,12 @@ enum hf_err hf_server_new(const struct hf_server_options *options,
     return HF_ERR_OK;
 }
 
-/* Dequeue the next connection that has work to do. There is one queue for each
- * rank (enum hf_conn_rank), and a queue is skipped once it has used TURN_STEPS
- * in this turn. Returns NULL if all queues are empty or skipped. */
+/*
+ * Dequeue the next connection that has work to do. There are several queues
+ * (enum hf_conn_rank), so that new connections cannot starve established ones.
+ * A queue is skipped once it has used up its budget, TURN_STEPS, in this turn
+ * of the event loop. Returns NULL if all queues are empty or skipped.
+ */
 static struct hf_conn *next_ready(struct hf_server *server)
 {
     for (int rank = 0; rank < HF_RANKS; rank++) {
@@ -214,7 +220,8 @@ void hf_server_drain(struct hf_server *server, struct hf_time now)
     hf_listener_accept_backlog(server, now);
     hf_listener_close_all(server);
     /* Try one more read on each of these connections, since a request may just
-     * have arrived. If none has, read_request closes the connection. */
+     * have arrived. If there is no request, read_request closes the
+     * connection. */
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
         for (struct hf_conn *conn = server->states[states[i]].first; conn;
              conn = conn->after) {
@@ -268,7 +275,7 @@ static bool deliver_request(struct hf_conn *conn,
     conn->exchange.event = HF_EXCHANGE_REQUEST;
     hf_conn_update_state(conn, now);
     /* If the client has already hung up, process the connection again, so that
-     * the caller gets GONE next. */
+     * the caller next gets the event HF_EXCHANGE_GONE. */
     if (conn->is_hung_up)
         hf_conn_set_ready(conn);
     return true;
@@ -398,8 +405,9 @@ static void poll_all(struct hf_server *server, struct hf_time now)
 }
 
 /* Enforce the time limits and the limit of buffered output, and resume
- * accepting clients if a pause in accepting is over. Returns true if no
- * connection had work to do before this call, and some connection has now. */
+ * accepting clients if a pause in accepting is over. Returns true if the queues
+ * of connections with work to do were empty before this call, and are not empty
+ * now. */
 static bool enforce_limits(struct hf_server *server, struct hf_time now)
 {
     bool was_busy = has_ready(server);

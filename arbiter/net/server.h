@@ -12,6 +12,8 @@
  *             switch (exchange->event) ...
  *         wait until hf_server_fd is readable or hf_server_wake_at is reached
  *     }
+ *
+ * An exchange is one request that is waiting for its answer.
  */
 #ifndef ARBITER_NET_SERVER_H
 #define ARBITER_NET_SERVER_H
@@ -38,8 +40,8 @@ struct hf_server_options {
      * connection may be closed, the new client waits in the kernel's backlog.
      */
     unsigned int connections_max;
-    /* How many of the connections_max connections are never given to long
-     * polls. */
+    /* This many of the connections_max connections are kept for ordinary
+     * requests: long polls may not occupy them. */
     unsigned int connections_reserve;
     /* The limit for the buffered output of all connections together. Beyond it,
      * the server closes the connection whose client has read nothing for

@@ -104,15 +104,15 @@ struct hf_server {
      * turn of the event loop. */
     int spent[HF_RANKS];
     int polls; /* calls of epoll_wait in this turn */
-    /* For each source (see struct hf_peer), the number of connections that have
-     * not sent a request yet. */
+    /* For each source (a hash of the client's uid or IP address; see struct
+     * hf_peer), the number of connections that have not sent a request yet. */
     unsigned int newcomers[HF_SOURCES];
     size_t unsent; /* bytes of output that all connections have buffered */
     /* The open connections that have carried a long poll, by connection
      * number. */
     struct hf_table waited;
-    /* The connection that hf_server_next has just reported as GONE. The next
-     * call frees it. */
+    /* The connection that hf_server_next has just reported as closed
+     * (HF_EXCHANGE_GONE). The next call frees it. */
     struct hf_conn *gone;
     struct hf_server_count count;
     bool is_draining;

@@ -118,10 +118,13 @@ struct purpose {
     const char *host;     /* name or address of a server, or NULL */
     int days;
     bool is_ca;
-    /* The period of validity, in seconds since 1970. If `from` is 0, it begins
-     * EARLY_SECONDS ago; if `until` is 0, it ends in `days`. A host certificate
-     * must not be backdated, because a revocation applies to all certificates
-     * that began before it. So host certificates set `from`. */
+    /*
+     * The period of validity, in seconds since 1970. If `from` is 0, the period
+     * begins EARLY_SECONDS ago. If `until` is 0, it ends in `days`. Host
+     * certificates always set `from`. A revocation covers all certificates
+     * whose validity began before it, so with a start EARLY_SECONDS ago, a
+     * recent revocation would cover the new certificate too.
+     */
     time_t from;
     time_t until;
 };

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Combines the health of the shards, the policy and the load; see health.h. */
+/* The health checks of the arbiter; see health.h. They combine the state of the
+ * shards (the arbiter's stores, such as etcd clusters), of the policy (its lock
+ * classes) and of the load. */
 #include "arbiter/node/health.h"
 
 enum hf_err health_check_load(const struct arbiter_node *node,

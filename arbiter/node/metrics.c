@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Prints the arbiter's metrics for Prometheus; see metrics.h. */
+/*
+ * Prints the arbiter's metrics for Prometheus; see metrics.h.
+ *
+ * A shard is one of the arbiter's stores: an etcd cluster, or its SQLite
+ * database.
+ */
 #include "arbiter/node/metrics.h"
 
 #include <inttypes.h>
@@ -73,9 +78,12 @@ static void print_times(const struct counters *counters, struct hf_buf *to)
     }
 }
 
-/* Print the metrics about waits, namespaces and waivers (see struct hf_waiver).
- * Label values are printed unescaped, because class names and valid keys
- * contain no characters that need escaping. */
+/*
+ * Print the metrics about waits, namespaces and waivers. (A waiver in a lock
+ * class accepts, until some date, the risk that the guarded resource does not
+ * check fencing tokens.) Label values are printed unescaped, because class
+ * names and valid keys contain no characters that need escaping.
+ */
 static void print_reports(const struct arbiter_node *node, struct hf_buf *to)
 {
     const struct counters *counters = &node->replier.counters;
@@ -236,9 +244,12 @@ static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
     }
 }
 
-/* Print the labels of a job that runs with --expect-every. If a class reserves
- * the key of the job, the key is confidential, but any client may read the
- * metrics. So print a keyed hash (`alias`) in place of a reserved key. */
+/*
+ * Print the labels of a job that runs with --expect-every, and so must succeed
+ * at regular intervals. Any client may read the metrics, but a key that a lock
+ * class reserves for certain clients is confidential. So print a keyed hash
+ * (`alias`) in place of a reserved key.
+ */
 static void print_job_labels(const struct arbiter_node *node,
                              const char *cluster,
                              const struct hf_expectation *job,

@@ -16,8 +16,9 @@ struct arbiter_node;
 enum hf_err metrics_print(const struct arbiter_node *node,
                           int64_t caller_expires, struct hf_buf *to);
 
-/* The platform uses the following functions to print its own metrics. They add
- * the prefix "holdfast_" to `name`. `type` is "gauge" or "counter". */
+/* The daemon (arbiter/daemon) uses the following functions to print its own
+ * metrics. They add the prefix "holdfast_" to `name`. `type` is "gauge" or
+ * "counter". */
 
 /* Append the HELP and TYPE lines of a metric. The caller appends its
  * samples. */
@@ -26,8 +27,8 @@ void metrics_head(struct hf_buf *to, const char *name, const char *type,
 /* Append a metric that has one value. */
 void metrics_one(struct hf_buf *to, const char *name, const char *type,
                  const char *help, uint64_t value);
-/* Append a metric that has one sample for each shard. `values` is in the order
- * of the shards. */
+/* Append a metric that has one sample for each shard, that is, for each store
+ * of the arbiter. `values` is in the order of the shards. */
 void metrics_for_shards(const struct arbiter_node *node, struct hf_buf *to,
                         const char *name, const char *type, const char *help,
                         const uint64_t *values);

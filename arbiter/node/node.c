@@ -86,9 +86,9 @@ void arbiter_node_close(struct arbiter_node *node)
 
 /*
  * Refuse an https client that has no verified credentials. There are two
- * exceptions: a host that is enrolling, and a Kubernetes pod whose token cannot
- * be checked at present, if the pod uses an existing session. Returns true if
- * the request was refused.
+ * exceptions: a host that is enrolling to get its certificate, and a Kubernetes
+ * pod whose token cannot be checked at present, if the pod uses an existing
+ * session. Returns true if the request was refused.
  *
  * The connection of a client without verified credentials is closed after the
  * answer, even if the request is served. So the client needs a new connection
@@ -158,9 +158,9 @@ struct hf_time arbiter_node_step(struct arbiter_node *node)
 
     /*
      * Read the clocks again, because the process may have been paused since
-     * `now` was last set. With an outdated `now`, we could date the start of a
-     * lease earlier than the client sent its request. The lease would then
-     * expire while the client still relies on it.
+     * `now` was last set. With an outdated `now`, a lease could get a start
+     * time from before the client sent its request. The lease would then expire
+     * while the client still relies on it.
      */
     read_clocks(&node->context);
     admission_begin_turn(node->admission);

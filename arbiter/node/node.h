@@ -71,7 +71,7 @@ void arbiter_node_drain(struct arbiter_node *node);
  * call this function once the last client has been answered, and repeat the
  * call after each arbiter_node_step. */
 bool arbiter_node_hand_over(struct arbiter_node *node);
-/* Read the class files again; see policy_reload. */
+/* Read the files of the lock classes again; see policy_reload. */
 enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,
                                        struct hf_error *error);
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state that all modules of a running arbiter share: its platform, its
- * settings, and the time at which the current step of the event loop runs. Only
- * arbiter/node changes a context; the other modules read it.
+ * The state that all modules of a running arbiter share: its interface to the
+ * operating system (platform.h), its settings, and the time at which the
+ * current step of the event loop runs. Only arbiter/node changes a context; the
+ * other modules read it.
  */
 #ifndef ARBITER_PLATFORM_CONTEXT_H
 #define ARBITER_PLATFORM_CONTEXT_H
@@ -24,9 +25,9 @@ struct arbiter_context {
     struct hf_wall wall;
 };
 
-/* Write one line to the log. Never log the id of a session or of a grant,
- * because another process with the client's identity might be able to use that
- * id. */
+/* Write one line to the log. Never log a session id or a grant id. Another
+ * process that authenticates as the same client might be able to use such an id
+ * to act on the client's locks. */
 void context_log(const struct arbiter_context *context,
                  enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

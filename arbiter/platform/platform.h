@@ -6,6 +6,8 @@
  *
  * Unless its comment says otherwise, a function must be called on the thread of
  * the event loop, and does not block.
+ *
+ * An exchange is an HTTP request that is waiting for its answer.
  */
 #ifndef ARBITER_PLATFORM_PLATFORM_H
 #define ARBITER_PLATFORM_PLATFORM_H

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Before a changed policy is written, this stops grants in the changed classes
- * by writing a "stamp" to each cluster. If the change makes a class form its
- * keys differently, this module also checks that the class is not in use. See
- * announce.h.
+ * Announces a new policy (a set of lock classes) before it is written; see
+ * announce.h. The announcement is a "stamp", which lists the changed classes
+ * and stops grants by their old rules. It is written into the epoch record of
+ * each cluster, because every grant is conditional on that record.
+ *
+ * If a changed class derives the lock key of a job differently than before,
+ * this module also checks that the class is not in use. Otherwise the same job
+ * could run twice, under two keys.
  */
 #include "arbiter/policy/announce.h"
 
@@ -21,10 +25,12 @@
  * runs before the stamp, so that grants are not stopped for a "policy apply"
  * that would be refused anyway. */
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
-/* The kinds of records that are scanned, in order. A client's records change in
- * the same order: a waiter becomes a holder, and a holder leaves a minimum hold
- * behind. So the scan cannot miss a client whose record changes its kind during
- * the scan. */
+/*
+ * The kinds of records that are scanned, in order. A client's records change in
+ * the same order: a waiter becomes a holder, and a holder may leave behind a
+ * minimum hold, which keeps the key taken for some time after the release. So
+ * the scan cannot miss a client whose record changes its kind during the scan.
+ */
 enum { WAITS, HOLDS, SHARES, MIN_HOLDS, AREAS };
 
 struct announcement {
@@ -186,8 +192,9 @@ static enum hf_err check_page(struct announcement *announcement,
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* Handle the store's answer. If another writer has changed the epoch record
- * first, the state stays as it is, and the next step tries again. */
+/* Handle the store's answer. If our write of the stamp has failed because
+ * another writer changed the epoch record first, the announcement stays in its
+ * phase, and the next step tries again. */
 static enum hf_err handle_answer(struct announcement *announcement,
                                  struct hf_error *error)
 {

@@ -3,11 +3,13 @@
  * The steps that "lockctl policy apply" takes before it writes a policy whose
  * classes have changed:
  *
- * 1. It writes a stamp into the epoch record of every cluster (core/stamp.h).
- * The stamp lists the changed classes, and from then on no arbiter grants a key
- * by their old rules.
- * 2. It checks that no class whose keys would get different names is in use,
- * because the same job could otherwise run twice under two names.
+ * 1. It writes a "stamp", which lists the changed classes, into the epoch
+ *    record of every cluster (core/stamp.h). Every grant is conditional on that
+ *    record, so from then on no arbiter grants a key by the old rules of those
+ *    classes.
+ * 2. If a class will derive the lock key of a job differently, it checks that
+ *    the class is not in use. The same job could otherwise run twice, under the
+ *    old key and the new key.
  *
  * Only policy.c uses this module. policy.c must have no store request of its
  * own in flight while an announcement runs.

@@ -40,8 +40,8 @@ const struct hf_field policy_document_fields[] = {
     HF_FIELD_END,
 };
 
-/* Compare two classes or two members. Both structs begin with their name as an
- * array of char. */
+/* Compare two struct hf_class or two struct arbiter_member by name. Both
+ * structs begin with their name as an array of char. */
 static int by_name(const void *left, const void *right)
 {
     return strcmp(left, right);

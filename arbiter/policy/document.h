@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The policy as a single value: the classes, the people, the readers and the
- * revoked identities. The store and the arbiter's state file hold it in the
- * same JSON format. policy.c keeps it up to date; see docs/internals/policy.md.
+ * The policy as a single value: the lock classes, which identities belong to
+ * which person, the identities with read-only access, and the revoked
+ * identities. The store and the arbiter's state file hold it in the same JSON
+ * format. policy.c keeps it up to date; see docs/internals/policy.md.
  */
 #ifndef ARBITER_POLICY_DOCUMENT_H
 #define ARBITER_POLICY_DOCUMENT_H
@@ -64,10 +65,13 @@ bool policy_document_fill(struct policy_document *to,
 /* Return the class with this name, or NULL. */
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name);
-/* Return whether a job could get a different key under `class` than under the
- * document's class of the same name. That is so if the key template, the scope
- * or the settings for slots differ (hf_class_key_digest). Returns false if the
- * document has no class of that name. */
+/*
+ * Return whether a job could get a different key under `class` than under the
+ * document's class of the same name. That is so if the two classes differ in a
+ * setting that determines the key, such as the key template
+ * (hf_class_key_digest). Returns false if the document has no class of that
+ * name.
+ */
 bool policy_document_renames_keys(const struct policy_document *document,
                                   const struct hf_class *class);
 /* Return the revocation of this identity, ignoring case, or NULL if the

@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the policy the same in memory, in the store and in the state file. A
- * "round" is one cycle of reading the policy from the store and, if necessary,
- * writing it. See policy.h, and docs/internals/policy.md for the steps of a
- * round.
+ * Keeps the policy (the lock classes, the people and the revoked identities)
+ * the same in memory, in the store, and in a local copy, the "state file". The
+ * "rules" are the policy without its revocations. In the store, the policy is
+ * split into several records, the "parts". One more record, the "head",
+ * describes the last change.
+ *
+ * A "round" is one cycle of reading the policy from the store and, if
+ * necessary, writing it. Before "lockctl policy apply" writes changed classes,
+ * it announces them with a "stamp" in each cluster, which stops grants in those
+ * classes until the new policy is written (announce.h). See policy.h, and
+ * docs/internals/policy.md for the steps of a round.
  */
 #include "arbiter/policy/policy.h"
 
@@ -20,12 +27,13 @@
 #include "core/record.h"
 
 #define ROUND_EVERY hf_span_ms(1000)
-/* How long a request may stay queued while the policy is being read from the
- * store. This is less than QUEUE_LIMIT in admission.c, because a request that
- * has been queued for QUEUE_LIMIT is refused. */
+/* How long a request may stay in the queue of admission control while the
+ * policy is being read from the store. This is less than QUEUE_LIMIT in
+ * admission.c, because a request that has been queued for QUEUE_LIMIT is
+ * refused. */
 #define AWAIT_LIMIT hf_span_ms(4000)
-/* If a "policy apply" has stamped a cluster (see announce.h) and has not
- * written its policy after this time, we assume that its arbiter has died. */
+/* If a "policy apply" has written its stamp, but after this time has still not
+ * written its policy, we assume that its arbiter has died. */
 #define STAMP_LIMIT hf_span_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
@@ -42,8 +50,9 @@ struct policy {
     /* Requests that must next be submitted to their shard. */
     struct hf_request_queue to_submit;
     bool has_new_revocations;
-    /* If a reload would make a class form its keys differently, the reload is
-     * carried out by this internal POLICY_APPLY request; see policy_reload. */
+    /* If the reloaded class files change how a class derives the lock key of a
+     * job, the reload is carried out by this internal POLICY_APPLY request; see
+     * policy_reload. */
     struct hf_request reload;
     bool wants_reload;
 
@@ -62,8 +71,9 @@ struct policy {
     bool is_round_wanted; /* begin the next round without waiting */
     struct hf_time began_at;
     struct hf_time checked_at; /* `began_at` of the last completed round */
-    /* The error of the last failed round that served no request. Any successful
-     * round resets the code to OK. */
+    /* The error of the last periodic round that failed. (A round that handles a
+     * request reports its error to that request instead.) Any successful round
+     * resets the code to OK. */
     struct hf_error last_error;
     /* The revision of the head record of `stored`, or 0 if the store has no
      * policy. */
@@ -94,9 +104,12 @@ struct policy {
     bool is_saving;
 };
 
-/* The policy is kept in the first shard whose cluster is in the "coord" tier.
- * That tier is the default group of clusters in the shard map. The shards are
- * sorted by name, so all arbiters choose the same cluster. */
+/*
+ * Return the shard (one of the arbiter's stores) that keeps the policy. It is
+ * the first shard whose cluster is in the "coord" tier, which is the group of
+ * clusters that serves lock keys by default. The shards are sorted by name, so
+ * all arbiters choose the same cluster.
+ */
 const struct shard *policy_home(const struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
@@ -190,8 +203,9 @@ static enum hf_err load_state_file(struct policy *policy,
                             "the store has lost no data",
                             file->path);
     if (file == former) {
-        /* The rules in the old file were never applied to etcd, so only its
-         * revocations count. */
+        /* The old file is from the time when the arbiter used its own database.
+         * Its rules were never applied to etcd, so only its revocations
+         * count. */
         policy->current.version = 0;
         policy->current.at_ms = 0;
     }
@@ -353,10 +367,12 @@ static enum hf_err set_up(struct policy *policy, struct hf_durable_file *former,
                     error->text);
         err = HF_ERR_OK;
     }
-    /* If there is no saved policy, take the classes from the local class files
+    /*
+     * If there is no saved policy, take the classes from the local class files
      * for the time being. They are not in force, because the version stays 0.
-     * But they say which keys are reserved, and so must be hidden from
-     * clients. */
+     * But we need them to know which keys a class reserves for certain clients,
+     * because those keys must be hidden from all other clients.
+     */
     if (!err && !current->classes)
         err = read_files(policy, current, error);
     publish_classes(policy);
@@ -477,10 +493,13 @@ static void finish_round(struct policy *policy, const struct hf_error *error)
         (void)hf_error_wrap(&request->error,
                             "it is revoked only at this arbiter so far, which "
                             "goes on trying to store that");
-    /* Submit an EPOCH_ADVANCE request to its shard even if reading or writing
-     * the policy has failed, because the advance may be needed to make the
-     * store usable again. The exception is the advance that initializes a new
-     * cluster (it has a `name`), which needs a stored policy. */
+    /*
+     * An EPOCH_ADVANCE raises the epoch (the upper part of all fencing tokens),
+     * which may be needed to make the store usable again after a loss of data.
+     * So submit the request to its shard even if reading or writing the policy
+     * has failed. The exception is a request with a `name`: it initializes a
+     * new cluster, which needs a stored policy.
+     */
     if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
         (!error || !request->in.advance.name[0]))
         hf_request_push(&policy->to_submit, request);
@@ -660,10 +679,13 @@ static enum hf_err decide_after_read(struct policy *policy,
     }
     if (!request && has_stale_stamp(policy))
         return overtake_stamp(policy, error);
-    /* A periodic round, which serves no request, does not write while a request
-     * is queued. That request may be a revocation, which is already in force in
-     * memory. If this round stored the revocation, the head record would name
-     * the arbiter as the author, and not the request's sender. */
+    /*
+     * A periodic round, which handles no request, does not bring the store up
+     * to date while a request is queued. That request may be a revocation,
+     * which is already in force in memory. If this round stored the revocation,
+     * the head record would name the arbiter as the author, and not the
+     * request's sender.
+     */
     if (document == &policy->next ||
         (is_store_behind(policy) && (request || !policy->waiting.first))) {
         err = encode_document(policy, document, error);
@@ -917,10 +939,13 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
                              : policy->checked_at.ns >= asked_at.ns;
     enum hf_request_kind kind;
 
-    /* If a policy is in force, for example from the state file, requests wait
-     * only until the first round has completed. If no policy is in force, each
-     * request waits for a round that began after the request arrived, because a
-     * policy may just have been applied at another arbiter. */
+    /*
+     * Decide which round the request must wait for. If a policy is in force,
+     * for example from the state file, requests wait only until the arbiter's
+     * first round has completed. If no policy is in force, a request waits for
+     * a round that began after the request arrived, because a policy may just
+     * have been applied at another arbiter.
+     */
     if (has_read ||
         hf_time_reached(hf_time_add(since, AWAIT_LIMIT),
                         policy->context->now) ||

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The policy that this arbiter enforces: the classes, the people and the
+ * The policy that this arbiter enforces: the lock classes, the people and the
  * revoked identities. This module reads the policy from the store every second,
  * keeps a copy in a state file, and writes the policy back if the store has
  * lost it. One such cycle is called a round. Lease renewals never wait for a
@@ -46,11 +46,11 @@ enum hf_err policy_open(const struct arbiter_context *context,
 void policy_close(struct policy *policy);
 /*
  * Read the class files again and put them into force. Call this only in an
- * arbiter with its own SQLite database. If the files change how a class forms
- * its keys, they are not applied now, but by the next round. If that class has
- * locks at that time, the round keeps the old classes and logs an error. The
- * errors are those of the platform's read_policy_files, and leave the policy
- * unchanged.
+ * arbiter with its own SQLite database. If the files change how a class derives
+ * the lock key of a job, they are put into force only by the next round. If
+ * that class then has locks, the round keeps the old classes and logs an error.
+ * The errors are those of the platform's read_policy_files, and leave the
+ * policy unchanged.
  */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
 /* Advance the current round, or begin a round if one is due. Call this in every
@@ -63,7 +63,7 @@ struct hf_time policy_tick(struct policy *policy);
  * their contents are updated in place. */
 const struct policy_document *policy_current(const struct policy *policy);
 const struct hf_classes *policy_classes(const struct policy *policy);
-/* Return the shard whose store holds the policy. */
+/* Return the shard (one of the arbiter's stores) that holds the policy. */
 const struct shard *policy_home(const struct policy *policy);
 /* Return the longest TTL that a running job may have, under the current policy
  * or an earlier one. */
@@ -72,9 +72,9 @@ int64_t policy_ttl_max_ms(const struct policy *policy);
  * store has not been initialized, or may have lost data), or the error from
  * reading the store. */
 enum hf_err policy_require(const struct policy *policy, struct hf_error *error);
-/* Should this request stay in its queue, because the store may hold a policy
- * that this arbiter has not read yet? A request waits for at most 4 s, and a
- * renewal never waits. */
+/* Should this request stay in the queue of admission control, because the store
+ * may hold a policy that this arbiter has not read yet? A request waits for at
+ * most 4 s, and a renewal never waits. */
 bool policy_must_wait(struct policy *policy,
                       const struct hf_exchange *exchange);
 /* Return whether any identity has been revoked since the last call. */
@@ -82,11 +82,14 @@ bool policy_take_new_revocations(struct policy *policy);
 
 /*
  * If this module has to handle the request, take the request over and return
- * true; policy_next_done later returns it. Otherwise return false. The module
- * handles POLICY_APPLY and REVOKE. On etcd, it also holds back an EPOCH_ADVANCE
- * until a round has tried to bring the stored policy up to date. It does so if
- * `shard`, to which the request was routed, is the shard that stores the
- * policy, or if there is no policy yet.
+ * true; policy_next_done later returns the request. Otherwise return false.
+ * `shard` is the store to which the request was routed.
+ *
+ * The module handles POLICY_APPLY and REVOKE. On etcd it also takes an
+ * EPOCH_ADVANCE, which is needed, for example, to put a new or restored cluster
+ * into service. It does so if `shard` holds the policy or if there is no policy
+ * yet. The EPOCH_ADVANCE is only delayed, until a round has tried to bring the
+ * stored policy up to date.
  */
 bool policy_take(struct policy *policy, struct hf_request *request,
                  const struct shard *shard);

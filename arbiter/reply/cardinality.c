@@ -50,10 +50,12 @@ static struct cardinality_row *row_of(struct cardinality *cardinality,
     for (size_t i = 0; i < CARDINALITY_ROWS; i++)
         if (cardinality->names[i] == hash && strcmp(rows[i].name, name) == 0)
             return &rows[i];
-    /* Reuse the row that has the fewest keys. If several rows tie, the first
-     * one found is taken. The search starts at a position that depends on the
-     * name, so that new namespaces do not keep evicting each other from the
-     * same row. */
+    /*
+     * Give the new namespace the row of the table that has the fewest keys. If
+     * several rows tie, the first one found is taken. The search starts at a
+     * position that depends on the name, so that new namespaces do not keep
+     * evicting each other from the same row.
+     */
     for (size_t i = 0; i < CARDINALITY_ROWS; i++) {
         size_t at = (hash + i) % CARDINALITY_ROWS;
 

@@ -59,13 +59,14 @@ void counters_add_acquire(struct counters *counters,
         return;
     counters->waits_granted += request->out.acquire.waited;
     class = hf_classes_find(classes, request->class_name);
-    /* Classes in the "entity" tier are meant to have many keys, so their keys
-     * are not counted. */
+    /* A lock class with "tier: entity" is meant to have very many keys, so its
+     * keys are not counted. */
     if (!class || class->entity)
         return;
-    /* Any client may read the metrics, but a key that its class reserves is
-     * confidential, and the namespace is a part of the key. So count a reserved
-     * key under the name of its class instead of its namespace. */
+    /* Any client may read the metrics, but a key that its class reserves for
+     * certain clients is confidential, and the namespace is a part of the key.
+     * So count a reserved key under the name of its class instead of its
+     * namespace. */
     if (hf_names_match(class->reserves, request->key))
         (void)snprintf(name, sizeof(name), "class %s", class->name);
     else

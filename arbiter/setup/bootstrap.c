@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command "arbiter bootstrap", and the format of its join files. */
+/*
+ * The command "arbiter bootstrap", and the format of its join files.
+ *
+ * A join file lists all servers, and contains the CAs with their private keys.
+ * "arbiter bootstrap" writes one for each server, and "arbiter join" configures
+ * that server from it.
+ */
 #include "arbiter/setup/bootstrap.h"
 
 #include <errno.h>
@@ -136,7 +142,7 @@ static enum hf_err write_file(const struct arbiter_join_file *file,
 
 /* If an earlier run has written the join file `path`, check that the file
  * describes the same cluster as `plan`. If `authority` and `etcd` are still
- * empty, copy the file's two CAs into them. */
+ * empty, copy into them the file's CA for hosts and its CA for etcd. */
 static enum hf_err reuse_join_file(const struct arbiter_join_file *plan,
                                    const char *path, struct hf_buf *authority,
                                    struct hf_buf *etcd, struct hf_error *error)

@@ -116,7 +116,7 @@ static enum hf_err ensure_credentials(const struct arbiter_options *options,
 /* ---- the command --------------------------------------------------------- */
 
 /* Register the host with the running arbiter, so that no other machine can
- * claim its name with a join token. */
+ * enroll itself under the same name with a join token. */
 static enum hf_err record_host(const struct arbiter_options *options,
                                const struct hf_host *host,
                                struct hf_error *error)

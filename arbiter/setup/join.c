@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The command "arbiter join". It only writes configuration and starts the
+ * The command "arbiter join", which sets up etcd and the arbiter on one server.
+ * Its input is a join file from "arbiter bootstrap", which names all servers
+ * and contains the CAs. The command only writes configuration and starts the
  * units; systemd and etcd then form the cluster.
  */
 #include "arbiter/setup/join.h"
@@ -465,9 +467,9 @@ static enum hf_err check_no_server_answers(struct join *join,
     return HF_ERR_OK;
 }
 
-/* Check that etcd's data on this server belongs to this set-up, and that the
- * server is still a member. `is_removed` says that the cluster has answered,
- * and does not list this server as a member. */
+/* Check that etcd's data on this server belongs to a cluster that "arbiter
+ * join" has set up, and that the server is still a member. `is_removed` says
+ * that the cluster has answered, and does not list this server as a member. */
 static enum hf_err check_own_data(const struct join *join, bool is_removed,
                                   struct hf_error *error)
 {
@@ -597,11 +599,13 @@ static enum hf_err check_and_plan(struct join *join, const char *path,
     if (arbiter_join_file_read(&join->plan, path, error) ||
         find_etcd(join, error))
         return error->code;
-    /* Refuse a join file that is meant for another server. We take that to be
-     * the case if the name of the file's server does not resolve to this
-     * machine, but the name of another server does. The first condition alone
-     * is not enough, because behind NAT no server's name resolves to a local
-     * address. */
+    /*
+     * Refuse a join file that is meant for another server. The file lists all
+     * servers, and says which one it is for. We refuse it if the name of that
+     * server does not resolve to this machine, while the name of another listed
+     * server does. The first condition alone is not enough, because behind NAT
+     * no server's name resolves to a local address.
+     */
     for (size_t i = 0; i < join->plan.server_count; i++)
         if (is_this_machine(join, join->plan.servers[i]) &&
             !is_this_machine(join, join->plan.server))

@@ -14,10 +14,12 @@
 #include "base/utc.h"
 #include "client/call.h"
 
-/* Print how many locks `identity` holds or waits for. If the identity appears
- * in no lock and in no record of a job's last run, warn that the name may be
- * misspelled. Locks and last runs are our only evidence that a name is in
- * use. */
+/*
+ * Print how many locks `identity` holds or waits for. The store also has a
+ * record of the last run of each job. If the identity appears neither in a lock
+ * nor in such a record, we have no evidence that it exists, so warn that the
+ * name may be misspelled.
+ */
 static enum hf_err print_holdings(struct hf_sys *sys,
                                   struct hf_transport *transport,
                                   const char *identity, struct hf_error *error)
@@ -48,7 +50,8 @@ static enum hf_err print_holdings(struct hf_sys *sys,
             else
                 leased++;
         }
-        /* After the last page of holds, list the last runs. */
+        /* After the last page of locks, list the records of the jobs' last
+         * runs. */
         more = page->more || !list.in.list.ended;
         list.in.list.ended |= !page->more;
         memcpy(list.in.list.after, page->next, HF_CURSOR_SIZE);

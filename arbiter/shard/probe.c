@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The health probe of a shard; see probe.h. Every two seconds the probe sends a
- * series of requests, called a round. Each answer triggers the next request of
- * the round: MAP_SHOW (only on etcd), EPOCH_SHOW, FREEZE_LIST, LIST and
- * EXPECT_LIST. If the store has many locks, some rounds end before LIST. If it
- * has many jobs with --expect-every, some rounds end before EXPECT_LIST.
+ * The health probe of a shard, which is one of the arbiter's stores; see
+ * probe.h. Every two seconds the probe sends a series of requests, called a
+ * round. Each answer triggers the next request of the round: MAP_SHOW (only on
+ * etcd), EPOCH_SHOW, FREEZE_LIST, LIST and EXPECT_LIST. If the store has many
+ * locks, some rounds end before LIST. EXPECT_LIST lists the jobs that run with
+ * --expect-every, and so must succeed at regular intervals. If there are many
+ * such jobs, some rounds end before EXPECT_LIST.
  */
 #include "arbiter/shard/probe.h"
 
@@ -30,7 +32,7 @@ struct probe {
     bool was_slow; /* the last answer took SLOW_ANSWER or longer */
     struct hf_time next_at;
     uint64_t uncounted; /* rounds since holds and waiters were counted */
-    /* answers to LIST since the jobs with --expect-every were requested */
+    /* How many LIST requests have been answered since the last EXPECT_LIST. */
     uint64_t unlisted;
     struct probe_report report;
 };

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The health probe of one shard. Every two seconds it sends a round of requests
- * to the lock service, as a client would. They show whether the store answers,
- * whether it is sealed (refuses grants because it may have lost data), and how
- * many locks are held. /readyz and /metrics report the results.
+ * The health probe of one shard, that is, of one store of the arbiter. Every
+ * two seconds it sends a round of requests to the lock service, as a client
+ * would. They show whether the store answers, whether it is sealed (refuses
+ * grants because it may have lost data), and how many locks are held. /readyz
+ * and /metrics report the results.
  */
 #ifndef ARBITER_SHARD_PROBE_H
 #define ARBITER_SHARD_PROBE_H
@@ -15,8 +16,9 @@
 struct probe_report {
     bool has_answer;
     struct hf_error trouble; /* the store's last error; code OK if none */
-    /* Says how the cluster's shard map differs from the arbiter's. The code is
-     * OK if they agree. */
+    /* The shard map assigns lock keys to clusters. This error says how the map
+     * that the cluster has stored differs from the arbiter's map. Its code is
+     * OK if the maps agree. */
     struct hf_error mismatch;
     bool has_map; /* the cluster has a map record */
     /* The cluster has the same shard map as this arbiter, and no keys are being

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Creates and runs the shards of an arbiter; see shard.h. */
+/* Creates and runs the shards of an arbiter; see shard.h. A shard is one store
+ * with its lock service, its health probe and its history file. */
 #include "arbiter/shard/shard.h"
 
 #include <stdio.h>
@@ -126,10 +127,12 @@ enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
     if (has_contact(shard) ||
         !hf_time_reached(hf_time_add(shard->connected_at, CONTACT_LIMIT), now))
         return HF_ERR_OK;
-    /* NOSPACE and SUSPENDED mean that etcd answers but must not be used. Report
+    /*
+     * NOSPACE and SUSPENDED mean that etcd answers but must not be used. Report
      * these errors unchanged. If we reported UNAVAILABLE, clients would assume
-     * an outage, and the jobs of a class with "quorum_loss: open" would run
-     * without a lock. */
+     * an outage, and would run jobs without a lock if their class allows that
+     * during an outage ("quorum_loss: open").
+     */
     if (trouble->code == HF_ERR_NOSPACE || trouble->code == HF_ERR_SUSPENDED)
         return hf_error_set(error, trouble->code, "%s%s", shard->label,
                             trouble->text);

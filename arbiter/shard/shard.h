@@ -30,7 +30,7 @@ struct shard_list {
     size_t count;
 };
 
-/* What the platform provides to create one shard. */
+/* What the daemon or the simulator provides to create one shard. */
 struct shard_setup {
     struct hf_store *store;
     struct hf_map_config config;
@@ -67,7 +67,7 @@ struct hf_time shard_wake_at(const struct shard *shard);
 /* Return the properties and status of the shard's store. */
 const struct hf_store_traits *shard_traits(const struct shard *shard);
 /* Is the store connected? If not, etcd cannot be used at the moment, and the
- * shard's session key may be outdated. */
+ * shard's key for signing session ids may be outdated. */
 bool shard_is_connected(const struct shard *shard);
 /* Fail if the store has been unreachable for some seconds. The arbiter then
  * sends the shard's clients to other arbiters. Errors: UNAVAILABLE; NOSPACE or

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The threads that write and read the trail's file; see disk.h. */
+/* The threads that write and read the trail, which is the SQLite file with the
+ * history of the locks; see disk.h. The writer thread copies the changes of the
+ * store to the file. */
 #include "arbiter/trail/disk.h"
 
 #include <fcntl.h>
@@ -74,10 +76,12 @@ static enum hf_err open_file(struct trail_writer *writer,
     return HF_ERR_OK;
 }
 
-/* Save the offset between the wall clock and the steady clock if it differs
+/*
+ * Save the offset between the wall clock and the monotonic clock if it differs
  * from the saved offset by at least HF_AUDIT_SKEW_MS / 10. The next arbiter
  * process compares the saved offset with its own, to detect that the clock was
- * stepped between the two runs. */
+ * stepped between the two runs.
+ */
 static enum hf_err save_clock(struct trail_writer *writer,
                               struct hf_error *error)
 {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The two worker threads of a trail, which do the blocking I/O on its SQLite
- * file. One writes and the other reads. Each worker shares one struct with the
- * event loop, which may use that struct only while the worker is parked, that
- * is, waiting for the loop to resume it (see struct arbiter_worker). This
- * module is private to arbiter/trail.
+ * The two worker threads that do the blocking I/O on a trail, which is the
+ * SQLite file with the history of the locks. One writes and the other reads.
+ * Each worker shares one struct with the event loop, which may use that struct
+ * only while the worker is parked, that is, waiting for the loop to resume it
+ * (see struct arbiter_worker). This module is private to arbiter/trail.
  */
 #ifndef ARBITER_TRAIL_DISK_H
 #define ARBITER_TRAIL_DISK_H
@@ -29,10 +29,12 @@ struct trail_progress {
     uint32_t epoch;
     uint64_t revision;
     int64_t whole_ms;
-    /* The offset between the wall clock and the steady clock that applies to
-     * the file's newest rows. After a step of the wall clock, this value
-     * changes only when the step has been recorded in the file. It is 0 if the
-     * offset is not known yet. */
+    /*
+     * The offset between the wall clock and the steady (monotonic) clock at the
+     * time when the file's newest rows were written. After a step of the wall
+     * clock, this value changes only when the step has been recorded in the
+     * file. It is 0 if the offset is not known yet.
+     */
     int64_t offset_ms;
 };
 
@@ -49,9 +51,9 @@ struct trail_writer {
      * started. */
     int64_t offset_ms;
     uint64_t bytes_max;
-    /* When the writer parks, this is the request that the event loop should
-     * submit to the lock service for it. NULL means that the writer only wants
-     * to pause after an error. */
+    /* The writer sets this before it parks. It is the request that the event
+     * loop should submit to the lock service on the writer's behalf. NULL means
+     * that the writer only wants to pause after an error. */
     struct hf_request *wanted;
     struct trail_progress made;
 };

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The event loop's side of a trail (a shard's history file). The loop submits
- * the writer thread's requests to the lock service, and passes the queries of
- * clients to the reader thread.
+ * The event loop's side of a trail, which is the SQLite file with the history
+ * of the locks in one store. A writer thread learns of changes through WATCH
+ * requests, and commits them to the file in batches. A reader thread answers
+ * the queries of clients. The loop submits the writer's requests to the lock
+ * service, and passes the queries to the reader.
  */
 #include "arbiter/trail/trail.h"
 
@@ -37,7 +39,8 @@ struct trail {
     struct arbiter_worker *read_worker;
     struct trail_reader reader;
 
-    /* The loop's copy of writer.made, which it can read at any time. */
+    /* The loop's copy of the writer's progress (writer.made). Unlike the
+     * original, the copy may be read while the writer thread runs. */
     struct trail_progress seen;
     bool is_submitted;             /* the lock service has writer.wanted */
     bool is_watching;              /* the writer's last request was a WATCH */
@@ -79,11 +82,13 @@ static bool has_waited(const struct trail *trail, struct hf_time since,
     return hf_time_reached(hf_time_add(since, span), trail->context->now);
 }
 
-/* Return whether the writer should stop waiting for more changes, and commit
+/*
+ * Return whether the writer should stop waiting for more changes, and commit
  * its batch. `after` is the revision up to which the writer has read the
- * changes. A commit is due COMMIT_EVERY after the batch began. It is due sooner
- * if a query is waiting for a revision up to `after`, but never sooner than
- * QUERY_POLL_EVERY after the batch began. */
+ * changes. A commit is normally due COMMIT_EVERY after the batch began. If a
+ * query is waiting for a revision that the writer has read but not committed,
+ * the commit is due after only QUERY_POLL_EVERY.
+ */
 static bool is_commit_due(const struct trail *trail, uint64_t after)
 {
     if (!has_waited(trail, trail->batch_began_at, QUERY_POLL_EVERY))
@@ -96,10 +101,12 @@ static bool is_commit_due(const struct trail *trail, uint64_t after)
     return has_waited(trail, trail->batch_began_at, COMMIT_EVERY);
 }
 
-/* The writer thread is parked, that is, it waits for the event loop. Return
- * whether to resume it although the lock service has not answered. Resuming
- * ends the pause that the writer makes after an error, or cuts its WATCH
- * request short so that the writer commits. */
+/*
+ * The writer thread is waiting for the event loop. Return whether to resume it
+ * now, without an answer from the lock service. There are two reasons to do so:
+ * the writer's pause is over, or its WATCH request should be cut short so that
+ * it commits its batch.
+ */
 static bool should_resume_writer(const struct trail *trail)
 {
     const struct hf_request *wanted = trail->writer.wanted;
@@ -164,11 +171,13 @@ static void complete_query(struct trail *trail, struct hf_request *query,
 
 /*
  * Return the present time, on the same time scale as the timestamps in the rows
- * that the reader has read. The result differs from the wall clock if the wall
- * clock has stepped and the writer has not yet recorded the step. The writer
- * cannot record a step while the store is unreachable or the disk is full. The
- * client compares this time with its own clock, to learn whether it can trust
- * the times of the rows.
+ * that the reader has read. The client compares this time with its own clock,
+ * to learn whether it can trust those timestamps.
+ *
+ * The result is normally the wall clock. But after a step of the wall clock,
+ * the rows keep the old time scale until the writer has recorded the step in
+ * the file. The writer cannot do that while the store is unreachable or the
+ * disk is full.
  */
 static int64_t now_of_rows_ms(const struct trail *trail)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The trail of one shard: a local SQLite file that records who held which lock
- * and when (docs/internals/trail.md). One worker thread writes the file, and
- * another answers queries from it. The event loop waits for these threads only
- * in trail_close. All functions here must be called from the event loop.
+ * A trail is a local SQLite file that records, for one store, who held which
+ * lock and when (docs/internals/trail.md). One worker thread writes the file,
+ * and another answers queries from it. The event loop waits for these threads
+ * only in trail_close. All functions here must be called from the event loop.
  */
 #ifndef ARBITER_TRAIL_TRAIL_H
 #define ARBITER_TRAIL_TRAIL_H

@@ -27,6 +27,7 @@ type acquisition struct {
 	askedAt   instant
 	waitUntil instant
 
+	// The grant id is a random id by which the arbiters recognize copies of one request.
 	// Each attempt has a new grant id, and may use another lease.
 	grantID string
 	lease   *lease
@@ -80,10 +81,11 @@ func (a *acquisition) isWaiting() bool { return now() < a.waitUntil }
 // so that asking again may help.
 func isFailure(err error) bool { return errors.Is(err, ErrUnavailable) && statusOf(err) == 0 }
 
-// attempt asks for the key with one grant id. If the key is for a Session, attempt joins
-// one of its leases, but none of those in avoid; isNewLease then reports whether a lease
-// had to be opened for this key. After an error, attempt leaves the lease, and withdraws
-// the request unless an arbiter has definitely refused it.
+// attempt requests the key once, under a new grant id. If the key is for a Session, attempt
+// adds the key to one of the Session's leases that is not in avoid. isNewLease reports
+// whether a new lease had to be opened for that. After an error, attempt stops using the
+// lease. It also withdraws the request, unless an arbiter has definitely refused the
+// request and no copy of it is unanswered.
 func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock *Lock, isNewLease bool, err error) {
 	a.grantID = randomID() // S2
 	a.lease = nil
@@ -238,8 +240,8 @@ func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt insta
 }
 
 // withdraw tells the arbiters to refuse all copies of the request from now on. If the
-// request has already got the key, that hold is released. To keep the hold, pass its token;
-// otherwise pass 0.
+// request has already got the key, the key is released, unless token is the fencing token
+// of that grant. Pass 0 to release the key in any case.
 func (a *acquisition) withdraw(token int64) {
 	body := struct {
 		Secret string `json:"secret"`

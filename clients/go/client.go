@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package holdfast takes locks with leases and fencing tokens from Holdfast's arbiters.
+// Package holdfast takes locks with leases and fencing tokens from Holdfast's servers,
+// which are called arbiters.
 //
 // A library cannot stop its program. A lock's context ends before its lease can, but a
 // program that is paused may wake up and write after somebody else has got the key. Only
 // the resource can refuse that write. So send [Lock.Token] with each write, or use
 // [Lock.Claim] and [Lock.Guard] for PostgreSQL.
 //
-// Each lock belongs to a session at the arbiters, which is a lease that this package renews in
-// the background. A lock gives its program two signals. Doubt ([Lock.Doubt]) means that renewals
-// are failing: start no new work. The fence signal ([Lock.Context]) means that the lock is lost,
-// or about to be: stop.
+// Each lock belongs to a session at the arbiters, which is a lease that this package renews
+// in the background. A lock gives its program two signals. Doubt ([Lock.Doubt]) means that
+// renewals are failing: start no new work. The fence signal ([Lock.Context]) means that the
+// lock is lost, or about to be: stop.
 //
 // Labels such as S3 or L5 in the comments name the rules in docs/protocol.md.
 package holdfast
@@ -40,8 +41,8 @@ type Client struct {
 	classes map[string]class
 }
 
-// New reads the configuration. It does not connect yet. On an enrolled host the zero
-// Config is enough.
+// New reads the configuration. It does not connect yet. On a host that was set up with
+// "lockctl host enroll", the zero Config is enough.
 func New(config Config) (*Client, error) {
 	transport, err := newTransport(config)
 	if err != nil {
@@ -65,11 +66,11 @@ func (c *Client) Close() {
 	}
 }
 
-// Lock acquires the key in a session that has no other keys. While others hold the key, Lock
-// waits. It returns the error of ctx if ctx ends first, and [ErrBusy] after the longest wait
-// that the class allows. It returns [ErrUnavailable] if no arbiter answers for 10 s before the
-// wait has begun; during the wait it keeps trying. Once Lock has returned, the end of ctx has no
-// effect on the lock.
+// Lock acquires the key in a session that has no other keys. While others hold the key,
+// Lock waits. It returns the error of ctx if ctx ends first, and [ErrBusy] after the
+// longest wait that the lock's class (see [WithClass]) allows. It returns [ErrUnavailable]
+// if no arbiter answers for 10 s before the wait has begun; during the wait it keeps
+// trying. Once Lock has returned, the end of ctx has no effect on the lock.
 func (c *Client) Lock(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	return c.newAcquisition(key, nil, options).run(ctx, true)
 }
@@ -90,7 +91,8 @@ type settings struct {
 	minHold time.Duration
 }
 
-// WithClass names the class whose rules apply, instead of "default".
+// WithClass selects the lock's class, instead of the class "default". A class is a named
+// set of rules for locks, such as the default TTL and the longest wait.
 func WithClass(name string) Option { return func(s *settings) { s.class = name } }
 
 // WithTTL sets how long the lease lasts without a renewal, instead of the class's default. A

@@ -104,14 +104,15 @@ func (e *endpoint) authorize(message *http.Request) error {
 	return err
 }
 
-// send makes one attempt, and returns the answer without judging it. If the body is not JSON,
-// the answer has only its status.
+// send makes one attempt, and returns the answer without checking it for errors. If the
+// body is not JSON, the answer has only its status.
 //
-// isHedge means that an earlier attempt of the same request is still waiting at this address.
-// Such an attempt gets a separate pool. In the shared pool it would take over the earlier
-// attempt's connection as soon as that attempt is answered, and then close the connection when
-// it is itself cancelled. On a slow link, a new connection for the next renewal would take too
-// long.
+// isHedge means that an earlier attempt of the same request is still waiting for an answer
+// from this address. The new attempt then gets a separate connection pool. In the shared
+// pool, the new attempt would take over the earlier attempt's connection as soon as the
+// earlier attempt is answered. The new attempt would then be cancelled, which would close
+// that connection. The next renewal would need a new connection, and on a slow link that
+// takes too long.
 func (e *endpoint) send(ctx context.Context, r request, isHedge bool) (*answer, error) {
 	pool, err := e.connections()
 	if err != nil {

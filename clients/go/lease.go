@@ -19,8 +19,8 @@ const (
 	holdBytes       = 100
 	renewalBytesMax = 64*1024 - 100
 	slowAnswersMax  = 5 // slow renewals after which a new grant is given up (S5)
-	// Go's timers stand still while the machine is suspended, so keep reads the clock at least
-	// this often (S6).
+	// Go's timers stand still while the machine is suspended, so the method keep reads the
+	// clock at least this often (S6).
 	longestSleep = 500 * time.Millisecond
 	// How long a caller waits for the answer to a withdrawal, or to the closing of a session.
 	cleanUpLimit = 2 * time.Second
@@ -28,9 +28,9 @@ const (
 
 var errSessionOver = newError(ErrLost, "the session is closed")
 
-// A lease is one session at the arbiters. Its users are the locks in the session, and the
-// acquisitions that are in progress in it. The lease is renewed while it has users, and closed
-// when the last user leaves.
+// A lease is one session at the arbiters (the lock servers). Its users are the locks in the
+// session, and the acquisitions that are in progress in it. The lease is renewed while it
+// has users, and closed when the last user leaves.
 type lease struct {
 	client *Client
 	id     string
@@ -61,8 +61,8 @@ type holdRef struct {
 	Stands bool   `json:"stands,omitempty"`
 }
 
-// newLease returns a lease whose only user is the acquisition of this key. The caller must start
-// keep in a goroutine.
+// newLease returns a lease whose only user is the acquisition of this key. The caller must
+// run the lease's method keep in a goroutine.
 func (c *Client) newLease(id string, ttl time.Duration, sentAt instant, key string) *lease {
 	l := &lease{client: c, id: id, ttl: ttl, sentAt: sentAt, wake: make(chan struct{}, 1),
 		doubt: make(chan struct{}), sure: make(chan struct{}), locks: map[*Lock]struct{}{},
@@ -99,8 +99,8 @@ func (l *lease) setDoubt(inDoubt bool) {
 	}
 }
 
-// end stops the renewals for good (S10), and signals the fence to all locks, whose work must
-// stop by stopBy. It does not release any key (S11).
+// end stops the renewals for good (S10). It cancels the contexts of all locks of the lease,
+// which tells their work to stop by the time stopBy. It does not release any key (S11).
 func (l *lease) end(cause error, stopBy instant) {
 	l.cancel(cause)
 	l.setDoubt(true)
@@ -109,8 +109,8 @@ func (l *lease) end(cause error, stopBy instant) {
 	}
 }
 
-// isAlive reports whether the lease is still being renewed. It first reads the clock, and ends
-// the lease if the time for the fence has passed (S7).
+// isAlive reports whether the lease is still being renewed. It first reads the clock, and
+// ends the lease if the lease was not renewed in time, that is, by fenceAt (S7).
 func (l *lease) isAlive() bool {
 	if l.ctx.Err() == nil && now() >= l.fenceAt() {
 		l.end(newError(ErrLost, "the lease could not be renewed in time"), l.deadline())
@@ -137,9 +137,10 @@ func (l *lease) nextRenewal() instant {
 	return max(l.renewAt(), l.retryAt)
 }
 
-// locksToList returns the locks for the next renewal. They are always in the same order, and
-// lost locks are left out unless there are no others. So the arbiter recognizes the list, and
-// need not read every hold from etcd again (L8).
+// locksToList returns the locks for the next renewal. The locks are always in the same
+// order, and lost locks are left out unless there are no others. That lets the arbiter
+// recognize the list from the previous renewal, so that it need not read every lock from
+// etcd again (L8).
 func (l *lease) locksToList() []*Lock {
 	locks := slices.SortedFunc(maps.Keys(l.locks), func(a, b *Lock) int {
 		return cmp.Compare(a.hold.Grant, b.hold.Grant)
@@ -153,8 +154,9 @@ func (l *lease) locksToList() []*Lock {
 
 // ---- These methods lock l.mu themselves, except for startRenewal.
 
-// keep runs until the lease ends. It starts the renewals, and signals doubt and the fence. It
-// never waits for the network, so the fence is always on time (S7).
+// keep runs until the lease ends. It starts the renewals, and gives the locks their two
+// signals: doubt (renewals are failing) and the fence signal (the work must stop). It never
+// waits for the network, so the fence signal is always on time (S7).
 func (l *lease) keep() {
 	for {
 		pause, goesOn := l.tick()
@@ -169,8 +171,8 @@ func (l *lease) keep() {
 	}
 }
 
-// tick starts a renewal or signals doubt if that is due. It returns how long keep may sleep, and
-// false once the lease has ended.
+// tick starts a renewal if one is due, and tells the locks if a renewal is overdue. It
+// returns how long keep may sleep, and false once the lease has ended.
 func (l *lease) tick() (pause time.Duration, goesOn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -192,8 +194,8 @@ func (l *lease) tick() (pause time.Duration, goesOn bool) {
 	return next.sub(t), true
 }
 
-// startRenewal sends a renewal in a new goroutine. It must be called with l.mu locked. left is
-// the time until the fence.
+// startRenewal sends a renewal in a new goroutine. It must be called with l.mu locked. left
+// is the time until the locks' work must be told to stop, unless a renewal succeeds first.
 func (l *lease) startRenewal(left time.Duration) {
 	listed := l.locksToList()
 	var holds []holdRef
@@ -276,9 +278,10 @@ func (l *lease) leave(key string) {
 	}
 }
 
-// cleanUp sends a release, a withdrawal or the closing of a session, and waits up to limit for
-// the answer. If that fails and l is not nil, the request is repeated in the background for as
-// long as l is renewed, because the renewals would keep the key taken (L7).
+// cleanUp sends a release, the withdrawal of a request for a key, or the closing of a
+// session, and waits up to limit for the answer. If that fails and l is not nil, the
+// request is repeated in the background for as long as l is renewed, because the renewals
+// would keep the key taken (L7).
 func (c *Client) cleanUp(l *lease, limit time.Duration, r request) (*answer, error) {
 	r.hedgeAfter = min(limit/4, hedgeAfter)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)

@@ -50,8 +50,9 @@ func (k *Lock) SessionID() string { return k.lease.id }
 // paused. A context that is derived from it may end a moment later.
 func (k *Lock) Context() context.Context { return clockedContext{k.ctx, k} }
 
-// A clockedContext checks the deadline of the lease in each call of Done and Err. After a pause,
-// the program may run before the goroutine that would signal the fence (S7).
+// A clockedContext checks the deadline of the lease in each call of Done and Err. That is
+// needed after the process was paused, because the program's work may resume before the
+// goroutine that would cancel the context (S7).
 type clockedContext struct {
 	context.Context
 	lock *Lock
@@ -76,8 +77,9 @@ func (k *Lock) Err() error {
 	return context.Cause(k.ctx)
 }
 
-// Remaining returns how long it is certain that nobody else can get the key, unless operators
-// force its release. After the fence signal, this is the time that the work has left to stop.
+// Remaining returns how long it is certain that nobody else can get the key, unless
+// operators force its release. Once [Lock.Context] has ended, this is the time that the
+// work has left to stop.
 func (k *Lock) Remaining() time.Duration {
 	k.lease.mu.Lock()
 	defer k.lease.mu.Unlock()
@@ -97,8 +99,8 @@ func (k *Lock) Doubt() <-chan struct{} {
 	return k.lease.doubt
 }
 
-// Ready waits while there is doubt. It returns nil if new work may start. Otherwise it returns
-// the error of [Lock.Err], or that of ctx.
+// Ready waits while renewals are failing or overdue (see [Lock.Doubt]). It returns nil if
+// new work may start. Otherwise it returns the error of [Lock.Err], or that of ctx.
 func (k *Lock) Ready(ctx context.Context) error {
 	k.lease.mu.Lock()
 	sure := k.lease.sure
@@ -204,8 +206,9 @@ func (k *Lock) drop() {
 	delete(k.lease.locks, k)
 }
 
-// checked handles what a renewal has said about this hold. A hold that no longer exists is
-// fenced (S8). A new hold is confirmed if the answer came quickly enough (S5).
+// checked handles the answer to a renewal; stands says whether the key is still held. If it
+// is not, the lock's context ends (S8). If a new lock is waiting for confirmation, and the
+// answer came before the next renewal was due, the lock is now confirmed (S5).
 func (k *Lock) checked(stands bool) {
 	switch {
 	case !stands:

@@ -14,12 +14,13 @@ import (
 // parallelReleases is how many keys Close releases at a time. Each release needs a connection.
 const parallelReleases = 8
 
-// A Session holds many keys, and renews up to 500 of them with one request. It opens as many
-// sessions at the arbiters as it needs, at least one for each etcd cluster. It is safe for
-// concurrent use, and can acquire keys again after locks were lost.
+// A Session holds many keys, and renews up to 500 of them with one request. It opens as
+// many sessions at the arbiters as it needs, at least one for each etcd cluster. It is safe
+// for concurrent use, and can acquire keys again after locks were lost.
 //
-// If operators force the release of a key whose class has "enforcement: fenced", only that lock
-// is lost. In other classes, all locks that are renewed together with that key are lost too.
+// If operators force the release of a key whose class has "enforcement: fenced", only that
+// lock is lost. If the class lacks that setting, all locks that are renewed in the same
+// request as that key are lost too.
 type Session struct {
 	client  *Client
 	options []Option
@@ -93,8 +94,8 @@ func (s *Session) forget(lock *Lock) {
 	}
 }
 
-// join makes the caller a user of a lease that has room for the key and is not in avoid. If
-// there is no such lease, join opens one and sets isNew (L8).
+// join adds the key to one of the session's leases that has room for it and is not in
+// avoid. If there is no such lease, join opens one and sets isNew (L8).
 func (s *Session) join(ctx context.Context, key string, avoid map[*lease]bool) (l *lease, isNew bool, err error) {
 	select {
 	case s.opening <- struct{}{}:

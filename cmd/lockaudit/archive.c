@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit archive, import and verify: the commands that use an archive. */
+/*
+ * lockaudit archive, import and verify: the commands that use an archive. The
+ * lock history consists of rows, which are copied between two places: a *sink*
+ * (usually an SQLite or ClickHouse database) and an *archive* (a set of files
+ * in which later changes can be detected).
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +18,8 @@ struct copy {
     struct hf_sink *from;
     struct hf_sink *to;
     /*
-     * If set, `to` is the archive, and gets only rows that are newer than the
-     * archive's last row. Otherwise `from` is the archive.
+     * True if we copy from the sink to the archive, and false for the opposite
+     * direction. The archive gets only rows that are newer than its last row.
      */
     bool archives;
     struct hf_sink_query query;
@@ -68,8 +73,9 @@ static enum hf_err record_gap(struct copy *copy,
 }
 
 /*
- * Handle the rows at the start of the batch that share one epoch and lineage
- * (store id): copy them, or skip them if the archive already has them.
+ * Handle the rows at the start of the batch that have the same store id
+ * (`lineage`) and the same epoch (the high part of the fencing tokens): copy
+ * them, or skip them if the archive already has them.
  */
 static enum hf_err copy_some(struct copy *copy, size_t count,
                              struct hf_error *error)
@@ -107,8 +113,8 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
 }
 
 /*
- * Open an archive for appending, but only if it is intact. New segments would
- * make an archive that was tampered with look well maintained.
+ * Open an archive for appending, but only if it is intact. Adding new files to
+ * an archive that was tampered with would make it look well maintained.
  */
 static enum hf_err open_intact(const struct hf_sink_options *archive,
                                struct hf_sink **sink, struct hf_error *error)

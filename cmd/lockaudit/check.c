@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit check [FILE]: checks a history, and prints its first violation. */
+/*
+ * lockaudit check [FILE]: checks a lock history against the rules of safety,
+ * and prints the first violation. For example, an exclusive hold must not
+ * overlap another hold of its key, and fencing tokens must rise.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit export [PREFIX]: prints the changes as JSON lines. */
+/* lockaudit export [PREFIX]: prints the recorded changes of locks as JSON
+ * lines. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What the commands of lockaudit share: their options, their output buffer, and
- * their access to the history. main.c has the table of commands.
+ * their access to the history. main.c has the table of commands. A *sink* has a
+ * copy of the lock history. It is a database (SQLite or ClickHouse) or an
+ * archive.
  */
 #ifndef HF_LOCKAUDIT_H
 #define HF_LOCKAUDIT_H
@@ -37,8 +39,8 @@ struct lockaudit {
 };
 
 /*
- * Open the sink (the copy of the audit trail) that the user has named. Errors:
- * USAGE if no sink is named, and those of hf_sink_open.
+ * Open the sink that the user has named. Errors: USAGE if no sink is named, and
+ * those of hf_sink_open.
  */
 enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
                                 struct hf_sink **sink, struct hf_error *error);

@@ -2,7 +2,8 @@
 /*
  * Reads the history of the key or prefix that a command's operand names. For
  * both forms of `lockaudit who` (one moment, or a period), this module also
- * finds the holds, waits and gaps (spans, see audit/spans.h).
+ * finds the *spans* (audit/spans.h): the periods in which a key was held or
+ * waited for, and the gaps about which the history is not certain.
  */
 #ifndef LOCKAUDIT_QUESTION_H
 #define LOCKAUDIT_QUESTION_H

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockaudit tail: copies the trail (lock history) of an arbiter, or the changes
- * of the embedded store, into a sink, such as an SQLite file. It serves the
- * etcd clusters in turn, retries after errors, and writes metrics. It needs no
+ * lockaudit tail: copies the lock history into a *sink*, such as an SQLite
+ * file or an archive. The history comes either from the embedded (local
+ * SQLite) store, or from the *trail*, which is the history that an arbiter (a
+ * lock server) keeps. The command copies rows in batches, from each etcd
+ * cluster in turn. It retries after errors and writes metrics. It needs no
  * signal handlers, because it is safe to kill at any moment
  * (docs/internals/audit-tail.md).
  */
@@ -53,9 +55,9 @@ struct progress {
 
 struct tail {
     /*
-     * Must be the first member. `follow` copies the changes of the embedded
-     * store. When we copy an arbiter's trail instead, we still use the sink and
-     * the row buffer in `follow`.
+     * `follow` must be the first member. It copies the changes of the embedded
+     * store. When we copy an arbiter's trail instead, we use only its sink and
+     * its buffer of rows.
      */
     struct hf_follow follow;
     struct lockaudit *audit;
@@ -104,9 +106,9 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
         set_clusters(tail, request.out.maps.items->config.clusters);
     hf_request_clear(&request);
     /*
-     * USAGE only means that this kind of store has no map of clusters. After
-     * any other error, go on with the clusters from the last answer. If there
-     * has been no answer yet, return the error.
+     * The error USAGE only means that this kind of store has no list of
+     * clusters. After any other error, keep using the list that we fetched
+     * last. If we have never fetched a list, return the error.
      */
     if (err && err != HF_ERR_USAGE && !tail->map_at.ns)
         return err;
@@ -154,13 +156,15 @@ static bool is_covered(const struct progress *progress,
 }
 
 /*
- * Remember that the sink has caught up with the store. With --once, also record
- * that in the sink as a "checkpoint" row. The arbiter's trail may later be
- * wiped and begin anew at this revision. The checkpoint then tells the next run
- * of tail that there is no gap. Rows of the same revision are ordered by their
- * index. The checkpoint's index puts it after all changes of its revision, but
- * before any row about the trail itself that an arbiter may still add
- * (HF_AUDIT_INDEX_BEHIND in api/row.h).
+ * Remember that the sink has all changes up to the store's current revision.
+ * With --once, also write that fact into the sink, as a "checkpoint" row. If
+ * the arbiter's trail is later wiped and begins anew at this revision, the
+ * checkpoint tells the next run of tail that no change is missing.
+ *
+ * Rows of the same revision are ordered by their index. The changes of keys
+ * come first. Rows about the trail itself, such as its start, have an index of
+ * at least HF_AUDIT_INDEX_BEHIND. The checkpoint gets an index between these
+ * two groups.
  */
 static void record_caught_up(struct tail *tail, struct progress *progress,
                              const struct hf_epoch_info *store,
@@ -189,10 +193,11 @@ enum page_end { END_OF_PAGE, END_OF_BATCH, END_OF_TRAIL };
 
 /*
  * Add rows from `page` to the batch until the batch is full. Skip rows whose
- * lineage (store id) is not that of the current store. A change is unconfirmed
- * if this arbiter read it too late to know when it happened. End the batch
- * early where unconfirmed changes begin, so that the next batch can come from
- * an arbiter that read those changes in time.
+ * lineage (store id) is not that of the current store.
+ *
+ * End the batch early where *unconfirmed* changes begin. Those are changes that
+ * this arbiter read from etcd too late to know when they happened. The next
+ * batch can then come from another arbiter that read them in time.
  */
 static enum page_end take_page(struct hf_follow *batch,
                                struct progress *progress,
@@ -210,8 +215,9 @@ static enum page_end take_page(struct hf_follow *batch,
         *row = page->rows[i];
         /*
          * A "watching" row marks the start of the arbiter's trail. If the sink
-         * already has earlier rows, record a gap, unless we know that nothing
-         * happened between those rows and this one.
+         * already has earlier rows, turn this row into one that says that
+         * changes are missing, unless we know that nothing happened between
+         * those rows and this one.
          */
         if (progress->last.epoch && strcmp(row->change, "watching") == 0) {
             if (is_covered(progress, &row->at))

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the axis and the lanes of a timeline; see timeline.h. */
+/*
+ * Chooses the axis and the lanes of a timeline; see timeline.h. A *span* is a
+ * period in which a key was held or waited for. A *lane* is one line of the
+ * picture, and shows spans that do not overlap.
+ */
 #include "cmd/lockaudit/timeline.h"
 
 #include <stdio.h>
@@ -141,9 +145,9 @@ static void widen(struct hf_time_range *used, int64_t first_ms, int64_t last_ms)
 }
 
 /*
- * Choose the ends of the axis. Without --since, leave out the time before the
- * first hold, wait or mark. Without --until, leave out the time after the last
- * hold, wait or mark.
+ * Choose the ends of the time axis. Without --since, the axis begins with the
+ * first hold, wait or event given with --mark. Without --until, the axis ends
+ * with the last of those.
  */
 static void choose_axis(const struct lockaudit *audit,
                         struct timeline *timeline)

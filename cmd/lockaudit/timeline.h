@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Computes the layout of a timeline, which timeline_text.h and timeline_svg.h
- * draw.
+ * draw. A timeline shows *spans*: the periods in which a key was held or waited
+ * for, and the *gaps* about which the history is not certain.
  */
 #ifndef LOCKAUDIT_TIMELINE_H
 #define LOCKAUDIT_TIMELINE_H
@@ -47,8 +48,9 @@ bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
 const char *timeline_heading(const struct timeline *timeline, size_t lane);
 /* Return the host and program of a lane, in at most LABEL_BYTES bytes. */
 struct phrase timeline_label(const struct timeline *timeline, size_t lane);
-/* Whether the span is a hold that was ended by the expiry of its lease, by a
- * force-release or by a new epoch. */
+/* Whether the span is a hold that was ended by the expiry of its lease, by an
+ * operator's force-release, or by the start of a new epoch (which ends all
+ * holds, for example after a restore). */
 bool timeline_is_lost(const struct hf_audit_span *span);
 
 /*

@@ -101,8 +101,9 @@ static void add_span(const struct timeline *timeline,
 }
 
 /*
- * Draw the gaps, the ticks and the user's marks behind the lanes. `bottom` is
- * the y coordinate at which the lanes end.
+ * Draw the background: the gaps in the history, the ticks of the axis, and the
+ * events given with --mark. `bottom` is the y coordinate at which the rows of
+ * holds and waits end.
  */
 static void add_background(const struct timeline *timeline, int bottom,
                            struct hf_buf *out)

@@ -15,7 +15,8 @@
 enum { LEFT = LABEL_BYTES + 3, COLUMNS_MIN = 50, COLUMNS_MAX = 400, TICK = 12 };
 
 /*
- * If several spans fall into one cell, the character that comes later in this
+ * Each of these characters stands for a kind of period or event. If several
+ * fall into one cell of the picture, the character that comes later in this
  * list is shown.
  */
 static const char ranks[] = " ?.=#[!X";

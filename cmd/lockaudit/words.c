@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes spans in words; see words.h. */
+/* Describes holds, waits, and gaps in the history (together called spans) in
+ * words; see words.h. */
 #include "cmd/lockaudit/words.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes holds, waits and gaps (spans, see audit/spans.h) in words. */
+/* Describes *spans* (audit/spans.h) in words. A span is a period in which a key
+ * was held or waited for, or a gap about which the history is not certain. */
 #ifndef LOCKAUDIT_WORDS_H
 #define LOCKAUDIT_WORDS_H
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The access of lockctl's commands to the store: opening it, and sending
- * requests.
+ * requests. The store is either a local SQLite file or an arbiter (a lock
+ * server).
  */
 #ifndef LOCKCTL_CALL_H
 #define LOCKCTL_CALL_H

@@ -49,8 +49,8 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
     for (size_t i = 0; i < list.count; i++) {
         const char *key = list.lines[i].info->key;
 
-        /* A key with several shared holds has several lines; offer it only
-         * once. */
+        /* The list has one entry per hold, so a key with several shared holds
+         * is repeated; offer it only once. */
         if (i > 0 && strcmp(key, list.lines[i - 1].info->key) == 0)
             continue;
         offer_name(short_of(key, prefix), prefix, to);

@@ -111,7 +111,7 @@ int lockctl_config(struct lockctl *ctl)
     struct hf_error error;
     struct hf_json json;
 
-    /* Like lockrun, ignore an invalid configuration file if the store can be
+    /* As lockrun does, ignore an invalid configuration file if the store can be
      * opened without it. */
     if (hf_config_read(&ctl->sys, hf_config_file(), &config, &error)) {
         if (!store.text || strncmp(store.text, "https:", 6) == 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl doctor` fetches the metrics and the readiness of each arbiter
- * separately, checks them, and prints one line for each check.
+ * `lockctl doctor` fetches the metrics and the readiness of each arbiter (lock
+ * server) separately, checks them, and prints one line for each check.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -369,9 +369,10 @@ static const char *find_missing(const char *other, const char *metrics,
 /*
  * Checks that all arbiters serve the same store, by comparing each with the
  * first. Arbiters that are not ready are skipped: they grant nothing, and have
- * already been reported. Shortly before or after `lockctl cluster move`, one
- * arbiter may have more clusters than another, so the check also passes if the
- * stores of one are a subset of those of the other.
+ * already been reported. An arbiter has one store per etcd cluster. While
+ * clusters are being added or removed, one arbiter may have more of them than
+ * another. So the check also passes if one arbiter's stores are a subset of the
+ * other's.
  */
 static void check_stores(struct doctor *doctor)
 {
@@ -402,9 +403,9 @@ static void check_stores(struct doctor *doctor)
 }
 
 /*
- * Checks that arbiter number `i` accepts every issuer of tokens that another
- * arbiter accepts. Issuers are set in each arbiter.yaml, so a new server can
- * lack an issuer, and nobody would notice that before a failover.
+ * Checks that arbiter number `i` accepts every issuer of login or pod tokens
+ * that another arbiter accepts. Issuers are set in each arbiter.yaml, so a new
+ * server can lack an issuer, and nobody would notice that before a failover.
  */
 static void check_missing_issuers(struct doctor *doctor, size_t i)
 {

@@ -27,8 +27,8 @@ static void print_login_prompt(const char *url, const char *code)
 {
     struct hf_error safe;
 
-    /* The code and the URL come from the provider. hf_error_set is used here
-     * only to replace control characters in them. */
+    /* The code and the URL come from the identity provider. hf_error_set is
+     * used here only to replace control characters in them. */
     (void)hf_error_set(&safe, HF_ERR_OK,
                        "in a browser, confirm the code %s at %s", code, url);
     lockctl_note("%s", safe.text);

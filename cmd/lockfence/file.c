@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence file read, file write and file status. */
+/* lockfence file read, file write and file status: access to a file that
+ * refuses writers with stale fencing tokens. */
 #include "fence/file.h"
 
 #include <inttypes.h>

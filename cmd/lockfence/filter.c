@@ -23,8 +23,9 @@ struct filter {
 };
 
 /*
- * Like hf_fence_check, but with messages for the filter. The messages of
- * hf_fence_check advise the user to pass LOCK_SESSION or --rekey, but the
+ * Check the token against the mark (the highest accepted token), as
+ * hf_fence_check does, but with other error messages. The messages of
+ * hf_fence_check advise the user to pass LOCK_SESSION or --rekey, and the
  * filter uses neither.
  */
 static enum hf_err check_token(const struct hf_fence_mark *mark,

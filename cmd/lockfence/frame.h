@@ -45,8 +45,8 @@ int frame_main(int argc, char **argv,
 const char *frame_store(const struct lockfence_options *options);
 
 /*
- * Fill in the token, session id and key that this process presents to a fence,
- * from its options and the LOCK_* variables. Errors: as for
+ * Fill in the token, session id and key that this process presents to the
+ * protected resource, from its options and the LOCK_* variables. Errors: as for
  * hf_fence_holder_make.
  */
 enum hf_err frame_writer(const struct lockfence_options *options,

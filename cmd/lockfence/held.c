@@ -65,8 +65,8 @@ static int answer_from_state(const struct lockfence_run *run,
 }
 
 /*
- * Find a descriptor of the deleted file `path` that this process has inherited
- * from the job. Returns -1 if there is none.
+ * Find an open descriptor that this process has inherited from the job, and
+ * that refers to the deleted file `path`. Returns -1 if there is none.
  */
 static int find_deleted(const char *path)
 {

@@ -3,6 +3,9 @@
  * lockfence pausetest: tests whether a resource refuses a writer that was
  * paused until somebody else had its lock.
  *
+ * The user supplies a command that writes to the resource, and a verify command
+ * that prints its contents.
+ *
  * In each round a first holder gets the key and starts to write. Its writer
  * process is stopped. The next holder gets the key and writes. Then the first
  * writer continues, and must not change the contents. The next holder's write
@@ -58,8 +61,9 @@ struct test {
     /* How often the next holder had to wait for a stopped writer. */
     unsigned int waits;
     /*
-     * How often the resource accepted a stopped writer's write, and then
-     * refused the next holder, so that no update was lost.
+     * How often the resource accepted the stale write after its writer was
+     * resumed, and then refused the next holder's write. No update is lost in
+     * that case.
      */
     unsigned int yields;
 };
@@ -445,9 +449,9 @@ static enum hf_err try_lost_update(struct test *test, struct round *round,
     if (!outcome.status)
         write_as(test, &round->next, &outcome);
     /*
-     * Some resources, such as S3, cannot stop a write that was already under
-     * way when the next holder read. No update is lost if the resource then
-     * refuses the next holder.
+     * Some resources, such as S3, cannot stop a stale write that was already
+     * under way when the next holder read. That is acceptable if the resource
+     * then refuses the next holder's write, because no update is lost.
      */
     if (outcome.status && round->delay.ns >= 0 &&
         (has_written_early || has_written_late)) {

@@ -80,10 +80,11 @@ static bool is_on_this_host(const struct hf_hold_info *info)
 
 /*
  * Appends the holder's host. A host that has a certificate from `lockctl host
- * enroll` is shown with the name in that certificate. A client on the arbiter's
- * Unix socket can claim any host name, and could thus pose as an enrolled host.
- * So we put "the arbiter's machine" before the host name of such a client,
- * unless the client runs on our own host (`is_local`).
+ * enroll` is shown with the name in that certificate. But a client that
+ * connects through the Unix socket of the arbiter (the lock server) can report
+ * any host name, and could pose as another host. So we put "the arbiter's
+ * machine" before the host name of such a client, unless the client runs on our
+ * own host (`is_local`).
  */
 static void add_host(const struct hf_holder *who, bool is_local,
                      struct hf_buf *to)

@@ -23,8 +23,8 @@ uint64_t busy_pid_namespace(void);
 /*
  * Asks the store who holds `key`. Fills request->out.records with all holders
  * and at least the first waiter; the list is empty if the store does not
- * answer. This opens a second connection to the store, because lockrun's lock
- * session is using the first. The caller clears *request.
+ * answer. This opens a second connection to the store, because the first is in
+ * use for lockrun's own request for the key. The caller clears *request.
  */
 void busy_show(const struct hf_open_options *store, const char *key,
                struct hf_sys *sys, struct hf_request *request);

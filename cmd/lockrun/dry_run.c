@@ -119,9 +119,10 @@ static void add_times(const struct lockrun_options *options,
 
 /*
  * Checks whether we run inside the job of another lockrun that holds the key.
- * If so, appends a line saying that a real run would join that hold, or returns
- * the error with which a real run would be refused. Does nothing if both
- * lockruns use shared mode. `show` is the store's list of holders.
+ * In that case a real run would either share that hold (--nested=join) or be
+ * refused. This function then appends a line that says so, or returns the error
+ * of the refusal. It does nothing if both lockruns use shared mode. `show` is
+ * the store's list of holders.
  */
 static enum hf_err check_nesting(const struct lockrun_options *options,
                                  const char *key, const struct hf_request *show,

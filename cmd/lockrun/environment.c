@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builds the environment of the job or of a hook; see environment.h. */
+/*
+ * Builds the environment of the job or of a hook; see environment.h. A *hook*
+ * is the shell command of --on-busy, --on-doubt or --on-failure.
+ */
 #include "cmd/lockrun/environment.h"
 
 #include <inttypes.h>

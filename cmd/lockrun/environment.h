@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Builds the environment of the job or of a hook. It is the environment of
- * lockrun's caller, except that the LOCK_* variables of this run replace any
- * that were there. A hook gets further LOCK_* variables that say what happened.
- * For the job, job/socket_activation.h later replaces lockrun's pid in
- * LISTEN_PID and WATCHDOG_PID with the command's pid.
+ * Builds the environment of the job or of a hook (the command of --on-busy,
+ * --on-doubt or --on-failure). It is the environment of lockrun's caller,
+ * except that the LOCK_* variables of this run replace any that were there. A
+ * hook gets further LOCK_* variables that say what happened. For the job,
+ * job/socket_activation.h later replaces lockrun's pid in LISTEN_PID and
+ * WATCHDOG_PID with the command's pid.
  */
 #ifndef LOCKRUN_ENVIRONMENT_H
 #define LOCKRUN_ENVIRONMENT_H

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The first part of a run: gets the rules of the class, chooses the key, and
- * waits for it.
+ * The first part of a run: gets the rules of the lock's class (such as its TTL
+ * and longest wait), chooses the key, and waits for it. The requests go through
+ * a *session* (client/session.h) to either a local store or an *arbiter*, a
+ * lock server. With --slots, the run instead requests one of several keys,
+ * which are called *slots*.
  */
 #include "cmd/lockrun/get_key.h"
 
@@ -124,10 +127,12 @@ static int fail_or_run_unlocked(struct run *run, bool *may_run)
     struct hf_hold_info outer;
     int status;
 
-    /* An operator's freeze or a quota refuses only new holds. If we run inside
-     * the job that already holds the key, we need no new hold, so the refusal
-     * does not apply. nested_end then either joins that job's hold or reports
-     * the nesting as an error. */
+    /*
+     * A freeze by an operator, or a quota that is used up, prevents only new
+     * holds. But we need no new hold if we run inside the job that already
+     * holds the key. In that case nested_end either runs our command under that
+     * job's hold, or reports the nesting as an error.
+     */
     if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
         nested_look_up(run, &outer))
         return nested_end(run, &outer);
@@ -187,8 +192,8 @@ static bool has_waited(const struct run *run)
  * Returns the name of the lock for a message such as "NAME is held by ...". The
  * name is the key if the user chose the key. A key that was derived from the
  * command line contains unreadable hashes, so we return "this job's lock"
- * instead. If such a key is blocked by a minimum hold (the record that keeps a
- * key locked after its job has ended, as for --hold-min), we return "this job".
+ * instead. If such a key is locked only by --hold-min or a similar rule, after
+ * an earlier run has ended, we return "this job".
  */
 static const char *name_of_lock(const struct run *run,
                                 const struct hf_hold_info *holder)
@@ -302,8 +307,8 @@ static int check_holder_once(struct run *run)
 
     if (run->has_begun_waiting || run->slots.is_choosing)
         return 0;
-    /* No blocker is known yet, so we are merely waiting for the arbiter's
-     * answer. */
+    /* The arbiter has not yet named a holder or waiter that blocks us, so we
+     * are merely waiting for its answer. */
     if (!hf_session_is_local(run->session) && !is_blocked)
         return 0;
     run->has_begun_waiting = true;

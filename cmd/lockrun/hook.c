@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs one hook under a supervisor process; see hook.h. */
+/*
+ * Runs one hook under a supervisor process; see hook.h. A *hook* is the shell
+ * command of --on-busy, --on-doubt or --on-failure. The *supervisor* is a child
+ * of lockrun that starts the hook and enforces its time limit.
+ */
 #include "cmd/lockrun/hook.h"
 
 #include <errno.h>

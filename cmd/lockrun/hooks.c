@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Starts the hooks of a run and reports how they end; see hooks.h. */
+/* Starts the hooks (the commands of --on-busy, --on-doubt and --on-failure) and
+ * reports how they end; see hooks.h. */
 #include "cmd/lockrun/hooks.h"
 
 #include <poll.h>

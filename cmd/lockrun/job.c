@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Supervises the processes of the job; see job.h. */
+/*
+ * Supervises the processes of the job; see job.h.
+ *
+ * The *job* is the command and all its descendants. *Leftovers* are processes
+ * of the job that are still running after the command has exited. The
+ * *guardian* is a helper process between lockrun and the command: it reports
+ * the command's state changes, and ends the job if lockrun cannot. A *held*
+ * signal is one that lockrun has received, but delays for a moment before
+ * forwarding it (see HELD_FOR).
+ */
 #include "cmd/lockrun/job.h"
 
 #include <fcntl.h>
@@ -31,11 +40,11 @@
 #define RETRY_STUCK_AFTER hf_span_ms(1000)
 /*
  * A signal that may have been sent to the job as well is held back for
- * HELD_FOR. We then check whether one of our helper processes, the guardian
- * (job/guardian.h) or the sentinel (job/signal_sentinel.h), received the same
- * signal within the last SAME_SIGNAL_WITHIN. If so, the sender signalled the
- * whole job or our process group, and the signal is not forwarded to the
- * processes that already got it that way.
+ * HELD_FOR. We then check whether the guardian or the sentinel (an idle helper
+ * in our process group) received the same signal within the last
+ * SAME_SIGNAL_WITHIN. If so, the sender signalled the whole job or our process
+ * group, and the signal is not forwarded to the processes that already got it
+ * that way.
  */
 #define HELD_FOR hf_span_ms(50)
 #define SAME_SIGNAL_WITHIN hf_span_ms(1000)
@@ -287,9 +296,10 @@ void job_signal(struct job *job, const struct arrived *arrived,
         held->arrived.sender == arrived->sender)
         return;
     /*
-     * Normally we now forward all held signals, so that they reach the job
-     * before the new signal. A signal that is forwarded early may reach the job
-     * twice, however. So we keep holding the earlier signals in two cases.
+     * To keep signals in order, we normally forward all held signals now,
+     * before the new one. But we cannot tell yet whether the job got them
+     * directly too, so it may get them twice. Therefore we keep holding them in
+     * two cases.
      *
      * First, the new signal is SIGCONT, which a service manager sends right
      * after its SIGTERM.
@@ -542,9 +552,9 @@ int job_hangup_fd(const struct job *job)
 
 /*
  * If only daemons have outlived the command, stops waiting for them. The key is
- * then released while the daemons keep running. This does not apply after
- * lockrun was told to end: a worker in a session of its own looks like a
- * daemon, and must exit before the key is released.
+ * then released while the daemons keep running. We do keep waiting if a signal
+ * has told lockrun to end. The reason is that a worker that has called
+ * setsid(2) looks like a daemon, but must exit before the key is released.
  */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {

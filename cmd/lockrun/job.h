@@ -96,15 +96,16 @@ struct job {
     int events_fd;
     struct held held[HELD_KINDS];
     struct sentinel sentinel;
-    /* When to start the process that detects signals to our process group. */
+    /* When to start the sentinel, an idle helper process by which we detect
+     * signals that are sent to our whole process group. */
     struct hf_time sentinel_at;
     int last_forwarded; /* the last signal forwarded to the command */
     /* SIGTERM or SIGINT has reached the command, because lockrun forwarded it
      * or a process sent it to our process group. A ^C at the terminal does not
      * set this. */
     bool was_told_to_end;
-    /* The last signal that we held back had been sent to our whole process
-     * group. */
+    /* The last signal whose forwarding we delayed turned out to have been sent
+     * to our whole process group. */
     bool was_sent_to_group;
 
     bool is_stopped; /* The command was stopped by job control, as by ^Z. */
@@ -148,10 +149,10 @@ const char *job_make_cgroup(struct job *job, const char *session);
 void job_drop_cgroup(struct job *job);
 
 /*
- * Starts the command below a guardian, and fills in `spawn->cgroup_fd` and
- * `spawn->marker_fd`. `words_added` is the size of the LOCK_* variables in
- * bytes. It is used only in the error message about an environment that is too
- * large.
+ * Fills in `spawn->cgroup_fd` and `spawn->marker_fd`, and starts a guardian,
+ * which starts the command. `words_added` is the size of the LOCK_* variables
+ * in bytes. It is used only in the error message about an environment that is
+ * too large.
  *
  * Returns 0 on success. On failure, returns an exit status and sets `error`;
  * the command then never ran, and no process of it is left. If the kernel

@@ -18,8 +18,9 @@
  */
 #define SENTINEL_AFTER hf_span_ms(50)
 
-/* Whether this run should remove abandoned cgroups. One run in sixteen does,
- * chosen by the last hex digit of its random session id. */
+/* Whether this run should remove the empty cgroups that earlier runs have left
+ * behind. One run in sixteen does, chosen by the last hex digit of its random
+ * session id. */
 static bool is_due_to_sweep(const char *session)
 {
     size_t size = strlen(session);
@@ -97,7 +98,8 @@ static int explain_exec_error(const struct spawn *spawn, int errnum,
 }
 
 /* Whether the kernel refuses pidfd_open(2); if so, sets a message in `error`.
- * The guardian needs a pidfd to notice that lockrun has exited. */
+ * The guardian, the helper process that ends the job if lockrun dies, needs a
+ * pidfd to notice lockrun's exit. */
 static bool lacks_pidfd(struct hf_error *error)
 {
     int fd = pidfd_open(getpid(), 0);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the options against the limits of the class; see limits.h. */
+/*
+ * Checks the options against the limits of the class; see limits.h. A *class*
+ * is a named set of rules for locks, such as the longest TTL and wait.
+ */
 #include "cmd/lockrun/limits.h"
 
 #include <string.h>
@@ -71,8 +74,8 @@ unsigned limits_slots(const struct lockrun_options *options,
     int64_t count =
         options->slots.is_given ? options->slots.number : rules->slots;
 
-    /* A class on a newer arbiter may have more slots than this lockrun can
-     * handle. */
+    /* A newer version of the server may allow more slots (jobs that run at the
+     * same time) than this lockrun can handle. */
     return (uint64_t)count > HF_SLOTS_MAX ? HF_SLOTS_MAX : (unsigned)count;
 }
 

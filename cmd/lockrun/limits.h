@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks the options against the limits of the lock's class before the key is
- * requested, so that the messages can name the offending option. The lock
- * service itself (src/core) checks the limits again, because it also serves
- * other clients.
+ * Checks the options against the limits of the lock's class (its named set of
+ * rules) before the key is requested, so that the messages can name the
+ * offending option. The lock service itself (src/core) checks the limits again,
+ * because it also serves other clients.
  */
 #ifndef LOCKRUN_LIMITS_H
 #define LOCKRUN_LIMITS_H
@@ -17,7 +17,8 @@
 struct hf_span limits_ttl(const struct lockrun_options *options,
                           const struct hf_class *rules);
 /* Checks the options against the class `rules`. `is_one_host` says that the
- * store is a local file and not an arbiter. Errors: USAGE, DENIED, CONFIG. */
+ * store is a local file and not a lock server. Errors: USAGE, DENIED,
+ * CONFIG. */
 enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error);

@@ -100,7 +100,7 @@ enum hf_err naming_key(const struct lockrun_options *options,
     char user[16];
     char host[HF_HOST_SIZE] = "";
     char hash[17];
-    /* The command line is hashed with the machine's secret. If all hosts share
+    /* The key of the hash is this machine's secret. But if all hosts must share
      * the lock, the secret stays all zero, so that every host computes the same
      * hash. */
     struct hf_machine machine = {.name = ""};
@@ -142,7 +142,8 @@ void naming_holder(const struct lockrun_options *options,
 {
     naming_host(holder->host);
     holder->pid = (uint32_t)getpid();
-    /* Over HTTPS the arbiter cannot find out the uid itself. */
+    /* Send our uid, because over HTTPS the lock server cannot find it out
+     * itself. */
     holder->uid = geteuid();
     holder->pid_namespace = busy_pid_namespace();
     program_describe(program, options->command, holder->program);

@@ -12,9 +12,9 @@
 
 /*
  * Puts the run's key into `key`: that of --key, or else the expansion of the
- * class's key template. The template is expanded from the command line as it
- * was written, so that the same line never runs twice at once. The key does not
- * depend on which files exist at the moment.
+ * key template in the rules of the lock's class. The template is expanded from
+ * the command line as it was written, so that the same line never runs twice at
+ * once. The key does not depend on which files exist at the moment.
  *
  * If the template uses {command path}, the key depends on all arguments and
  * usually on the working directory. The directory is left out if the command is

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles a lockrun inside another lockrun's job; see nested.h. */
+/*
+ * Handles a lockrun inside another lockrun's job; see nested.h. If that other
+ * lockrun, the *outer* one, holds the key that we want, waiting would never
+ * end. So we either fail, or *join* the outer hold, that is, run our command
+ * under it.
+ */
 #include "cmd/lockrun/nested.h"
 
 #include <errno.h>
@@ -60,10 +65,10 @@ static bool is_running(const struct hf_hold_info *info)
 }
 
 /*
- * Whether the recorded pid is credible. Another user of the arbiter's socket
- * could pose as our outer lockrun by claiming the pid of one of our ancestors,
- * such as cron. So if the holder is another user, and is not root, the process
- * with that pid must run as that user.
+ * Whether the pid in the holder's record is credible. Another user of the lock
+ * server's Unix socket could pose as our outer lockrun by claiming the pid of
+ * one of our ancestors, such as cron. So if the holder is another user, and is
+ * not root, the process with that pid must run as that user.
  */
 static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 {
@@ -84,11 +89,12 @@ static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 }
 
 /*
- * Whether the recorded pid really is a lockrun. Somebody with a copy of this
- * host's certificate can claim any pid. So for a holder that is identified by a
- * certificate, we require something that a remote attacker cannot arrange:
- * either our LOCK_SESSION names the holder's session, or the process with that
- * pid has the same name as ours. For any other holder, the result is true.
+ * Whether the pid in the holder's record really is that of a lockrun. Somebody
+ * with a copy of this host's certificate can claim any pid. So for a holder
+ * that is identified by a certificate, we require something that a remote
+ * attacker cannot arrange: either our LOCK_SESSION names the holder's session,
+ * or the process with that pid has the same name as ours. For any other holder,
+ * the result is true.
  */
 static bool is_lockrun(const struct hf_hold_info *info)
 {
@@ -150,9 +156,10 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
     if (is_outer(outer))
         return true;
     /*
-     * The answer names only the first blocker. If that is a shared hold or a
-     * waiter, the outer lockrun may be another holder, so ask the store for all
-     * of them.
+     * The store's answer names only the first record that blocks us. If that
+     * record is a shared hold or a waiter, the key may have further holders,
+     * and the outer lockrun may be one of them. So ask the store for all
+     * holders.
      */
     if (outer->kind == HF_HOLD || outer->kind == HF_MIN_HOLD)
         return false;

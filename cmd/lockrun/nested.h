@@ -29,9 +29,9 @@ enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          const struct hf_hold_info *outer,
                          struct hf_error *error);
 /*
- * Call this when the session has found the key busy. Returns true, and sets
- * *outer, if an outer lockrun holds the key. May open a second connection to
- * the store.
+ * Call this when the store has answered that the key is busy. Returns true, and
+ * sets *outer, if an outer lockrun holds the key. May open a second connection
+ * to the store.
  */
 bool nested_find(const struct run *run, struct hf_hold_info *outer);
 /* Like nested_find, but always asks the store. Use this after an answer that

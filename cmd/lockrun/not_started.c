@@ -35,8 +35,8 @@ static enum hf_err send_record(struct run *run, struct hf_request *request,
              run->options->class_name);
     memcpy(request->key, run->slots.count ? run->slots.key : run->key,
            sizeof(request->key));
-    /* Runs with slots are listed under the keys of their slots, never under the
-     * base key. So file this record under the first slot. */
+    /* With --slots, each run holds one of the keys KEY/slot-N, and is listed
+     * under that key instead of KEY. So file this record under KEY/slot-1. */
     if (limits_slots(run->options, &run->rules)) {
         size_t size = strlen(request->key);
 

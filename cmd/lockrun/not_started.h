@@ -20,11 +20,13 @@ struct run;
  * does not change the exit status.
  */
 void run_record_not_started(struct run *run, int status);
-/* Records the interval of --expect-every in the store. The record also says
+/*
+ * Records the interval of --expect-every in the store. The record also says
  * whether this run has succeeded. If the run has not succeeded, the record says
- * whether the key was refused (run->was_refused). Call this only while the
- * session has no request in flight. An error is printed, but has no other
- * effect. */
+ * whether the key was refused (run->was_refused). Call this only while no other
+ * request to the store is in flight. An error is printed, but has no other
+ * effect.
+ */
 void run_expect(struct run *run, bool has_succeeded);
 
 #endif

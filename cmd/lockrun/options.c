@@ -158,8 +158,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
         return HF_ERR_OK;
     options->joins = options->nested.index == 1;
     options->leftover = (enum leftover)options->leftover_word.index;
-    /* With --restart, leftovers are killed by default, so that the workers of a
-     * crashed service do not keep the lock. */
+    /* With --restart, processes that outlive the command are killed by default,
+     * so that the workers of a crashed service do not keep the lock. */
     if (options->restarts && !options->leftover_word.is_given)
         options->leftover = LEFTOVER_KILL;
     if (options->is_cluster_cron && read_cluster_cron(options, error))
@@ -190,9 +190,9 @@ void options_add_defaults(struct lockrun_options *options,
     const char *event = getenv("LOCK_EVENT");
 
     /*
-     * Inside the failure hook, do not apply the configured hook again. A
-     * lockrun that fails there would otherwise start the hook in an endless
-     * loop.
+     * If this lockrun was started by an --on-failure command, ignore on_failure
+     * in the configuration file. Otherwise each failure would start that
+     * command again, in an endless loop.
      */
     if (!options->on_failure && !(event && strcmp(event, "failure") == 0))
         options->on_failure = config->on_failure;

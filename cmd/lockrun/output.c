@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Holds back the job's output for --output-on-failure; see output.h. */
+/*
+ * Holds back the job's output for --output-on-failure; see output.h. The job
+ * writes into a pipe. A child of lockrun, the *collector*, copies that output
+ * (if it is long, only its beginning and end) to a temporary file, and prints
+ * it if the job fails.
+ */
 #include "cmd/lockrun/output.h"
 
 #include <errno.h>
@@ -141,7 +146,8 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     struct pollfd ready[] = {{.fd = pipe_fd, .events = POLLIN},
                              {.fd = lockrun_fd, .events = POLLIN}};
     struct collector collector = {.pipe = pipe_fd, .is_empty = true};
-    /* If lockrun dies without sending its decision, the output is printed. */
+    /* If lockrun dies before it has told us whether the job failed, the output
+     * is printed. */
     char prints = true;
     char dropped[4096];
     int left = 0;

@@ -88,9 +88,10 @@ static void explain_status(struct run *run, int status)
 }
 
 /*
- * Tells the collector process (output.h) whether to print the job's output, and
- * waits until the collector is done or a signal arrives. Returns whether the
- * job has printed anything.
+ * Tells the collector (the process that has stored the job's output for
+ * --output-on-failure) whether to print that output, and waits until the
+ * collector is done or a signal arrives. Returns whether the job has printed
+ * anything.
  */
 static bool finish_output(struct run *run, bool has_failed)
 {

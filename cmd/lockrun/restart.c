@@ -49,10 +49,13 @@ static int sleep_for(struct run *run, struct hf_span span)
 
         (void)ppoll(&ready, 1, &left, NULL);
         number = run_take_ending_signal(run);
-        /* Reap the children that have exited: the supervisors of hooks and, if
-         * lockrun is pid 1 of a container, all orphans. __WALL includes the
-         * collector of the last run's output. The collector sends no SIGCHLD,
-         * so it is usually reaped only at the end of the pause. */
+        /*
+         * Reap the children that have exited. These are our helper processes
+         * and, if lockrun is pid 1 of a container, all orphans. The helper for
+         * --output-on-failure needs __WALL and sends no SIGCHLD
+         * (job/clone_child.h), so it is usually reaped only at the end of the
+         * pause.
+         */
         while (waitpid(-1, NULL, WNOHANG | __WALL) > 0)
             continue;
         run_read_clocks(run);

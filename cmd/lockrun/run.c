@@ -389,9 +389,10 @@ _Noreturn void run_command(struct hf_sys *sys,
             exit_run(&run, status);
         signals = run.signals;
         program_clear(&run.program);
-        /* Opening a store selects whether our steady clock counts the time in
-         * which the machine is suspended. Reset the clock to its default,
-         * because the next run may open a different store. */
+        /* Whether our monotonic clock counts the time in which the machine is
+         * suspended depends on the store, and was set when we opened the store.
+         * Reset the clock to its default, because the next run may open a
+         * different store. */
         hf_sys_init_real(sys);
     }
 }

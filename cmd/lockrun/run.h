@@ -76,9 +76,10 @@ struct run {
     /* The last signal that arrived while the job ran and that would end a
      * process by default, or 0. */
     int last_signal;
-    /* The key was refused because it is taken, frozen or over a quota. The flag
-     * stays false if the run was refused as a duplicate: another host or user
-     * is running the same job, or has just run it. */
+    /* The key was refused because it is taken, an operator has frozen it, or a
+     * quota is used up. The flag stays false if the run was refused as a
+     * duplicate: another host or user is running the same job, or has just run
+     * it. */
     bool was_refused;
     /* We have waited for the job of a killed holder to end, and have asked for
      * the key again. */
@@ -89,9 +90,11 @@ struct run {
     struct hf_span run_time; /* how long the job took */
     bool is_over_max_run;
     struct oom_counter oom_counter; /* for --json */
-    /* We have reported that the guardian (job/guardian.h) ended the job. */
+    /* We have reported that the job was ended by the guardian, the helper
+     * process that steps in if lockrun is stalled. */
     bool has_reported_guardian;
-    /* We have recorded in the store that the job has leftover processes. */
+    /* We have recorded in the store that processes of the job have outlived the
+     * command. */
     bool has_recorded_leftovers;
     /* The steady (monotonic) clock and the wall clock, as run_read_clocks last
      * read them. */

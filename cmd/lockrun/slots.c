@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the key that a run with --slots requests next: a slot, or a *turn*. A
- * turn is a key that the jobs queue for while they wait for a slot. The job
- * that holds the turn is the next to take a slot. See slots.h. */
+/*
+ * Implements --slots N, which lets up to N jobs run at once; see slots.h. A job
+ * runs while it holds one of N keys, which are called *slots*. Jobs that find
+ * no free slot queue for a further key, the *turn*. The job that holds the turn
+ * polls the slots, and is the next to take one. With --one-per-host, each host
+ * has its own turn too, which a job must get first. This file chooses which of
+ * these keys to request next.
+ */
 #include "cmd/lockrun/slots.h"
 
 #include <ctype.h>
@@ -163,8 +168,9 @@ static bool may_wait(const struct run *run)
 /*
  * Returns the TTL for the lease of a turn (the key that the first job in the
  * queue for a slot holds), or 0 to use the job's TTL. If the holder of the turn
- * dies, the whole queue is blocked, and an arbiter notices the death only when
- * the lease expires. So with an arbiter a turn gets a short TTL.
+ * dies, the whole queue is blocked, and an arbiter (a lock server) notices the
+ * death only when the lease expires. So with an arbiter a turn gets a short
+ * TTL.
  */
 static int64_t ttl_of_turn(const struct run *run)
 {
@@ -405,8 +411,9 @@ int slots_granted(struct run *run, bool *is_held)
     struct hf_error error;
 
     if (slots->asked_turn) {
-        /* A transport serves only one session. So the turn keeps the present
-         * transport and session, and the run opens new ones. */
+        /* We got a turn. Its lease needs the present connection and session,
+         * because a connection serves only one session. So move both into the
+         * struct turn, and open new ones for our next request. */
         *slots->asked_turn = (struct turn){run->transport, run->session};
         run->transport = NULL;
         run->session = NULL;

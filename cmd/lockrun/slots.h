@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Implements --slots, by choosing the key that the run requests next. Each slot
- * is an ordinary exclusive key (api/key.h), so a mistake in this module cannot
- * let too many jobs run.
+ * Implements --slots N, which lets up to N jobs run at once, by choosing the
+ * key that the run requests next. A job runs while it holds one of N *slots*.
+ * Each slot is an ordinary exclusive key (api/key.h), so a mistake in this
+ * module cannot let too many jobs run.
  *
  * A job that finds no free slot queues for a *turn*, which is an ordinary key
  * as well. Only the job that holds the turn polls the slots, and it releases
@@ -21,8 +22,8 @@
 
 struct run;
 
-/* The size of the base key with its NUL. It leaves room in a full key for the
- * segment that names a slot or a turn. */
+/* The size, including the NUL, of the base key from which the keys of slots and
+ * turns are derived. It leaves room for a suffix such as "/slot-3". */
 enum { SLOTS_KEY_SIZE = 401 };
 /* The two kinds of turn (the right to be next to take a slot), in the order in
  * which a job acquires them: first among the jobs of this host, then among all
@@ -43,8 +44,8 @@ struct slots {
     char key[SLOTS_KEY_SIZE];
     char host[HF_HOST_SIZE];
     struct hf_time until; /* when to give up waiting; set by the caller */
-    /* The session is ready, and slots_tick must choose a key for it. Set by the
-     * caller. */
+    /* The run's session is open, and slots_tick must choose the key that it
+     * requests. Set by the caller. */
     bool is_choosing;
     struct hf_time poll_at; /* when to list the slots again */
     struct turn turns[TURN_COUNT];

@@ -2,7 +2,10 @@
 /*
  * The second part of a run: starts the job, and supervises the job and its
  * lease until both have ended. The *guardian* (job/guardian.h) is the process
- * that ends the job if lockrun cannot.
+ * that ends the job if lockrun cannot. With a local store, lockrun and the
+ * guardian record the job's *phase*, such as whether it has started, in the
+ * *session file*. The next holder of the key reads that file to learn whether
+ * the job may still be running.
  */
 #include "cmd/lockrun/supervise.h"
 
@@ -74,9 +77,10 @@ static const char *make_cgroup(struct run *run)
 }
 
 /*
- * Returns the descriptor of the session file, in which a local store keeps
- * track of the job. With an arbiter the result is -1, because the file then
- * holds only the state that the job reads through LOCK_STATE.
+ * Returns the descriptor of the session file, or -1 unless the store is local.
+ * With an arbiter (a lock server) the file exists too, but it does not track
+ * the job; it only has the state of the lease, which the job reads through
+ * LOCK_STATE.
  */
 static int store_fd(const struct run *run)
 {
@@ -89,11 +93,12 @@ static struct guardian_limits limits_of(const struct run *run)
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
     /*
-     * Give the guardian no deadline if the job runs without a lock. Also give
-     * it none if the job still has its lock, but the arbiters are unreachable
-     * and the job's class lets it continue without the lock (unlocked.h). If we
-     * waited until the lease was lost before removing the deadline, the
-     * guardian might already have ended the job.
+     * The guardian ends the job at the deadlines that we return. Return none if
+     * the job runs without a lock. Also return none if the lock servers are
+     * unreachable and the rules of the lock's class let the job continue
+     * without its lock (unlocked.h). In that case we must not wait until the
+     * lease is actually lost, because by then the guardian might have ended the
+     * job.
      */
     if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
@@ -142,9 +147,9 @@ static int start_in_cgroup(struct run *run, struct spawn *spawn,
         say(&run->say, "%s", error.text);
         return status;
     }
-    /* Without a cgroup, the guardian has recorded the start in the session
-     * file. Record it through our own session too, so that this process does
-     * not keep an outdated phase. */
+    /* Without a cgroup, the guardian has already recorded in the session file
+     * that the job has started. Record it again, because this process has its
+     * own copy of the phase, which is now outdated. */
     if (!cgroup && !guardian_saw_all_gone(&run->job.guardian))
         (void)!record_phase(run, HF_PHASE_STARTED, NULL);
     return 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a job without a lock while no arbiter can decide; see unlocked.h. */
+/* Runs a job without a lock while no arbiter (lock server) can grant or refuse
+ * the lock; see unlocked.h. */
 #include "cmd/lockrun/unlocked.h"
 
 #include "client/fail_open.h"

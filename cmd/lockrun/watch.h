@@ -20,7 +20,7 @@ struct watch {
     struct hf_transport *transport; /* NULL until the first poll */
     struct hf_time next_at;         /* when watch_tick is due again */
     struct hf_time report_at; /* when to report an unchanged holder again */
-    /* The grant id of the holder that was reported last. */
+    /* The id of the hold that was reported last. */
     uint8_t grant[HF_GRANT_ID_SIZE];
 };
 

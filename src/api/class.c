@@ -16,11 +16,13 @@
     .key = "local/" word "/{command path}"
 
 /*
- * The duplicate window is the time after a grant in which other hosts may not
- * repeat the run. In the class `batch` it is 30 s, half of cron's shortest
- * period. Suppose that one host has started a cron job on time. Another host
- * that starts the same run up to 30 s late is then refused. But a host that
- * starts the next minute's run up to 30 s early still gets the key.
+ * The duplicate window is the time after an exclusive grant in which other
+ * hosts cannot repeat the job (core/min_hold.h). It makes a cron job that is
+ * installed on many hosts run on only one of them. In the class `batch` the
+ * window is 30 s, half of cron's shortest period. Suppose that one host has
+ * started a cron job on time. Another host that starts the same run up to 30 s
+ * late is then refused. But a host that starts the next minute's run up to 30 s
+ * early still gets the key.
  */
 const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true,
                                         .duplicate_window_ms = 30000};

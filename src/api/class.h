@@ -30,8 +30,9 @@ extern const char *const hf_quota_names[HF_QUOTA_KINDS]; /* "holds", ... */
 #define HF_WAIT_MOST_MS INT64_C(31536000000)
 
 /*
- * A class has no *fence* if the resource that it guards does not refuse
- * outdated tokens. A waiver says who accepts that risk, until when, and why.
+ * If the resource that a class guards does not refuse outdated fencing tokens,
+ * a holder that has lost its lock can still do damage. A waiver says who
+ * accepts that risk, until when, and why.
  */
 struct hf_waiver {
     char owner[49];
@@ -58,10 +59,10 @@ struct hf_class {
      * key stays taken, even if the job ends sooner; or 0. */
     int64_t hold_min_ms;
     /*
-     * The duplicate window (core/min_hold.h) is a weaker kind of minimum hold:
-     * for this long after a grant, other hosts cannot repeat the job, but the
-     * client that got the grant can. So a cron job that is installed on many
-     * hosts runs on only one of them. 0 means no window.
+     * The duplicate window (core/min_hold.h): for this long after an exclusive
+     * grant, other hosts cannot get the key to repeat the job, but the client
+     * that got the grant can. So a cron job that is installed on many hosts
+     * runs on only one of them. 0 means no window.
      */
     int64_t duplicate_window_ms;
     /* How many jobs may run at once under one key, or 0 if the class has no
@@ -69,13 +70,15 @@ struct hf_class {
      * KEY/slot-1, KEY/slot-2 and so on (api/key.h). */
     int64_t slots;
     bool one_per_host; /* A host gets at most one slot of a key. */
-    /* "tier: entity": the class may lock only keys of the entity tier of
-     * clusters (api/shard_map.h). */
+    /* "tier: entity": the class may lock only keys that the shard map assigns
+     * to the entity tier, which is a separate group of etcd clusters
+     * (api/shard_map.h). This has no effect if there is no such tier. */
     bool entity;
     bool shared; /* Shared holds are allowed. */
     bool fenced; /* The guarded resource refuses outdated tokens. */
-    /* "scope: fleet": a job without --key shares its lock with other hosts and
-     * users. */
+    /* "scope: fleet": the arbiter does not insert the identity, machine and
+     * user into the template `key`. So jobs without --key can share a lock
+     * across hosts and users. */
     bool fleet;
     /* "quorum_loss: open": jobs run without a lock if no arbiter answers. */
     bool fails_open;
@@ -86,7 +89,8 @@ struct hf_class {
     struct hf_waiver waiver;
     /* The template for the key of a job without --key; see hf_key_expand. */
     char key[HF_CLASS_TEMPLATE_SIZE];
-    /* The limits for each namespace; 0 means no limit. */
+    /* The limits for each namespace (the first segments of a key); 0 means no
+     * limit. */
     int64_t quota[HF_QUOTA_KINDS];
     /* Who may acquire locks, and who may force a release. Each is a list of
      * patterns separated by blanks; see hf_names_match. An empty `allow` admits
@@ -104,7 +108,7 @@ struct hf_class {
 
 /*
  * The built-in classes. `default` applies if no class is named. `batch` is the
- * same, except that it has "scope: fleet" and a duplicate window.
+ * same, except that it sets `fleet` and `duplicate_window_ms`.
  */
 extern const struct hf_class hf_class_default;
 extern const struct hf_class hf_class_batch;
@@ -116,9 +120,9 @@ extern const struct hf_class *const hf_classes_built_in[];
 const struct hf_class *hf_class_built_in(const char *name);
 
 /*
- * Return the longest minimum hold that a client may ask for: 24 h if the class
- * has no hold_max or its hold_max exceeds 24 h, and otherwise the larger of
- * hold_max and hold_min.
+ * Return the longest minimum hold (see `hold_min_ms`) that a client may ask
+ * for. This is the larger of the class's hold_max_ms and hold_min_ms. But it is
+ * 24 h if hold_max_ms is 0 or exceeds 24 h.
  */
 int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
 
@@ -157,7 +161,7 @@ bool hf_names_match(const char *list, const char *names);
 /*
  * Return whether two holders at once would do damage (`correctness` is true)
  * and yet the guarded resource accepts outdated tokens (`fenced` is false).
- * Such a class needs a waiver, and `lockctl report risk` lists it.
+ * Such a class needs a struct hf_waiver, and `lockctl report risk` lists it.
  */
 static inline bool hf_class_is_risk(const struct hf_class *class)
 {

@@ -4,6 +4,9 @@
  * header has the store's records of join tokens and hosts, and the input and
  * answer of the requests JOIN_TOKEN_* and HOST_*. All times are in milliseconds
  * since 1970. See docs/internals/enrollment.md.
+ *
+ * The epoch of a store is a counter that is raised after a restore, for
+ * example. A join token is valid only in the epoch in which it was made.
  */
 #ifndef HF_API_ENROLLMENT_H
 #define HF_API_ENROLLMENT_H
@@ -47,8 +50,8 @@ struct hf_join_token {
     uint32_t used;
     uint32_t epoch; /* the epoch in which the token was made */
     int64_t expires_ms;
-    /* An enum hf_enrollment_state. The store has only VALID or REVOKED; lists
-     * compute the other states. */
+    /* An enum hf_enrollment_state. The store has only VALID or REVOKED. The
+     * other states are computed when the tokens are listed. */
     int state;
 };
 
@@ -63,13 +66,15 @@ struct hf_host {
     /* The id of the join token that was used; "" if the host was enrolled by
      * hand. */
     char token[HF_JOIN_ID_SIZE];
-    /* An enum hf_enrollment_state; it is computed only for lists. */
+    /* An enum hf_enrollment_state; it is computed only when hosts are
+     * listed. */
     int state;
 };
 
 /*
- * The JSON fields of a host and of a join token. The first table is used both
- * in the store and on the wire. The second table is for the wire only.
+ * The JSON fields of a host and of a join token. The table for hosts is used
+ * both in the store and in HTTP messages. The table for join tokens is used
+ * only in HTTP messages.
  */
 extern const struct hf_field hf_host_fields[];
 extern const struct hf_field hf_join_token_fields[];

@@ -76,7 +76,8 @@ static const struct hf_field info_fields[] = {
 };
 
 /*
- * The fields that summarize a force-release, a struct hf_force_summary at `at`.
+ * The fields that summarize a force-release (the ending of a lock by
+ * operators), a struct hf_force_summary at `at`.
  */
 #define WORDS(type, at)                                                        \
     HF_FIELD_AS("id", type, at id, TEXT, OPTIONAL),                            \
@@ -150,8 +151,9 @@ static const struct hf_field nothing[] = {HF_FIELD_END};
 #define MAP_MOVE_out nothing
 #define EPOCH_ADVANCE_out EPOCH_SHOW_out
 /*
- * The request JOB has no JSON fields. It is used only with a store on the same
- * machine, and so is never sent over HTTP.
+ * The request JOB, which records the processes that run under a lock, has no
+ * JSON fields. It is used only with a store on the same machine, and so is
+ * never sent over HTTP.
  */
 #define JOB_in nothing
 #define JOB_out nothing

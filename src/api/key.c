@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks keys, expands key templates, and recognizes the keys of slots; see
- * api/key.h.
+ * Checks keys, expands key templates, and recognizes the keys of slots
+ * (KEY/slot-N, which let several jobs run under one KEY); see api/key.h.
  */
 #include "api/key.h"
 
@@ -141,7 +141,7 @@ static void fill_byte(struct filling *f, char c)
 
 /*
  * Add one percent-encoded segment. A segment that would be too long is
- * shortened, and gets a hash of its full text.
+ * shortened, and a hash of its full text is appended.
  */
 static void fill_segment(struct filling *f, const char *from, size_t size)
 {

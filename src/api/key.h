@@ -69,20 +69,20 @@ bool hf_key_template_is_per_host(const char *template);
 
 /*
  * Expand a template into a key. The values are percent-encoded, except for the
- * slashes of a path. A key that would be too long is shortened, and gets a hash
- * of its full text. Errors: USAGE (an unknown placeholder, or the result is not
- * a valid key).
+ * slashes of a path. A key that would be too long is shortened, and a hash of
+ * its full text is appended. Errors: USAGE (an unknown placeholder, or the
+ * result is not a valid key).
  */
 enum hf_err hf_key_expand(const char *template,
                           const struct hf_key_words *words,
                           char key[HF_KEY_SIZE], struct hf_error *error);
 
 /*
- * At an arbiter, a key below local/IDENTITY/ belongs to that identity. If
- * `template` begins with "local/", replace that prefix in place by
- * "local/IDENTITY/{machine}/{user}/". Any other template stays unchanged.
- * Returns true in both cases, unless the result needs more than `room` bytes;
- * the template then stays unchanged too.
+ * At an arbiter, a key below local/IDENTITY/ belongs to the client whose
+ * authenticated name is IDENTITY. If `template` begins with "local/", replace
+ * that prefix in place by "local/IDENTITY/{machine}/{user}/". Any other
+ * template stays unchanged. Returns false, and leaves the template unchanged,
+ * if the result needs more than `room` bytes.
  */
 bool hf_key_template_for(char *template, size_t room, const char *identity);
 
@@ -107,9 +107,10 @@ size_t hf_key_command_size(const char *key);
 size_t hf_key_namespace_size(const char *key);
 
 /*
- * Slots let N jobs run under one KEY. They are ordinary keys: KEY/slot-1,
- * KEY/slot-2 and so on. Jobs queue for a slot at KEY/next-slot, and with
- * one_per_host also at KEY/next-slot@HOST. See docs/internals/slots.md.
+ * Slots let N jobs run under one KEY. Each slot is an ordinary key: KEY/slot-1,
+ * KEY/slot-2 and so on. Jobs that wait for a slot queue at the key
+ * KEY/next-slot. If their class allows each host only one slot (one_per_host),
+ * they also queue at KEY/next-slot@HOST. See docs/internals/slots.md.
  */
 #define HF_KEY_SLOT "/slot-"
 #define HF_KEY_SLOT_QUEUE "/next-slot"
@@ -127,8 +128,8 @@ unsigned hf_key_slot_of(const char *key, const char *of);
 
 /*
  * Without `is_whole`, return whether `key` begins with `name`. With `is_whole`,
- * return true only for these keys: `name` itself, `name` followed by a
- * "line-HASH" segment, and the slots of those two keys.
+ * return true only if `key` is NAME, NAME/line-HASH, NAME/slot-N or
+ * NAME/line-HASH/slot-N, where NAME stands for `name`.
  */
 bool hf_key_matches(const char *key, const char *name, bool is_whole);
 

@@ -101,8 +101,8 @@ static void name_schema(int kind, const char *member, const char *role,
 
 /*
  * Get the name of the schema for the items of a list. Several answers may have
- * lists of the same items; they share one schema, named after the first such
- * list.
+ * lists of the same items; those lists share one schema, which is named after
+ * the first of them.
  */
 static void name_items(const struct hf_field *items, char to[NAME_SIZE])
 {
@@ -202,9 +202,10 @@ static void add_type(struct hf_json *json, const struct hf_field *field,
 }
 
 /*
- * Add the schema of an object. A table that refuses unknown members describes
- * input, so its schema forbids additional properties. Tables that clients read
- * allow them, because a newer arbiter may add members.
+ * Add the schema of an object. If the table `fields` refuses unknown members,
+ * it describes the input of a request, and the schema forbids additional
+ * properties. The schema of an answer allows them, because a newer arbiter may
+ * add members.
  */
 static void add_object(struct hf_json *json, const char *name,
                        const struct hf_field *fields)

@@ -85,8 +85,10 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
         cursor_of(info, cursor);
         bytes += hf_info_bytes(info);
         counts[info->kind]++;
-        /* Never cut between two records with the same cursor, such as a hold
-         * and its minimum hold. */
+        /* Never end the page between two records with the same cursor, because
+         * the next page begins after that cursor. For example, a lock has the
+         * same cursor as the record that keeps its key taken after the release
+         * (the minimum hold). */
         if (strcmp(cursor, last) != 0 &&
             (bytes > PAGE_BYTES || counts[info->kind] > in->limit ||
              (page->next[0] && strcmp(cursor, page->next) > 0)))

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Splits the answer to LIST into pages. A cursor says where a page ends. It is
- * the key of the page's last record, followed by "//" and the grant id if that
- * record is a share or a waiter. Pages are read at different moments, so
- * together they are not a snapshot.
+ * the key of the page's last record. One key can have many shared holds and
+ * waiters, so for such a record the key is followed by "//" and the record's
+ * unique grant id. Pages are read at different moments, so together they are
+ * not a snapshot.
  */
 #ifndef HF_API_PAGE_H
 #define HF_API_PAGE_H
@@ -34,8 +35,8 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in);
 void hf_page_fit(struct hf_records *page);
 
 /*
- * Sort by kind (holds, shares, waiters, minimum holds), and within a kind
- * oldest first.
+ * Sort by the kind of record, in the order of enum hf_hold_kind, and within a
+ * kind oldest first.
  */
 void hf_page_sort(struct hf_records *page);
 

@@ -57,9 +57,12 @@ void hf_refusals_add(struct hf_refusals_set *set, const char *key,
     struct hf_refusals_row *row = row_of(set, key);
     uint64_t hour = ms_of(now) / HOUR_MS;
     uint64_t last = row->last_ms / HOUR_MS;
-    /* `passed` is the number of hours by which to shift the counts. If the
-     * clock was set back, do not shift them. last_ms still moves back, so the
-     * existing counts then appear to belong to earlier hours than before. */
+    /*
+     * row->hours[0] is the count for the hour of last_ms, so the counts must be
+     * shifted by the number of hours that have passed since then. If the clock
+     * was set back, do not shift them. last_ms then moves back, so the existing
+     * counts appear to belong to earlier hours than before.
+     */
     uint64_t passed = hour > last ? hour - last : 0;
 
     for (size_t i = HF_REFUSALS_HOURS; passed && i > 0; i--)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The table of the kinds of request, and the functions that clear, merge, pack
- * and queue requests; see api/request.h.
+ * The table of the kinds of request, and the functions that clear, merge,
+ * compress and queue requests; see api/request.h.
  */
 #include "api/request.h"
 
@@ -222,7 +222,8 @@ struct hf_request *hf_request_unpack(struct hf_request_box *box)
     if (blockers->infos)
         memcpy(blockers->infos, to + offsetof(struct unpacked, blocker),
                sizeof(*blockers->infos));
-    /* If memory has run out, drop the blocker. It is only shown to people. */
+    /* If memory has run out, leave out the record of the client that blocks the
+     * request. That record is only for display. */
     else
         blockers->info_count = 0;
     free(box->packed);

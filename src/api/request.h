@@ -11,9 +11,16 @@
  * of the answer. All texts are NUL-terminated.
  *
  * A *session* is a lease together with the holds that are attached to it. A
- * *hold* is a granted lock, and a *share* is a shared hold. The *epoch* is the
- * upper part of a fencing token (api/token.h). A member that is "not on the
- * wire" is never sent over HTTP.
+ * *hold* is a granted lock, and a *share* is a shared hold. A *minimum hold* is
+ * a record that keeps a key taken for some time after its grant, even if the
+ * holder releases the key sooner. A *class* is the configuration for one kind
+ * of lock (api/class.h).
+ *
+ * The *epoch* is the upper part of a fencing token (api/token.h). It is
+ * *advanced*, that is, raised, whenever the store's revisions might repeat, as
+ * after a restore. An *arbiter* is the daemon that serves locks over HTTP, and
+ * its *trail* is its history of who held which lock. A member that is "not on
+ * the wire" is never sent over HTTP.
  */
 #ifndef HF_API_REQUEST_H
 #define HF_API_REQUEST_H
@@ -76,29 +83,34 @@ struct hf_request_row {
         HF_PRIORITIES
     } priority;
     /* Which rules hf_policy_admits checks before the request starts. A request
-     * whose effect is WRITES must have HF_RULES_SESSION or a value that is
-     * listed after it. A request with HF_RULES_OWN or HF_RULES_OPERATOR names
-     * no class. */
+     * whose effect is WRITES must not have HF_RULES_NO_CLASS or HF_RULES_CLASS.
+     * A request with HF_RULES_OWN or HF_RULES_OPERATOR names no class. */
     enum hf_rules {
         HF_RULES_NO_CLASS,
         HF_RULES_CLASS,   /* The request only reads, and names a class. */
         HF_RULES_SESSION, /* Check who may use the class, and the TTL. */
-        /* Check all rules of the class and the key, but leave the checks of the
-         * store's state to the operation. That state can change while an
-         * ACQUIRE waits. So ACQUIRE itself checks, as it proceeds, that the
-         * store is not sealed (refusing grants after a possible loss of data),
-         * and that the shard map, the freezes and the quotas allow the request.
-         * EXPECT checks only that the store is not sealed. */
+        /*
+         * Check all rules of the class and the key, but not the state of the
+         * store, because that state can change while an ACQUIRE waits. The
+         * operation checks the state itself. Both ACQUIRE and EXPECT check that
+         * the store is not sealed (refusing grants after a possible loss of
+         * data). ACQUIRE also checks that the key belongs to this cluster, that
+         * no operator has frozen it, and that the quotas allow the request.
+         */
         HF_RULES_LOCK,
-        /* Check all rules of the class and the key. Also check, once before the
-         * request starts, that the store is not sealed, and that the shard map,
-         * the freezes and the rate limit allow it. */
+        /*
+         * Check all rules of the class and the key. Also check, once before the
+         * request starts, the state of the store: it must not be sealed (see
+         * HF_RULES_LOCK), the key must belong to this cluster and not be
+         * frozen, and the rate limit must allow the request.
+         */
         HF_RULES_RECORD,
         /* The request only ends or describes something that its sender owns. */
         HF_RULES_OWN,
         HF_RULES_OPERATOR /* Only operators may send the request. */
     } rules;
-    /* The request has a class; true for the rules from CLASS to RECORD. */
+    /* The request names a class. This is true if `rules` is HF_RULES_CLASS,
+     * HF_RULES_SESSION, HF_RULES_LOCK or HF_RULES_RECORD. */
     bool names_class;
     /* How a client retries if it gets no answer; the times are in
      * client/remote.c. The first four values are for requests that do no harm
@@ -136,9 +148,9 @@ enum {
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex digits and a NUL */
     HF_FORCE_DIGITS_SIZE = 7,
-    /* For this long after a WITHDRAW, a delayed copy of the withdrawn ACQUIRE
-     * cannot take the key. This is longer than TCP keeps retransmitting a
-     * packet. */
+    /* A client sends WITHDRAW when it needs no more answers to an ACQUIRE. For
+     * this long afterwards, a delayed copy of that ACQUIRE cannot take the key.
+     * This is longer than TCP keeps retransmitting a packet. */
     HF_WITHDRAWN_MS = 1200000,
     HF_FORCE_OPEN_MS = 600000, /* How long a force request can be approved. */
     /* For the cursor of a page; see api/page.h. */
@@ -157,11 +169,13 @@ struct hf_session_ref {
     char id[HF_SESSION_ID_SIZE];
     hf_lease_id lease;
     uint64_t revision;
-    /* The outcome of a write in this session was once unknown, so that write
-     * may still be on its way to the store. The delayed write may have the
-     * condition that the session record does not exist. Deleting the record
-     * would then allow that write to commit, so the record must be kept when
-     * the last hold is deleted. */
+    /*
+     * A write in this session has had an unknown outcome, and may still be on
+     * its way to the store. That write may have the condition that the
+     * session's record does not exist. So the record must not be deleted
+     * together with the session's last hold, as it normally is: the delayed
+     * write could then commit.
+     */
     bool was_unsure;
 };
 
@@ -171,15 +185,19 @@ struct hf_session_ref {
  */
 struct hf_min_hold {
     int64_t ms; /* the duration; 0 if there is no minimum hold */
-    /* A keyed hash of the owner's identity and owner id; 0 if the minimum hold
-     * has no owner. */
+    /* Identifies the owner of the minimum hold, which is the client that got
+     * the grant. It is a keyed hash of that client's identity and owner id
+     * (client/owner_id.h), or 0 if there is no owner. */
     uint64_t owner;
-    /* The minimum hold is a duplicate window: it keeps other clients from
-     * repeating the job, but does not block its own owner. */
+    /* The minimum hold is of a weaker kind, called a duplicate window. It keeps
+     * other clients from repeating the job, but does not block its owner. */
     bool is_window;
-    /* This minimum hold has overwritten the duplicate window of an earlier run
-     * by the same owner. Other hosts must still be kept from repeating that
-     * run, so the record stays even if the new job does not start. */
+    /*
+     * This minimum hold has overwritten the duplicate window (see `is_window`)
+     * of an earlier run by the same owner. A minimum hold is normally deleted
+     * if its job does not start. This one is kept, because other hosts must
+     * still not repeat the earlier run.
+     */
     bool replaces_window;
 };
 
@@ -210,8 +228,9 @@ struct hf_holder {
     /* When the key was granted, or the waiter joined the queue, in ms since
      * 1970. This is for display; programs use age_ms in struct hf_hold_info. */
     int64_t since_wall_ms;
-    /* The same moment on the steady (monotonic) clock. For a store on this
-     * machine, core/age.c computes the age of the record from this time. */
+    /* The moment of since_wall_ms on the steady (monotonic) clock. For a store
+     * on this machine, core/age.c computes the age of the record from this
+     * time. */
     int64_t since_steady_ms;
     struct hf_min_hold min_hold;
     /* For a minimum hold: the token of the grant that it came with. */
@@ -286,11 +305,12 @@ struct hf_hold_info {
     /* At an arbiter: the record belongs to another identity than the client
      * that asks. */
     bool is_of_other;
-    /* The record's owner may run on a different machine than the client that
-     * asks, whatever host name the record claims. The record's pid is then of
-     * no use to that client. This flag is set whenever `is_of_other` is set,
-     * except if both clients use the arbiter's Unix socket, and so run on the
-     * same machine. */
+    /*
+     * The record's owner may run on a different machine than the client that
+     * asks, whatever host name the record claims, so the record's pid is of no
+     * use to that client. The flag equals `is_of_other`, with one exception: it
+     * is false if both clients use an arbiter's Unix socket.
+     */
     bool is_foreign;
     /* LIST, SHOW: operators have revoked the session, so it is not renewed any
      * more. */
@@ -336,21 +356,23 @@ struct hf_force_summary {
 };
 
 /*
- * A force-release, by which two operators end somebody else's hold. It may be
- * approved, or still open.
+ * A force-release, by which two operators end somebody else's hold: one asks
+ * for it, and the other approves it. This struct is used both before and after
+ * the approval.
  */
 struct hf_force {
     struct hf_force_summary words;
     struct hf_hold_info hold; /* the hold to end, without age and lease data */
     /* The guarded resource refuses outdated tokens, so the approval deletes the
-     * hold at once. If this is false, the approval revokes the holder's session
-     * instead, and the hold ends later. */
+     * hold at once. If this is false, the approval only revokes the holder's
+     * session, so that it cannot be renewed, and the hold ends later. If `hold`
+     * is a minimum hold, it is deleted at once in both cases. */
     bool fenced;
     char asked_as[HF_IDENTITY_SIZE];
     char approved_as[HF_IDENTITY_SIZE];
     int64_t asked_wall_ms;
     int64_t approved_wall_ms;
-    /* How much longer the request can be approved, at the time of the
+    /* How much longer the force-release can be approved, at the time of the
      * answer. */
     int64_t remaining_ms;
 };
@@ -373,7 +395,8 @@ struct hf_freeze {
 enum { HF_NAMESPACE_SIZE = 2 * HF_KEY_SEGMENT_MAX + 3 };
 
 struct hf_quota_info {
-    /* The namespace; "" in the row of a class that no namespace uses. */
+    /* The namespace. It is "" if this entry stands for a class that has a quota
+     * but is not in use. */
     char name[HF_NAMESPACE_SIZE];
     char class_name[HF_CLASS_NAME_SIZE];
     char cluster[HF_CLUSTER_NAME_SIZE];
@@ -390,9 +413,12 @@ enum hf_event_kind {
     HF_EVENT_WAIT_ENDED,  /* A waiter has died, or its lease expired. */
     HF_EVENT_GRANTED,     /* A free key was granted. */
     HF_EVENT_HANDED_OVER, /* A release has passed the key to a waiter. */
-    /* The holder has released the key. If the key passes from an exclusive
-     * holder to an exclusive waiter, normally only HANDED_OVER is reported. A
-     * WATCH with the option `not_started` gets both events. */
+    /*
+     * The holder has released the key. But if the release passes the key from
+     * an exclusive holder to an exclusive waiter, only HANDED_OVER is reported,
+     * unless the WATCH has the option `not_started`. With that option, both
+     * events are reported.
+     */
     HF_EVENT_RELEASED,
     HF_EVENT_ENDED, /* The holder has died, or its lease expired. */
     /* An advance of the epoch has ended the hold or the wait. */
@@ -407,17 +433,20 @@ enum hf_event_kind {
     HF_EVENT_KEPT,        /* A minimum hold has begun. */
     HF_EVENT_FREED,       /* A minimum hold has expired, or was ended early. */
     /* The remaining kinds are actions of operators (core/action.h). The event's
-     * `force` says who acted and why. For FROZEN and THAWED, the event's key is
-     * a prefix. */
+     * `force` says who acted and why. FROZEN and THAWED mean that grants below
+     * a key prefix were blocked and allowed again; the event's key is that
+     * prefix. */
     HF_EVENT_FROZEN,
     HF_EVENT_THAWED,
     /* The policy was changed, or a host was enrolled or revoked. The event has
      * no key. */
     HF_EVENT_POLICY,
-    /* The last two kinds have the key of a job that runs with --expect-every.
-     * Each of these changes can keep a job that has not run from being reported
-     * as overdue. FORGOTTEN means that the job is no longer expected to run
-     * (the request FORGET). */
+    /*
+     * FORGOTTEN and EXPECTED are about a job that runs with --expect-every, and
+     * so must succeed at regular intervals. Both changes can keep such a job
+     * from being reported as overdue although it has not run. FORGOTTEN means
+     * that the job is no longer expected to run (the request FORGET).
+     */
     HF_EVENT_FORGOTTEN,
     /* The interval in which the job must succeed was changed, or a client
      * reported a success that no recorded run confirms. */
@@ -438,10 +467,10 @@ struct hf_event {
      * key. */
     struct hf_result result;
     /* The last two members are for audit trails, and are not on the wire. */
-    /* RELEASED: a waiter got the key in the same transaction. */
+    /* For HF_EVENT_RELEASED: a waiter got the key in the same transaction. */
     bool is_handed_on;
-    /* ENDED: the arbiter ended the hold because it could not tell the client of
-     * the grant. */
+    /* For HF_EVENT_ENDED: the arbiter ended the hold because it could not tell
+     * the client of the grant. */
     bool is_taken_back;
 };
 
@@ -500,14 +529,17 @@ enum hf_answer {
  */
 struct hf_open_in {
     int64_t ttl_ms; /* 0 means the default TTL of the class */
-    /* The second half of the session id, if there is no arbiter. */
+    /* Random bytes that become the second half of the session id. An arbiter
+     * does not use them. */
     uint8_t random[8];
 };
 struct hf_open_out {
     int64_t ttl_ms;
     bool local; /* the store is on this machine */
-    /* The path of the lease's state file (store/store.h), or NULL. The request
-     * owns the string. */
+    /* The path of the lease's state file, from which the job can read its
+     * deadline, or NULL. A local store creates the file (store/store.h); with
+     * an arbiter, the client does (client/remote.c). The request owns the
+     * string. */
     const char *state_path;
     /* A descriptor of that file, or -1. The store owns it. */
     int state_fd;
@@ -516,20 +548,22 @@ struct hf_open_out {
 struct hf_close_in {
     /* These options of SESSION_CLOSE are not on the wire. An arbiter sets them
      * when it closes a session for a client that has gone. */
-    /* This arbiter has not told the client of any grant in this session. The
-     * history then does not report the end of the hold as the death of a
-     * job. */
+    /* The arbiter is undoing a grant of which it has not told the client, so no
+     * job has started. The history then does not report the end of the hold as
+     * the death of a job. */
     bool is_take_back;
-    /* Keep the session if another arbiter has adopted it, that is, has given
-     * the session and its grant to the client; see core/op_session.c. */
+    /* The client may meanwhile have repeated its ACQUIRE at another arbiter,
+     * which then "adopts" the session: it gives the session and its grant to
+     * the client. With this option, an adopted session is not closed. See
+     * core/op_session.c. */
     bool unless_adopted;
     /* After closing the session, the arbiter also ends the minimum hold of
      * `key`. */
     bool ends_min_hold;
 };
 struct hf_close_out {
-    /* With `unless_adopted`: another arbiter has adopted the session, or may
-     * have. */
+    /* With `unless_adopted`: another arbiter has given the session to the
+     * client, or may have done so. */
     bool was_adopted;
 };
 
@@ -557,8 +591,9 @@ struct hf_records {
 };
 
 /*
- * The input of ACQUIRE. NOT_STARTED and EXPECT use it too, to describe the lock
- * that their job would ask for.
+ * The input of ACQUIRE. Two other requests use it too, to describe the lock
+ * that their job would ask for: NOT_STARTED, which reports that a job failed
+ * before it could ask, and EXPECT, which records how often a job must succeed.
  */
 struct hf_acquire_in {
     enum hf_mode mode;
@@ -573,8 +608,9 @@ struct hf_acquire_in {
     /* The minimum hold to go with an exclusive grant: 0, or 1 s to 24 h. The
      * class may raise it. */
     int64_t hold_min_ms;
-    /* Identifies the owner of the minimum hold (client/owner_id.h). With all
-     * zeros it has no owner. */
+    /* A random id of this user on this machine (client/owner_id.h), by which
+     * the client can later be recognized as the owner of the minimum hold. If
+     * the id is all zeros, the minimum hold has no owner. */
     uint8_t owner_id[HF_OWNER_ID_SIZE];
     /* If not 0, the `digest` of the class as the client has read it. If the
      * class has changed since, the request fails with OUTDATED. */
@@ -673,9 +709,12 @@ struct hf_watch_in {
      * of an arbiter's answer. */
     uint32_t skip;
     uint32_t most;
-    /* Despite its name, this option adds all the events that an audit trail
-     * needs: HF_EVENT_NOT_STARTED, the actions of operators, and a separate
-     * RELEASED event with the result of a holder that hands its key over. */
+    /*
+     * This option adds all the events that an audit trail needs, not only
+     * HF_EVENT_NOT_STARTED. The others are the actions of operators, and a
+     * separate RELEASED event, with the job's result, when a holder hands its
+     * key directly to a waiter.
+     */
     bool not_started;
     /* This watch feeds the arbiter's own audit trail, so its changes are
      * decoded at once. Other watches may be delayed, because together they get
@@ -683,8 +722,8 @@ struct hf_watch_in {
     bool is_for_trail;
 };
 struct hf_watch_out {
-    /* The changes in (after, revision], in order. To continue, ask again with
-     * `after` = revision. */
+    /* The changes after the input's `after`, up to and including `revision`, in
+     * order. To continue, ask again with `after` set to `revision`. */
     struct hf_event *events;
     size_t event_count;
     uint64_t revision;
@@ -715,8 +754,8 @@ struct hf_audit_position {
 };
 
 /*
- * The position at which a page of runs ends. Only the arbiter that returned
- * this cursor can interpret it.
+ * The position at which a page of runs (attempts of jobs to use a key;
+ * api/run.h) ends. Only the arbiter that returned this cursor can interpret it.
  */
 struct hf_trail_cursor {
     uint64_t id;
@@ -724,9 +763,14 @@ struct hf_trail_cursor {
 };
 
 /*
- * The input of TRAIL, whose `key` is a prefix; see docs/internals/trail.md. If
- * the request's `whole` is set, `key` is one whole key. Only that key and the
- * keys derived from it, such as its slots, then match (hf_key_matches).
+ * The input of TRAIL, which queries the trail; see docs/internals/trail.md. The
+ * answer has either single changes, or *runs*. A run is one attempt of a job to
+ * use a key, from its wait to its release. A *gap* is a period whose changes
+ * are missing from the trail.
+ *
+ * The request's `key` is a prefix. If the request's `whole` is set, `key` is
+ * one whole key instead. Only that key and the keys derived from it, such as
+ * KEY/slot-1, then match (hf_key_matches).
  */
 struct hf_trail_in {
     /* Where the previous page ended. For the first page, `after` and
@@ -743,13 +787,15 @@ struct hf_trail_in {
      * revision. With 0, do not wait. */
     uint32_t epoch;
     uint64_t revision;
-    /* If not 0, return `jobs` and this many last runs of each key instead of
-     * changes. At most HF_TRAIL_LAST_MAX. */
+    /* If not 0, do not return changes. Return a summary of each key in the
+     * answer's `jobs`, and this many of the key's latest runs. At most
+     * HF_TRAIL_LAST_MAX. */
     uint32_t last;
 };
 struct hf_job_sum {
     char key[HF_KEY_SIZE];
-    /* The three counts leave out the runs that ended before `from_ms`. */
+    /* The three counts leave out the runs that ended before the `from_ms` of
+     * the request. */
     uint64_t runs;
     uint64_t failures;
     uint64_t gave_up;
@@ -770,9 +816,11 @@ struct hf_trail_out {
     bool hides; /* The client may not see all keys with this prefix. */
     /* The time of the answer, on the same clock as the times in the rows. */
     int64_t now_ms;
-    /* The trail has caught up to this time; 0 if that is not known. */
+    /* The trail has recorded the store's changes up to this time; 0 if that is
+     * not known. */
     int64_t whole_ms;
-    /* How much of the requested period lies in gaps of the trail. */
+    /* How much of the requested period lies in gaps, that is, in periods whose
+     * changes the trail has missed. */
     int64_t missing_ms;
     /* When the trail's last gap ended; 0 if it has no gap. */
     int64_t gap_ms;
@@ -815,8 +863,8 @@ struct hf_due {
     bool is_overdue;
     /* An operator has said that the job is no longer expected. */
     bool is_forgotten;
-    /* Forgetting a job also hides its last failure. This is the token of that
-     * failed run, or 0. */
+    /* A FORGET request also keeps the job's last failed run from being
+     * reported. This is the fencing token of that run, or 0. */
     uint64_t token;
 };
 struct hf_expectation {
@@ -844,7 +892,9 @@ struct hf_forget_in {
 };
 
 /*
- * The input of FORCE and APPROVE, and of FORCE_LIST, whose `key` is a prefix.
+ * The input of the requests about force-releases (struct hf_force). FORCE asks
+ * for one, and APPROVE approves it. FORCE_LIST lists them; its `key` is a
+ * prefix.
  */
 struct hf_force_in {
     /* FORCE: the token of the hold to end. */
@@ -856,14 +906,14 @@ struct hf_force_in {
     char id[HF_FORCE_ID_SIZE];
     /* APPROVE: the last six digits of the token, as a confirmation. */
     char digits[HF_FORCE_DIGITS_SIZE];
-    /* FORCE, APPROVE: only check the request. This needs no digits. */
+    /* FORCE, APPROVE: only check the request. `digits` may then be empty. */
     bool dry_run;
     bool all; /* FORCE_LIST: list the approved requests too. */
 };
 
 /*
  * FORCE and APPROVE return one item. FORCE_LIST returns the approved requests
- * and then the open requests, each oldest first.
+ * and then the requests that still await approval, each oldest first.
  */
 struct hf_force_out {
     struct hf_force *items;
@@ -871,11 +921,13 @@ struct hf_force_out {
     bool more;
 };
 
-/* The input of FREEZE and THAW, whose `key` is a prefix. */
+/* The input of FREEZE, which blocks all grants below a key prefix, and of THAW,
+ * which lifts that block. The request's `key` is the prefix. */
 struct hf_freeze_in {
     int64_t until_wall_ms;  /* FREEZE: the end, within the next 365 days. */
     char why[HF_NOTE_SIZE]; /* FREEZE: the reason for the freeze. */
-    /* FREEZE: who asks; used only if the transport does not know that. */
+    /* FREEZE: the name of the operator. It is used only if the transport has
+     * not identified the sender. */
     char by[HF_PERSON_SIZE];
     bool dry_run; /* check, and change nothing */
 };
@@ -895,16 +947,18 @@ struct hf_epoch_show_in {
 };
 
 struct hf_advance_in {
-    /* The revision of the epoch record that the operator has seen. The advance
-     * fails if the record has changed since. */
+    /* The revision of the store's epoch record as the operator has last seen
+     * it. The request to raise the epoch fails if the record has changed
+     * since. */
     uint64_t revision;
     char by[HF_HOST_SIZE];
     char why[HF_NOTE_SIZE];
     /* The name of the cluster; used only for its first epoch. */
     char name[HF_HOST_SIZE];
     uint32_t above; /* choose a higher epoch than this */
-    /* Advance even if nobody remembers which epochs were used before a loss of
-     * data. The new epoch may then repeat an earlier one. */
+    /* Raise the epoch even if the store has lost data, and there is no record
+     * elsewhere of the epochs that it had used. The new epoch may then repeat
+     * an earlier one. */
     bool unwitnessed;
     bool now; /* do not wait for leases */
 };
@@ -938,8 +992,9 @@ struct hf_revocation {
 };
 
 /*
- * The head record, which describes the last change of the policy. Each write of
- * the policy also writes this record; see docs/internals/policy.md.
+ * The head record, which describes the last change of the policy (the classes,
+ * the people and the revocations). Each write of the policy also writes this
+ * record; see docs/internals/policy.md.
  */
 #define HF_POLICY_PATH "holdfast/policy/"
 #define HF_POLICY_HEAD_PATH HF_POLICY_PATH "head"
@@ -979,7 +1034,7 @@ struct hf_quota_out {
 struct hf_caller {
     uint32_t uid;
     /* The caller is root or the arbiter itself, and so also sees the keys that
-     * classes reserve. */
+     * classes reserve for certain clients. */
     bool sees_all;
     /* At an arbiter: the authenticated identity, such as "unix:1000" or
      * "cert:web1". */
@@ -1040,15 +1095,16 @@ struct hf_request {
         struct hf_advance_in advance;
         struct hf_policy_in policy;
         struct hf_enrollment_in enrollment;
-        /* The input of MAP_MOVE. The answer is NOT_HELD if the step is
-         * outdated. */
+        /* The input of MAP_MOVE, which begins or finishes a change of the shard
+         * map. The answer is NOT_HELD if the step no longer fits the cluster's
+         * state. */
         struct hf_map_step step;
     } in;
 
     struct hf_error error; /* set if the answer is FAILED */
     enum hf_answer answer;
-    /* With FAILED: the request may have taken effect all the same. After an
-     * ACQUIRE, close the session. */
+    /* With FAILED: the request may have taken effect all the same. If it was an
+     * ACQUIRE, the caller should close the session, which may hold the key. */
     bool unsettled;
     /* With FAILED: operators have revoked the session. Stop the job, and then
      * release its key. */
@@ -1065,7 +1121,8 @@ struct hf_request {
      * all records of the namespace, which is expensive. Not on the wire. */
     bool is_near_quota;
     /* The lease that the request has created for a minimum hold (ACQUIRE) or
-     * for its withdrawal record (WITHDRAW). Not on the wire. */
+     * for the record that blocks delayed copies of an ACQUIRE (WITHDRAW). Not
+     * on the wire. */
     hf_lease_id fixed_lease;
     /* When the attempt that got this answer was sent. The client counts the
      * deadline of its lease from this time. */
@@ -1131,11 +1188,12 @@ bool hf_request_merge(struct hf_request *sum, const struct hf_request *part);
 const char *hf_request_name(enum hf_request_kind kind);
 
 /*
- * A box saves memory for an ACQUIRE that waits, perhaps for hours. Such a
- * request is mostly zeros. While the request's member `waiter` is set, the
- * owner of the box may pack the request into a tenth of the space. The owner or
- * the service unpacks the request when it is needed again. The unpacked request
- * has a new address.
+ * A box holds a request either as it is or "packed" (compressed). This saves
+ * memory for an ACQUIRE that waits, perhaps for hours, because such a request
+ * is mostly zeros. While the request's member `waiter` is set, the owner of the
+ * box may pack the request into a tenth of the space. The owner or the service
+ * unpacks the request when it is needed again. The unpacked request has a new
+ * address.
  */
 struct hf_request_box {
     struct hf_request *request; /* from malloc; NULL while it is packed */

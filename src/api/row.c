@@ -2,6 +2,10 @@
 /*
  * Converts events to rows of an audit trail, and rows to and from JSON; see
  * api/row.h.
+ *
+ * A row has two times: time_ms is when the change happened, and seen_ms is when
+ * it was read from the store. If the time of the change is not known, time_ms
+ * equals seen_ms.
  */
 #include "api/row.h"
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One row of an audit trail: a change to a key, or a fact about the trail
- * itself. Its JSON line uses the same names as `lockctl watch --json`, so
- * audit/change.c can read both. lockaudit(1), "Rows", describes the members.
+ * An audit trail is the history of who held which lock. Each of its rows is a
+ * change to a key, or a fact about the trail itself, such as a *gap* (a period
+ * whose changes were lost). A row's JSON line uses the same names as `lockctl
+ * watch --json`, so audit/change.c can read both. lockaudit(1), "Rows",
+ * describes the members.
  */
 #ifndef HF_API_ROW_H
 #define HF_API_ROW_H
@@ -27,12 +29,14 @@ enum { HF_AUDIT_SKEW_MS = 1000 };
  */
 enum { HF_AUDIT_CONFIRM_MS = 3 * HF_AUDIT_SKEW_MS };
 
-/* The `earliest_ms` of an unconfirmed change for which no bound is known. */
+/* The value of a row's `earliest_ms` if the time of its change is unconfirmed,
+ * and no earliest time is known. */
 enum { HF_AUDIT_UNBOUNDED_MS = 1 };
 
 /*
- * A row about the trail itself has at least this index, so that it sorts after
- * all changes of its revision.
+ * Rows with the same revision are ordered by `at.index`. A row about the trail
+ * itself has at least this index, so that it sorts after all changes of its
+ * revision.
  */
 enum { HF_AUDIT_INDEX_BEHIND = 1000000000 };
 
@@ -111,9 +115,9 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
  * the first change, or 0. All times in the arbiter's trail then agree with its
  * own clock.
  *
- * Do not use this function for the embedded store. That store deletes a dead
- * holder's record only after later changes, so its changes are not in the order
- * of their times.
+ * Do not use this function for the embedded store (the SQLite database that
+ * tools use without an arbiter). That store deletes a dead holder's record only
+ * after later changes, so its changes are not in the order of their times.
  */
 void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
 
@@ -147,9 +151,10 @@ int64_t hf_audit_row_reached_ms(const struct hf_audit_row *row);
 
 /*
  * Allow for an error of up to `error_ms`, in either direction, in all times of
- * the row. The time of a change becomes unconfirmed, a gap in the trail becomes
- * longer, and a checkpoint gets an earlier time. `error_ms` must be more than
- * half of HF_AUDIT_CONFIRM_MS.
+ * the row. For a change, the earliest and latest times move apart, so that its
+ * time becomes unconfirmed. A gap in the trail becomes longer. A "checkpoint"
+ * row, which says that nothing has happened up to its time, gets an earlier
+ * time. `error_ms` must be more than half of HF_AUDIT_CONFIRM_MS.
  */
 void hf_audit_row_widen(struct hf_audit_row *row, int64_t error_ms);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A run is one attempt of one job to use a key. It may wait, it may hold the
- * key, and it ends. A run is one self-contained row of the table `runs`
+ * key, and it ends. These are its three *steps*. The history of the locks (the
+ * trail) stores each run as one self-contained row of the table `runs`
  * (audit/history.h). lockaudit(1), "Tables", describes the columns.
  */
 #ifndef HF_API_RUN_H
@@ -38,7 +39,8 @@ struct hf_run_stamp {
 /* A run. All points in time are in ms since 1970. */
 struct hf_run {
     char key[HF_KEY_SIZE];
-    /* 0 if the run never had the key, or is anonymous (hf_run_is_anonymous). */
+    /* The fencing token. It is 0 if the run never had the key, or if its holder
+     * is not known (hf_run_is_anonymous). */
     uint64_t token;
     char cluster[HF_CLUSTER_NAME_SIZE];
     char lineage[HF_AUDIT_LINEAGE_SIZE];
@@ -50,17 +52,20 @@ struct hf_run {
     int64_t until_ms;
     int64_t sure_ms; /* The earliest time at which the run can have ended. */
     /* What ended the run: a cause as in struct hf_audit_row, "not-started",
-     * "unknown" (it ended in a gap of the history), or "damaged" (its row
-     * cannot be read). "" while the run continues. */
+     * "unknown" (it ended during a period that is missing from the history), or
+     * "damaged" (its row cannot be read). "" while the run continues. */
     char ended_by[16];
     struct hf_result result;
     struct hf_force_summary force;
     struct hf_run_stamp steps[HF_RUN_STEPS];
     /* The run got the key directly from the previous holder's release. */
     bool was_handed_over;
-    /* The store has reported the end of the run. If this is false for a run
-     * that has ended, the end was inferred from a gap or from a later grant,
-     * and the stamp of HF_RUN_ENDED is that of the gap or grant. */
+    /*
+     * The store has reported the end of the run. If this is false for a run
+     * that has ended, the end was inferred, either from a period that is
+     * missing from the history or from a later grant of the key.
+     * steps[HF_RUN_ENDED] then describes that period or that grant.
+     */
     bool is_end_reported;
     bool is_final; /* No later change can add anything about the run's end. */
 
@@ -82,8 +87,8 @@ void hf_run_derive(struct hf_run *run);
 bool hf_run_is_anonymous(const struct hf_run *run);
 
 /*
- * Return whether the time of this step is unconfirmed, in the sense of
- * hf_audit_row_is_unconfirmed.
+ * Return whether this step was read from the store so late that its time cannot
+ * be confirmed; see hf_audit_row_is_unconfirmed.
  */
 bool hf_run_is_unconfirmed(const struct hf_run *run, enum hf_run_step step);
 

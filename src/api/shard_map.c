@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Assigns keys to clusters by the shard map; see api/shard_map.h. */
+/*
+ * Assigns keys to clusters by the shard map; see api/shard_map.h.
+ *
+ * The map divides the etcd clusters into two groups, called tiers. Keys that
+ * begin with one of the map's entity prefixes go to the entity tier, and all
+ * other keys go to the coord tier.
+ */
 #include "api/shard_map.h"
 
 #include <stdio.h>
@@ -121,9 +127,10 @@ bool hf_map_may_own(const struct hf_map *map, const char *cluster,
 }
 
 /*
- * Return whether the cluster gains keys with this prefix. That is the case if
- * the cluster is new in the tier of those keys, or if it stays in that tier
- * while another cluster leaves.
+ * Return whether the cluster gets new keys with this prefix when the map
+ * changes from `from` to `to`. That is the case if the cluster is new in the
+ * tier that serves those keys. It is also the case if the cluster stays in that
+ * tier while another cluster leaves the tier.
  */
 static bool gains_at(const struct hf_map *from, const struct hf_map *to,
                      const char *cluster, const char *prefix)

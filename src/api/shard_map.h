@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The shard map says which of several etcd clusters serves a key. That depends
- * on the key alone. Clusters are in two tiers: keys with certain prefixes go to
- * the *entity* tier, and all others to the *coord* tier. Within a tier a hash
- * chooses the cluster. A *move* is the change from one map to another. See
- * docs/internals/shards.md. This module does no I/O, and clients may use it.
+ * on the key alone. The clusters form two groups, called tiers: keys with
+ * certain prefixes go to the *entity* tier, and all others to the *coord* tier.
+ * Within a tier a hash chooses the cluster. A *move* is the change from one map
+ * to another. See docs/internals/shards.md. This module does no I/O, and
+ * clients may use it.
  */
 #ifndef HF_API_SHARD_MAP_H
 #define HF_API_SHARD_MAP_H
@@ -40,11 +41,11 @@ struct hf_map_record {
     uint32_t version;
     char name[HF_CLUSTER_NAME_SIZE];
     struct hf_map map;
-    /* The target of the move in progress; otherwise empty. */
+    /* During a move, the new map; otherwise empty. */
     struct hf_map next;
     /* The move in progress brings the cluster new keys. The cluster must then
-     * advance its epoch, so that the fencing tokens of those keys keep
-     * rising. */
+     * raise its epoch (the upper part of every fencing token), so that the
+     * fencing tokens of those keys keep rising. */
     bool gains;
     uint32_t epoch; /* The cluster's epoch when the last move began. */
     uint8_t ids[8]; /* A hash of the store ids of the clusters in both maps. */
@@ -151,7 +152,8 @@ bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
 /*
  * Return whether the key may get new holders and waiters in the cluster that
  * has this record. During a move, the key must belong to the cluster in both
- * maps, and the cluster must not be gaining keys.
+ * maps, and the cluster must not be one that gets new keys in this move
+ * (`gains`).
  */
 bool hf_map_admits(const struct hf_map_record *record, const char *key);
 

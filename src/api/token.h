@@ -2,8 +2,8 @@
 /*
  * The fencing token is epoch << 48 | revision, and fits into a positive signed
  * 64-bit integer. The revision is that of the store when it granted the key.
- * The epoch is raised whenever revisions might repeat, as after a restore, so
- * tokens only rise. Clients may use this header.
+ * The epoch is a counter that is raised whenever revisions might repeat, as
+ * after a restore, so tokens only rise. Clients may use this header.
  */
 #ifndef HF_API_TOKEN_H
 #define HF_API_TOKEN_H

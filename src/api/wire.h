@@ -44,8 +44,9 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
 /*
  * Parse an HTTP response into the request's answer. A status or a body that no
  * arbiter would send gives FAILED with UNAVAILABLE. The caller must check for
- * status 202 (still waiting) itself: the request then has `blockers` and
- * `position`, but its `answer` is meaningless.
+ * status 202 (still waiting) itself: the request's `blockers` and `position`
+ * then say who blocks the key and where the client is in the queue, but its
+ * `answer` is meaningless.
  */
 void hf_wire_read_answer(struct hf_request *request, int status,
                          const char *body, size_t size);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Appends to, reads and verifies an archive; see archive.h. */
+/*
+ * Appends to, reads and verifies an archive; see archive.h. An archive stores
+ * the rows of an audit trail in numbered files, called segments. Each segment
+ * contains the hash of the segment before it.
+ */
 #include "audit/archive.h"
 
 #include <errno.h>
@@ -22,18 +26,19 @@ struct archive {
     const char *url;
     struct hf_blob_store *files;
     /*
-     * The headers that have been read: those of all segments with a number
-     * above `unread`. Headers are read from the newest segment backwards. A
-     * writer stops reading at the first segment that comes from the same store
-     * as the rows that it appends. If `is_sorted` is set, the headers are
-     * sorted by the positions of their rows.
+     * The segment headers that have been read so far: those of all segments
+     * with a number above `unread`. Headers are read from the newest segment
+     * backwards. Before an append, they are read only until a segment is found
+     * whose rows come from the same lock store as the new rows. If `is_sorted`
+     * is set, the headers are sorted by the positions of their rows.
      */
     struct hf_segment *known;
     size_t count;
     size_t capacity;
     bool is_sorted;
     uint64_t unread;
-    /* The hash that segment `unread` must have, according to its successor. */
+    /* The hash that segment `unread` must have, as recorded in the header of
+     * the next segment. */
     char unread_hash[HF_SEGMENT_HASH_SIZE];
     /*
      * The newest segment that has been read or written; all zero if there is

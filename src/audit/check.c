@@ -27,11 +27,12 @@ struct key {
     struct hold exclusive; /* its token is 0 if there is none */
     void *shares;          /* a tree of struct hold */
     /*
-     * `bars_exclusive` is the token of the latest grant of any mode, and
-     * `bars_shared` that of the latest exclusive grant. An exclusive hold with
-     * a token below `bars_exclusive` must already have ended. So must a shared
-     * hold with a token below `bars_shared`. If such a hold ends only now, two
-     * conflicting holds have overlapped.
+     * These two members detect overlapping holds. `bars_exclusive` is the token
+     * of the latest grant of any mode; every exclusive hold with a lower token
+     * must have ended before that grant. `bars_shared` is the token of the
+     * latest exclusive grant; every shared hold with a lower token must have
+     * ended before that grant. If such a hold ends later, two conflicting holds
+     * have overlapped.
      */
     uint64_t bars_exclusive;
     uint64_t bars_shared;
@@ -40,10 +41,11 @@ struct key {
     bool was_shared;
     uint64_t written;
     /*
-     * `trusted` is the hold with the latest `trusted_until_us` so far; no
-     * exclusive hold may be granted before that time. `trusted_exclusive` is
-     * the exclusive hold with the latest such time; no shared hold may be
-     * granted before that time.
+     * A hold's `trusted_until_us` is the time until which its holder relied on
+     * it. `trusted` is the hold with the latest such time so far; no exclusive
+     * hold may be granted before that time. `trusted_exclusive` is the
+     * exclusive hold with the latest such time; no shared hold may be granted
+     * before that time.
      */
     struct hold trusted;
     struct hold trusted_exclusive;
@@ -250,8 +252,8 @@ enum hf_err hf_audit_check_step(struct hf_audit_check *check,
         key->gaps = check->gaps;
     }
     /*
-     * Revisions may go back in a new epoch, because the key may have moved to
-     * another etcd cluster.
+     * Revisions may go back if the epoch (the upper part of the token) has
+     * risen, because the key may have moved to another etcd cluster.
      */
     if (change->at_revision && change->at_revision < key->revision &&
         hf_token_epoch(change->token) <= hf_token_epoch(key->token))

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the times that a history does not cover; see coverage.h. */
+/*
+ * Finds the times that a history does not cover; see coverage.h.
+ *
+ * The input is the rows of a history of locks, for the keys that a query asks
+ * about. The rows may come from several lock stores, because keys can move from
+ * one store to another. A time is covered if the history lacks no changes from
+ * that time. A gap is a period whose changes are missing.
+ */
 #include "audit/coverage.h"
 
 #include <stdlib.h>
@@ -9,8 +16,8 @@
 #include "base/array.h"
 
 /*
- * The time that the rows of one store (lineage) cover. Those rows prove nothing
- * about any other store.
+ * The time that the rows of one store cover. `lineage` is the id of that store.
+ * Those rows prove nothing about any other store.
  */
 struct hf_covered_store {
     char lineage[HF_AUDIT_LINEAGE_SIZE];
@@ -154,8 +161,9 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
         return reached_ms;
     }
     /*
-     * An "outdated" row does not rule out other holds: it may be about a record
-     * of an earlier epoch that a restore has brought back.
+     * An "outdated" row does not rule out other holds: it may be about the
+     * record of a hold that ended long ago, which a restore of the store has
+     * brought back.
      */
     if (row->token && !is_change(row, "outdated"))
         store->has_hold |= record_hold(store, row);
@@ -215,9 +223,9 @@ static bool has_keys(const struct hf_covered_store *store)
 
 /*
  * Return whether the times that this store does not cover should be reported as
- * gaps. A store counts as having the queried keys if it has rows about their
- * holds, or if its rows reach to the present. Returns false if this store does
- * not have the keys and another store does, and true in all other cases.
+ * gaps. They should, unless the queried keys are only in other stores. The keys
+ * count as being in a store if that store has rows about their holds, or if its
+ * rows reach to the present.
  */
 static bool is_relevant(const struct hf_coverage *coverage,
                         const struct hf_covered_store *store)
@@ -230,11 +238,14 @@ static bool is_relevant(const struct hf_coverage *coverage,
 }
 
 /*
- * Find when the queried keys were held in earlier and in later stores. In other
- * stores, only rows about holds count. A store is earlier if all its rows
- * precede the first row of `store`. A store is later if all its rows follow the
- * last row about a hold in `store`. The result runs from the last row of any
- * earlier store (or 0) to the first row of any later store (or INT64_MAX).
+ * Return the period in which the queried keys can have been in `store`, judging
+ * by their holds in other stores. The period begins at the last hold in any
+ * earlier store, or at 0. It ends at the first hold in any later store, or at
+ * INT64_MAX.
+ *
+ * Another store is earlier if all its rows about holds precede the first row of
+ * `store`. It is later if all its rows about holds follow the last row about a
+ * hold in `store`.
  */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)
@@ -329,11 +340,12 @@ static bool touches(const struct hf_time_range *window, int64_t first_ms,
 
 /*
  * Return by how many ms the clock was wrong in the period between the previous
- * step and `step`. The clock's newest setting is taken to be right, so the
- * error is the sum of `step` and all later steps.
+ * step (jump) of the clock and `step`. The clock's newest setting is taken to
+ * be right, so the error is the sum of `step` and all later steps.
  *
- * The error is returned only if `window` overlaps that period, either as the
- * clock showed it or after correction by the error. Otherwise the result is 0.
+ * The error is returned only if the queried time range, `window`, overlaps that
+ * period. Both versions of the period count: the times that the clock showed,
+ * and those times corrected by the error. Otherwise the result is 0.
  */
 static int64_t error_before(const struct hf_coverage *coverage,
                             const struct hf_coverage_break *step,

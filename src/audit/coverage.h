@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds the times about which a history of locks says nothing certain: before
- * its first row, after its last row, in its gaps, and where a clock has
- * stepped. The rows may come from several stores, each identified by its
- * lineage. Does no I/O.
+ * its first row, after its last row, in its gaps (periods whose changes are
+ * missing), and where a clock has stepped (jumped). All other times are called
+ * covered. The rows may come from several lock stores; the id of a store is
+ * called its lineage. Does no I/O.
  */
 #ifndef HF_AUDIT_COVERAGE_H
 #define HF_AUDIT_COVERAGE_H
@@ -27,9 +28,9 @@ struct hf_coverage {
 
 /*
  * Add the next row. The rows of each store must be added in order. Two kinds of
- * rows are accepted besides those of a trail. "held" says that a hold exists
- * now. "present" says that the rows of this store reach to the present, and
- * that a "held" row has been added for every current hold.
+ * rows are accepted besides those of an audit trail (api/row.h). "held" says
+ * that a hold exists now. "present" says that the rows of this store reach to
+ * the present, and that a "held" row has been added for every current hold.
  *
  * Returns the time up to which the store was covered before this row, or 0.
  */
@@ -62,10 +63,11 @@ void hf_coverage_each_gap(const struct hf_coverage *coverage,
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);
 /*
- * Set *gap to the times of the first gap after this position in the same store.
- * If the change at this position was lost, it was lost in that gap. If the
- * position precedes the store's first row, *gap runs from 0 to the time of that
- * row. Returns false if no gap follows the position.
+ * Find the gap that would contain the change at position `at`, if that change
+ * is missing from the history. That is the first gap after `at` in the same
+ * store. Set *gap to the times of that gap. If `at` precedes the store's first
+ * row, *gap runs from 0 to the time of that row. Returns false if no gap
+ * follows the position.
  */
 bool hf_coverage_gap_of(const struct hf_coverage *coverage,
                         const struct hf_audit_position *at,

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies the changes of a store into a sink, in batches; see follow.h. */
+/*
+ * Copies the changes of a store into a sink, in batches; see follow.h.
+ *
+ * The sink stores the rows of an audit trail. Most rows are changes of keys.
+ * The others describe the trail itself; for example, a "missed" row marks a gap
+ * (lost changes), and an "epoch" row marks a new epoch. The epoch is the upper
+ * part of every fencing token, and is raised when the store's revisions might
+ * repeat, as after a restore. The cursor records how far the copying has come.
+ */
 #include "audit/follow.h"
 
 #include <inttypes.h>
@@ -124,10 +132,10 @@ static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
 }
 
 /*
- * Record that we have all changes up to the revision that we last read from the
- * store. Any further change happened after that read. The time of the read is
- * thus a lower bound for the next change, and is more reliable than the times
- * in earlier records.
+ * Record that we have all changes up to the store's revision as we last read
+ * it. Any further change happened after that read, so the time of the read is a
+ * lower bound for the time of the next change. This bound comes from our own
+ * clock, and so is more reliable than the timestamps in the store's records.
  */
 static void note_caught_up(struct hf_follow *follow)
 {
@@ -155,8 +163,8 @@ static enum hf_err align_cursor(struct hf_follow *follow,
                    "restored");
     /*
      * The store has a new epoch, but at a revision that we have already passed.
-     * So it was restored, although no arbiter noticed that, and an operator has
-     * advanced the epoch by hand.
+     * So the store must have been restored from a backup without any arbiter
+     * noticing, and an operator has then raised the epoch by hand.
      */
     if (store->epoch > cursor->epoch && store->revision <= cursor->after)
         skip_ahead(cursor, store->epoch, store->revision - 1, "restored");
@@ -178,10 +186,11 @@ static enum hf_err align_cursor(struct hf_follow *follow,
 /*
  * Set the time of a change in an arbiter's trail. Our own clock gives two
  * bounds: the change happened after we had last caught up with the store, and
- * before we saw it. The time in its record comes from whichever arbiter wrote
- * the record, and is kept only if it lies between these bounds. If the bounds
- * are far apart, even such a time may come from a wrong clock. The row then
- * keeps the bounds as well, which marks its time as unconfirmed.
+ * before we saw it. The changed record also contains a time, from the clock of
+ * whichever arbiter wrote the record. That time is used only if it lies between
+ * our bounds. If our bounds are far apart, even a time between them may come
+ * from a wrong clock. In that case the bounds are stored in the row too, which
+ * marks the row's time as unconfirmed.
  */
 static void correct_time(struct hf_follow *follow,
                          const struct hf_epoch_info *store,
@@ -288,11 +297,15 @@ static void add_epoch(struct hf_follow *follow,
 }
 
 /*
- * Choose the epoch for a trail whose first change is an operator's action,
- * which records no epoch. If the trail starts after revision 0, use the store's
- * current epoch. If the trail starts at revision 0, use the lower of the
- * current epoch and the first epoch of a new store. That choice does not depend
- * on when the change is read, so all arbiters agree on it.
+ * Choose the epoch for the first row of a trail, if that row is an operator's
+ * action. Unlike other changes, an action does not say in which epoch it
+ * happened.
+ *
+ * If the trail starts after revision 0, use the store's current epoch. If it
+ * starts at revision 0, use the epoch with which a new store begins, or the
+ * current epoch if that is lower. For a trail that starts at revision 0, the
+ * result thus does not depend on when the action is read, so all arbiters agree
+ * on it.
  */
 static uint32_t first_epoch(const struct hf_follow *follow,
                             const struct hf_epoch_info *store)
@@ -344,9 +357,10 @@ static void add_change(struct hf_follow *follow,
         cursor->skip = 0;
     cursor->after = event->revision - 1;
     add_epoch(follow, store);
-    /* The store tells us only where its current epoch began. We notice the
-     * start of an earlier epoch only when a change carries a higher epoch than
-     * the changes before it. */
+    /* The store tells us only where its current epoch began. If we are still
+     * reading the changes of earlier epochs, we notice the start of such an
+     * epoch only when a change carries a higher epoch than the changes before
+     * it. */
     if (epoch > cursor->epoch && epoch <= store->epoch && !cursor->skip) {
         struct hf_audit_row *start;
 
@@ -518,8 +532,8 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
     start = *cursor;
     before = follow->latest;
     /*
-     * Read the epoch again after the batch, to be sure that the store was not
-     * restored meanwhile.
+     * Collect a batch of rows, and then read the epoch again, to be sure that
+     * the store was not restored meanwhile.
      */
     err = collect_rows(follow, error);
     if (!err)

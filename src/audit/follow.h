@@ -44,7 +44,8 @@ struct hf_follow_store_state {
 };
 
 /*
- * The caller sets the members up to and including `rows`, and zeroes the rest.
+ * The state of the copying. The caller sets the members up to and including
+ * `rows`, and zeroes the rest.
  */
 struct hf_follow {
     /*
@@ -74,9 +75,10 @@ struct hf_follow {
     /* The sink has all changes up to this state of the store. */
     struct hf_follow_store_state whole;
     struct hf_follow_store_state latest; /* the state that was read last */
-    /* `sealed_ms` is when the store was last found sealed or unused, or 0.
-     * `sealed_epoch` is the store's epoch at that time, so every higher epoch
-     * began after `sealed_ms`. */
+    /* `sealed_ms` is when the store was last found to be unused or sealed
+     * (granting nothing until its epoch is raised), or 0. `sealed_epoch` is the
+     * store's epoch at that time, so every higher epoch began after
+     * `sealed_ms`. */
     int64_t sealed_ms;
     uint32_t sealed_epoch;
     struct hf_follow_cursor cursor;

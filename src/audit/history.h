@@ -3,7 +3,7 @@
  * The history of locks in an SQLite database. The table `runs` (api/run.h) has
  * one row for each attempt of a job to use a key. The table `events`
  * (api/row.h) has gaps, steps of the clock, and the actions of operators. The
- * writer is given the changes of a store, and folds them into these tables. A
+ * writer is given the changes of a store, and merges them into these tables. A
  * reader can get the runs, or the original changes. docs/internals/trail.md has
  * the design.
  *
@@ -29,10 +29,10 @@ enum hf_history_kind {
     /* An arbiter's own file (its trail), which follows one store at a time. */
     HF_HISTORY_TRAIL,
     /*
-     * An SQLite sink (audit/sink.h), into which lockaudit copies changes. Each
-     * commit is synced to disk. The sink may be given the changes of several
-     * stores, and also changes that are older than the newest change that it
-     * already has.
+     * An SQLite file into which lockaudit copies changes (a sink, see
+     * audit/sink.h). Each commit is synced to disk. The sink may be given the
+     * changes of several stores, and also changes that are older than the
+     * newest change that it already has.
      */
     HF_HISTORY_COPY,
     /*

@@ -24,7 +24,8 @@ static const char *const settings[] = {
         "PRAGMA journal_size_limit = 8388608; PRAGMA cache_size = -4096;"
         "PRAGMA temp_store = MEMORY",
     /*
-     * A sink has no write-ahead log, so that readers need no write permission.
+     * A copy that lockaudit makes has no write-ahead log, so that readers need
+     * no write permission.
      */
     [HF_HISTORY_COPY] = "PRAGMA synchronous = EXTRA",
     /* SQLite spills what exceeds the cache (64 MiB) to an unnamed file. */

@@ -5,6 +5,11 @@
  *
  * The first error of SQLite is remembered. All later calls do nothing and find
  * no rows, so a caller needs to check only the result of hf_history_finish.
+ *
+ * A history keeps its changes in two tables. A row of `runs` is one attempt of
+ * a job to use a key. A row of `events` is any other fact, such as a gap (a
+ * period whose changes are missing). A position says where a change belongs in
+ * the order of all changes.
  */
 #ifndef HF_AUDIT_HISTORY_DB_H
 #define HF_AUDIT_HISTORY_DB_H
@@ -30,11 +35,12 @@
 #define POSITION(step) step "_epoch, lineage, " step "_revision, " step "_index"
 
 /*
- * The constant row ids of the two events that stand for deleted rows. Trimming
- * updates these events in place. START is the "watching" event at which the
- * trimmed trail begins. CROWDED is the gap that is left when the oldest rows of
- * one client identity are deleted, because that identity wrote more than half
- * of the trail.
+ * Trimming deletes the oldest rows of a trail, and leaves up to two events that
+ * stand for the deleted rows. These are the constant row ids of those events,
+ * which each trimming updates in place. START is the "watching" event at which
+ * the trimmed trail begins. CROWDED is the gap that is left when the oldest
+ * rows of one client identity are deleted, because that identity wrote more
+ * than half of the trail.
  */
 enum { HF_HISTORY_START_ID = -1, HF_HISTORY_CROWDED_ID = -2 };
 enum { HF_HISTORY_STATEMENTS_MAX = 48 };
@@ -61,8 +67,9 @@ struct hf_history {
 
     /*
      * The writer caches two facts about the store (lineage) whose changes it is
-     * appending: the newest change from that store, and the store's last
-     * restore. They are valid only if `knows_lineage` is set.
+     * appending: the newest change from that store, and the last epoch that
+     * began with a restore of that store. They are valid only if
+     * `knows_lineage` is set.
      */
     bool knows_lineage;
     struct hf_audit_row last;

@@ -3,6 +3,15 @@
  * Answers queries from the tables of a history (history.h). Each query first
  * finds its rows in an index, and then loads them. So if a row is corrupt, the
  * index still tells which key and which time to report as not known.
+ *
+ * The table `runs` has a row for each attempt of a job to use a key. A run has
+ * up to three steps (queued, granted, ended), each of which was one change in
+ * the lock store. The table `events` has all other changes, and the gaps
+ * (periods whose changes are missing). Changes are ordered by position. A
+ * position consists of the epoch (the upper part of fencing tokens), the
+ * lineage (the id of the store that made the change), the revision, and an
+ * index within the revision. The trail is the history that an arbiter keeps,
+ * and TRAIL is the request that reads it.
  */
 #include "audit/history_read.h"
 
@@ -144,10 +153,11 @@ void hf_history_last_change(struct hf_history *history, const char *lineage,
 }
 
 /*
- * The event with the highest row id belongs to the newest store. Row ids rise
- * as events are added, and every store has an event, because its rows begin
- * with "watching". The events that trimming writes about older stores do not
- * interfere, because their ids are negative.
+ * Find the newest store through the event with the highest row id. This works
+ * because row ids rise as events are added, and because every store has at
+ * least one event: the "watching" event with which its rows begin. The events
+ * that stand for deleted old rows may belong to older stores, but their ids are
+ * negative, so they do not interfere.
  */
 void hf_history_newest(struct hf_history *history, struct hf_audit_row *row)
 {
@@ -189,9 +199,10 @@ enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
 
 /*
  * Select the changes that match the query. A long run may have begun in the
- * part of the trail that was trimmed away. The run's changes from that part are
- * left out, because a reader assumes that the trail is complete from the first
- * returned row onwards.
+ * part of the trail that was trimmed away (deleted because of its age or the
+ * trail's size). The run's changes from that part are left out, because a
+ * reader assumes that the trail is complete from the first returned row
+ * onwards.
  */
 static sqlite3_stmt *select_changes(struct hf_history *history,
                                     const struct hf_sink_query *query)
@@ -427,10 +438,11 @@ static const char later_page_of_runs[] =
 
 /*
  * Widen the time range to include the nearest hold before the range and the
- * nearest hold after it. If a hold is older than the trail, the trail has no
- * row for that hold until it ends. So the key may look free in the range
- * although it was held. If a neighbouring hold is exclusive, the client can
- * rule out such an unrecorded hold, because the two could not have coexisted.
+ * nearest hold after it. The client needs these to decide whether the key was
+ * free in the range. A hold that began before the trail did has no row until it
+ * ends, so the absence of rows does not prove that the key was free. But an
+ * exclusive hold near the range rules out such an unrecorded hold, because the
+ * two could not have coexisted.
  */
 static void widen_to_neighbours(struct page *page, int64_t *from_ms,
                                 int64_t *until_ms)
@@ -587,8 +599,8 @@ static void add_job(struct page *page, const char key[HF_KEY_SIZE])
 }
 
 /*
- * Add the summaries of the keys after `key`, which is the last key of the
- * previous page, or "" for the first page.
+ * Add a summary (the counts of runs, and the last runs) for each key after
+ * `key`, which is the last key of the previous page, or "" for the first page.
  */
 static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
 {
@@ -708,10 +720,10 @@ enum hf_err hf_history_answer(struct hf_history *history,
     struct hf_audit_row newest;
 
     /*
-     * Set `page.end`, which must sort after all matching keys. A whole key also
-     * matches the keys that continue it with "#" or "/", and both characters
-     * sort before "0". A prefix matches any continuation, and all characters of
-     * keys sort before "~".
+     * Set `page.end`, which must sort after all matching keys. A request for a
+     * whole key also matches the keys that continue it with "#" or "/", and
+     * both characters sort before "0". A request for a prefix matches any
+     * continuation, and all characters of keys sort before "~".
      */
     snprintf(page.end, sizeof(page.end), "%s%c", request->key,
              request->whole ? '0' : '~');

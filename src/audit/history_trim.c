@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Deletes the oldest rows of an arbiter's trail. Rows are ordered by their
- * position in the store, not by their time. A run is deleted when its end is
- * among the oldest changes. An event that marks a gap takes the place of the
- * deleted rows, so that nobody concludes that nothing happened in that time.
+ * Deletes the oldest rows of an arbiter's trail (its history of locks). Rows
+ * are ordered by their position in the store's sequence of changes, not by
+ * their time. A row is either a run (one attempt of a job to use a key) or an
+ * event (any other fact). A run is deleted when its end is among the oldest
+ * changes. An event that marks a gap takes the place of the deleted rows, so
+ * that nobody concludes that nothing happened in that time.
  */
 #include <string.h>
 #include <sys/param.h>
 
 #include "audit/history_db.h"
 
-/* About the most rows that one call deletes because they are too old. */
+/* One call deletes at most about this many rows for being too old. */
 enum { AGED_ROWS_MAX = 20000 };
 
 #define ENDED_RUNS "runs INDEXED BY by_ended WHERE ended_epoch != 0 "
@@ -101,7 +103,7 @@ static bool trim_start(struct hf_history *history, int64_t count,
 }
 
 /*
- * Find the identity that wrote more than half of the rows that name an
+ * Find the client identity that wrote more than half of the rows that name an
  * identity, by the Boyer-Moore majority vote. Returns false if there is no such
  * identity, or if it wrote all of those rows.
  */

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Folds the changes of a store into the tables of a history (history.h). A
- * change that begins or continues a run (one wait or hold) is stored in the row
- * of that run, which is found by key, token and grant id. Any other change is
- * stored as an event.
+ * change that begins or continues a run (one attempt of a job to use a key) is
+ * stored in the row of that run, which is found by key, token and grant id. Any
+ * other change is stored as an event.
+ *
+ * A gap is a period whose changes are missing. The epoch is the upper part of
+ * every fencing token, and is raised when the store's revisions might repeat,
+ * as after a restore. A run is "final" once no later change can correct its
+ * end, and "unfinished" until then.
  */
 #include <stdio.h>
 #include <string.h>
@@ -141,8 +146,9 @@ static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
 
 /*
  * Return whether the run began after the change `row`. That can happen only in
- * an SQLite sink of lockaudit, which may be given old changes after newer ones.
- * For the other kinds of history the result is always false.
+ * the copy that lockaudit makes (HF_HISTORY_COPY), which may be given old
+ * changes after newer ones. For the other kinds of history the result is always
+ * false.
  */
 static bool begins_after(const struct hf_history *history,
                          const struct hf_run *run,
@@ -210,9 +216,10 @@ static bool end_all_conflicting_holds(struct hf_history *history,
 }
 
 /*
- * The change `row` shows that the key was handed over. If no known hold of the
- * key ended in the same revision, add a run for the unknown previous holder.
- * Without that run, the key would seem to have been free.
+ * The change `row` shows that the key was passed directly from one holder to
+ * the next. If no known hold of the key ended in the same revision, add a run
+ * for the unknown previous holder. Without that run, the key would seem to have
+ * been free.
  *
  * A holder is unknown if it got the key during a gap and recorded no outcome of
  * its job, because then no change mentions that holder.
@@ -323,10 +330,11 @@ static void end_run(struct hf_history *history, const struct hf_audit_row *row)
 
     if (!load_unfinished_run(history, row, row->token, &stored)) {
         /*
-         * We have no unfinished run with this token. If the change ends a hold,
-         * and a gap has cut off a wait with the same grant id, then the waiter
-         * got the key during that gap. In that case continue the run of the
-         * wait. Otherwise begin a new run.
+         * We have no unfinished run with this token. But there may be a wait
+         * with the same grant id, whose run was ended at a gap. If so, and if
+         * this change ends a hold, the waiter must have got the key during that
+         * gap. In that case continue the run of the wait. Otherwise begin a new
+         * run.
          */
         if (!row->token || !load_unfinished_run(history, row, 0, &stored) ||
             !stored.run.ended_by[0])
@@ -359,10 +367,10 @@ static void record_revocation(struct hf_history *history,
 }
 
 /*
- * Record a hold that was found by listing the store. The history may lack this
- * hold, or may have ended its run at a gap that the hold outlasted. If the end
- * of the run is already known, the run is left alone, because the hold may have
- * ended after the listing.
+ * Record a hold that was found by listing the store. The history may have no
+ * run for this hold. Or it may have ended the run at a gap, although the hold
+ * continued. If the end of the run is already known, the run is left alone,
+ * because the hold may have ended after the listing.
  */
 static void confirm_hold(struct hf_history *history,
                          const struct hf_audit_row *row)
@@ -493,9 +501,10 @@ static void select_lineage(struct hf_history *history, const char *lineage)
  * Fill in `earliest_ms`, the lower bound for the time of a row, where the
  * reader of the store could not.
  *
- * For a "missed" row, the bound is the time of the previous row. The same bound
- * is used for a change of a key that was noticed late (hf_audit_row_is_late),
- * if the previous row is a change of a key or a checkpoint.
+ * For a "missed" row (a gap), the bound is the time of the previous row. A
+ * change of a key gets the same bound if two conditions hold: its time is only
+ * the time at which it was noticed (hf_audit_row_is_late), and the previous row
+ * is a change of a key or a checkpoint.
  *
  * For the first row of a new store that replaces an old store, the bound is the
  * time of the old store's last known change, because later changes of the old

@@ -25,7 +25,7 @@ struct hf_segment {
     uint32_t rows;
     /*
      * The position of the last row. All rows of a segment have the same epoch
-     * and lineage.
+     * and the same lineage (the id of the store that they come from).
      */
     struct hf_audit_position last;
     int64_t from_ms;  /* the lowest time_ms of the rows */

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The sink (sink.h) in ClickHouse. It talks HTTP, and uses only statements that
- * both version 18.16 and version 26 understand. The table has no partitions, so
- * each insert is written as one block, atomically. If a row is inserted twice,
- * ClickHouse later merges the two copies; until then, queries use FINAL to see
- * only one.
+ * Stores the rows of an audit trail in ClickHouse, as a sink (sink.h). Rows are
+ * identified and ordered by their position: epoch, store id, revision and
+ * index. This module talks HTTP, and uses only statements that both version
+ * 18.16 and version 26 understand. The table has no partitions, so each insert
+ * is written as one block, atomically. If a row is inserted twice, ClickHouse
+ * later merges the two copies; until then, queries use FINAL to see only one.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -289,9 +290,10 @@ static void clickhouse_close(struct hf_sink *sink)
 }
 
 /*
- * A view with one row for each run whose end the store has reported, with the
- * columns and states of api/run.h. It needs no join, because the change that
- * ends a run has everything that is known about the run.
+ * A view with one row for each run (one attempt of a job to use a key) whose
+ * end the store has reported, with the columns and states of api/run.h. It
+ * needs no join, because the change that ends a run has everything that is
+ * known about the run.
  */
 static const char runs_view[] =
     "CREATE VIEW IF NOT EXISTS holdfast_runs AS SELECT `key`, multiIf("

@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the past from a sink, a trail or the embedded store; see source.h. */
+/*
+ * Reads the history of locks for a query; see source.h. There are three
+ * sources. A sink is a copy of the history that `lockaudit tail` has made. A
+ * trail is the history that an arbiter keeps for one cluster, and is read with
+ * TRAIL requests. The embedded store is a local SQLite lock store, and is read
+ * with WATCH requests.
+ *
+ * The window is the time range that the query asks about. To emit a row is to
+ * pass it to the caller. A gap is a period whose changes are missing, and a run
+ * is one attempt of a job to use a key.
+ */
 #include "audit/source.h"
 
 #include <stdio.h>
@@ -205,7 +215,7 @@ static enum hf_err call_trail(struct hf_sys *sys,
 }
 
 /*
- * Return whether the arbiter could not confirm the time of this change (see
+ * Return whether the arbiter read this change too late to confirm its time (see
  * api/row.h), and the change may have happened in the requested period.
  */
 static bool is_unconfirmed_in(const struct hf_audit_row *row,
@@ -490,8 +500,8 @@ static int by_key(const void *a, const void *b)
 }
 
 /*
- * Merge the summaries with the same key. A key that has moved has one summary
- * from the trail of each of its clusters.
+ * Merge the job summaries (counts of runs) that have the same key. A key that
+ * has moved has one summary from the trail of each of its clusters.
  */
 static void merge_summaries(struct hf_source *source)
 {
@@ -548,8 +558,9 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         err = error->code;
     }
     /*
-     * A trail is not current while the store is sealed (awaiting a new epoch):
-     * the trail then gets no more changes, although holds still end.
+     * A trail does not reach to the present while the store is sealed, that is,
+     * grants nothing until its epoch is raised: the trail then gets no more
+     * changes, although holds still end.
      */
     source->is_current =
         out->is_current && !source->away.code && !store->sealed;
@@ -727,8 +738,8 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
                           : read_changes(reading, error);
 
     /*
-     * Do not report the current holds of a sealed store, because it may have
-     * lost its last changes.
+     * Do not report the current holds if the store is sealed (waiting for its
+     * epoch to be raised), because such a store may have lost its last changes.
      */
     if (err || !source->is_current || !source->window ||
         reading->epoch.out.epoch.sealed)
@@ -750,9 +761,10 @@ static enum hf_err read_epoch(struct reading *reading, struct hf_error *error)
 }
 
 /*
- * Read the epoch, list the current holds, and read the epoch again. The changes
- * are later read up to the revision in the second answer about the epoch. So if
- * a hold ended just before the listing, we still read the change that ended it.
+ * Send three requests: EPOCH_SHOW, which reports the store's epoch and
+ * revision; a LIST of the current holds; and EPOCH_SHOW again. The changes are
+ * later read up to the revision in the second EPOCH_SHOW. So if a hold ended
+ * just before the LIST, we still read the change that ended it.
  */
 static enum hf_err read_epoch_and_holds(struct reading *reading,
                                         struct hf_error *error)

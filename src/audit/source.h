@@ -2,9 +2,10 @@
 /*
  * Reads the past of a key or prefix, for lockctl and lockaudit. It first reads
  * the rows of a sink (a copy that `lockaudit tail` has made), if there is one,
- * and then the later rows from an arbiter's trail or from the embedded store.
- * It never reads etcd's own history, because that would stall the locks. See
- * "Questions" in docs/internals/archive.md.
+ * and then the later rows from an arbiter's trail (the history that the arbiter
+ * keeps) or from the embedded store (a local SQLite lock store). It never reads
+ * etcd's own history, because that would stall the locks. See "Questions" in
+ * docs/internals/archive.md.
  */
 #ifndef HF_AUDIT_SOURCE_H
 #define HF_AUDIT_SOURCE_H
@@ -21,8 +22,9 @@
 struct hf_source {
     /*
      * Set either `take` or `spans`. `take` is called with each change in order,
-     * and can end the reading by returning an error. If `spans` is set, the
-     * reader adds the rows to it and then calls hf_spans_finish.
+     * and can end the reading by returning an error. `spans` collects the
+     * periods in which keys were held; if it is set, the reader adds the rows
+     * to it and then calls hf_spans_finish.
      */
     enum hf_err (*take)(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error);
@@ -47,8 +49,9 @@ struct hf_source {
      * that time.
      *
      * When an arbiter's trail is read, the window is adjusted to the arbiter's
-     * clock: with `is_now` it becomes the arbiter's present time, and otherwise
-     * it grows on both sides by `skew_ms` plus a second, unless `skew_ms` is 0.
+     * clock. If `is_now` is set, the window becomes the arbiter's present time.
+     * Otherwise, if the two clocks differ (`skew_ms` is not 0), the window
+     * grows on both sides by `skew_ms` plus a second.
      */
     struct hf_time_range *window;
     bool is_now;
@@ -103,12 +106,12 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
 /*
  * Like hf_call, for the first page of a TRAIL request. An answer has a defect
- * if the arbiter's trail has gaps, has unconfirmed times or is behind the
- * store, or if the arbiter's clock has stepped or differs from ours. If the
- * first answer has a defect, the arbiters are asked in turn until an answer has
- * none. The best answer is used. If *other is not NULL afterwards, it is the
- * transport to the arbiter that gave this answer: ask it for the next pages,
- * and then close it.
+ * if the arbiter's trail has gaps, has changes that were read too late to
+ * confirm their times, or is behind the store. It also has a defect if the
+ * arbiter's clock has stepped or differs from ours. If the first answer has a
+ * defect, the arbiters are asked in turn until an answer has none. The best
+ * answer is used. If *other is not NULL afterwards, it is the transport to the
+ * arbiter that gave this answer: ask it for the next pages, and then close it.
  *
  * *clock_offset_ms is set to the smallest difference between that arbiter's
  * clock and ours that the timing of the answer allows. It is negative if the

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Cuts runs into the holds, waits and gaps of a window; see spans.h. */
+/*
+ * Turns runs into the spans that overlap a time range; see spans.h. A run is
+ * one attempt of a job to use a key. A span is a period in which a key was held
+ * or waited for, or a gap: a period about which nothing certain is known.
+ *
+ * The time of a change is "unconfirmed" if the arbiter read the change so late
+ * that its own clock gives only wide bounds for that time.
+ */
 #include "audit/spans.h"
 
 #include <stdio.h>
@@ -30,9 +37,10 @@ enum hf_err hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
     if (!row->key[0] && !row->earliest_ms)
         bounded.earliest_ms = reached_ms;
     /*
-     * The first changes of a new trail have no earliest time. If the rows that
-     * were added before this one already cover the store up to some time, use
-     * that time as the earliest.
+     * The first changes in an arbiter's new audit trail have no lower bound for
+     * their time. If the rows that were added before this one show that the
+     * store's history is complete up to some time, use that time as the lower
+     * bound.
      */
     if (row->earliest_ms == HF_AUDIT_UNBOUNDED_MS && reached_ms < row->seen_ms)
         bounded.earliest_ms = MAX(reached_ms, row->earliest_ms);
@@ -175,9 +183,10 @@ static bool is_start_in_doubt(const struct hf_spans *spans,
     struct hf_audit_position granted_at = hf_run_position(run, HF_RUN_GRANTED);
 
     /*
-     * If the history has seen the grant, the start is in doubt only if the rows
-     * of that time have been trimmed. A later step of the clock could show that
-     * the start is wrong, but the row for that step may have been trimmed too.
+     * If the history has seen the grant, the start is in doubt only if the
+     * other rows of that time have since been deleted as too old. One of the
+     * deleted rows may have recorded a jump of the clock, which would have
+     * shown that the start is wrong.
      */
     if (granted_at.epoch)
         return hf_coverage_gap_of(&spans->coverage, &granted_at, gap) &&

@@ -2,9 +2,9 @@
 /*
  * Collects the spans that overlap a window of time. A span is a stretch of time
  * in which a key was held or waited for, or a gap, about which nothing certain
- * is known. Changes and runs from any source go into a temporary history
- * (audit/history.h), whose runs are then cut into spans. audit/coverage.h finds
- * the gaps.
+ * is known. Changes and runs (attempts of a job to use a key) from any source
+ * go into a temporary history (audit/history.h), whose runs are then cut into
+ * spans. audit/coverage.h finds the gaps.
  */
 #ifndef HF_AUDIT_SPANS_H
 #define HF_AUDIT_SPANS_H
@@ -13,7 +13,7 @@
 #include "audit/history.h"
 
 /* The limit for the number of spans. That many take about 160 MB. The history
- * of the embedded store has at most half as many. */
+ * of a local SQLite store has at most half as many. */
 enum { HF_SPANS_MAX = 100000 };
 
 enum hf_span_kind {
@@ -31,10 +31,12 @@ struct hf_audit_span {
     bool is_bound;
     int64_t sure_ms; /* the span certainly lasted until this time */
     /* The span had certainly begun by this time. That is later than `since_ms`
-     * if only the clock of another arbiter says when a hold began. */
+     * if we know the start of a hold only from another arbiter's clock, which
+     * may be wrong. */
     int64_t sure_since_ms;
     /* A hold had certainly ended by this time. That is later than `until_ms` if
-     * only the clock of another arbiter says when the hold ended. */
+     * we know the end of the hold only from another arbiter's clock, which may
+     * be wrong. */
     int64_t latest_ms;
     /*
      * For a hold or wait, why it ended: the `ended_by` of its run, "granted"

@@ -12,13 +12,14 @@
 enum hf_who_answer { HF_WHO_HELD, HF_WHO_FREE, HF_WHO_UNKNOWN };
 
 /*
- * Decide whether the key was held during the source's window. First call
- * hf_source_read, with `spans` and `needs_certainty` set.
+ * Decide whether the key was held during source->window, the time range in
+ * question. First call hf_source_read, with `spans` and `needs_certainty` set.
  */
 enum hf_who_answer hf_who_decide(const struct hf_source *source);
 /*
- * Return whether the span may lie wholly outside of the window: it may have
- * ended before the window, or begun after it.
+ * Return whether the span (the period of a hold or wait) may lie wholly outside
+ * of the time range spans->window: it may have ended before the window, or
+ * begun after it.
  */
 bool hf_who_is_uncertain(const struct hf_spans *spans,
                          const struct hf_audit_span *span);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Durations as people write them, in a syntax similar to that of timeout(1):
- * 90, 500ms, 1.5s, 1h30m, 2h, 1d. Options, class files and messages share this
- * syntax.
+ * 90, 500ms, 1.5s, 1h30m, 2h, 1d. Command-line options, configuration files and
+ * messages share this syntax.
  */
 #ifndef HF_BASE_DURATION_H
 #define HF_BASE_DURATION_H

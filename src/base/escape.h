@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Make text from unknown sources (notes, host and program names, reasons) safe
- * for a terminal or a log. Control characters, marks that change the direction
- * of writing, and invalid UTF-8 become escapes such as \n, \t, \x1b or \u202e;
- * a backslash is doubled, so that no plain text looks like an escape. Not for
- * JSON: see base/json.h.
+ * Make text from unknown sources (such as notes that users attach to locks, or
+ * the names of hosts and programs) safe for a terminal or a log. Control
+ * characters, marks that change the direction of writing, and invalid UTF-8
+ * become escapes such as \n, \t, \x1b or \u202e; a backslash is doubled, so
+ * that no plain text looks like an escape. Not for JSON: see base/json.h.
  */
 #ifndef HF_BASE_ESCAPE_H
 #define HF_BASE_ESCAPE_H

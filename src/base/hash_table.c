@@ -77,8 +77,8 @@ void *hf_table_remove(struct hf_table *table, uint64_t id)
         return NULL;
     table->count--;
     row->item = NULL;
-    /* Close the gap: move back each following item that a search would no
-     * longer reach across the free row. */
+    /* A search stops at a free row, so it could miss the items after the row
+     * that is being freed. Move each such item back into the gap. */
     gap = (size_t)(row - table->rows);
     for (size_t at = (gap + 1) & mask; table->rows[at].item;
          at = (at + 1) & mask) {

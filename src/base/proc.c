@@ -143,8 +143,9 @@ bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms)
         return true;
     own_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 -
              (int64_t)(about->start * 1000 / (uint64_t)ticks);
-    /* The extra second allows for coarse clock ticks, and for the duration of
-     * the request to the store that returned `age_ms`. */
+    /* Allow an error of one second. The start time of a process is counted in
+     * coarse clock ticks, and the caller got `age_ms` from a request to the
+     * store, which took some time. */
     return own_ms + 1000 < age_ms;
 }
 

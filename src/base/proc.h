@@ -53,8 +53,8 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
  * is also true if the clock cannot be read.
  *
  * The process's age includes any time in which the machine was suspended,
- * whereas `age_ms` may leave that time out. So a suspension can hide a reused
- * pid, but cannot make a pid look reused.
+ * whereas `age_ms` may leave that time out. So after a suspension this function
+ * may miss a reused pid, but it never reports a reuse by mistake.
  */
 bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms);
 

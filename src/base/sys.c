@@ -62,8 +62,9 @@ static int64_t read_clock(clockid_t clock)
 
 /*
  * Get the offset of this process's time namespace, or 0 if the kernel has no
- * time namespaces. Returns 0 or -errno. Strictly, timens_offsets describes the
- * namespace that our children would get. That differs from our own only after a
+ * time namespaces. Returns 0 or -errno. The offset comes from
+ * /proc/self/timens_offsets. Strictly, that file describes the namespace that
+ * our children would get, but that namespace differs from our own only after a
  * call of unshare(2).
  */
 static int namespace_offset(const char *clock, int64_t *ns)

@@ -101,8 +101,9 @@ void hf_sys_init_real(struct hf_sys *sys);
 
 /*
  * Switch `steady` to a clock that keeps running while the machine is suspended.
- * A remote lease needs that, because the arbiter's time passes meanwhile. Times
- * from before the switch cannot be compared with later times.
+ * That is needed for a lease from a remote lock server, because such a lease
+ * keeps running out while this machine is suspended. Times from before the
+ * switch cannot be compared with later times.
  */
 void hf_sys_count_suspension(struct hf_sys *sys);
 

@@ -56,9 +56,10 @@ void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
 
 /*
  * If the earliest timer is due at `now`, stop it and return it. Otherwise
- * return NULL. Read timers->turns once before the loop that calls this
- * function, and pass that value as `turns`. A timer that is set during the loop
- * is then not returned, so the loop always ends.
+ * return NULL. timers->turns counts how often timers have been set. Read it
+ * once before the loop that calls this function, and pass that value as
+ * `turns`. A timer that is set during the loop is then not returned, so the
+ * loop always ends.
  */
 struct hf_timer *hf_timers_pop_due(struct hf_timers *timers, struct hf_time now,
                                    uint64_t turns);

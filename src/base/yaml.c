@@ -63,8 +63,9 @@ static enum hf_err syntax_error(const struct hf_yaml *yaml,
 
 /*
  * Check every character before libyaml sees it. Refuse characters that libyaml
- * accepts but a reviewer cannot see. Also refuse invalid UTF-8 and control
- * characters here, so that the message can give their line and column.
+ * accepts but that are invisible to a person who reviews the file. Also refuse
+ * invalid UTF-8 and control characters here, so that the message can give their
+ * line and column.
  */
 static enum hf_err check_characters(const struct hf_yaml *yaml,
                                     const char *bytes, size_t size,

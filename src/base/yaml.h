@@ -7,8 +7,8 @@
  * duplicate and compound keys, several documents, and control characters or
  * marks of writing direction, which could hide content from a reviewer. Size,
  * depth and number of nodes are limited. Scalars stay text; the caller
- * interprets them. Only programs that read class files or settings link this,
- * because it needs libyaml.
+ * interprets them. Only programs that read configuration files link this
+ * module, because it needs libyaml.
  */
 #ifndef HF_BASE_YAML_H
 #define HF_BASE_YAML_H

@@ -32,7 +32,7 @@ struct hf_sys *hf_s3_sys(const struct hf_s3 *s3);
 
 /*
  * HF_S3_ANSWER_MAX limits the bytes of an answer that is kept in memory, such
- * as an error message. To get a larger object, set `to_fd` in the call.
+ * as an error message. To download a larger object, set `to_fd` in the call.
  */
 enum { HF_S3_ANSWER_MAX = 65536, HF_S3_WHY_SIZE = 256 };
 

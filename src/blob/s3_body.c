@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Spools, hashes and stamps the data of an S3 object; see s3_body.h. */
+/*
+ * Spools, hashes and stamps the data of an S3 object; see s3_body.h.
+ *
+ * A stamp is a unique text that is appended to the data, so that each upload
+ * gets a different ETag.
+ */
 #include "blob/s3_body.h"
 
 #include <errno.h>

@@ -4,8 +4,9 @@
  * in options, environment, ~/.aws/credentials and ~/.aws/config with their
  * profiles. Sources that need the network or run a program (container and
  * instance metadata, SSO, assumed roles, credential_process) are not supported;
- * if no other credentials are found, the error message says so. Used by the S3
- * fence and by the blob store in S3. Reads files, but does not use the network.
+ * if no other credentials are found, the error message says so. Used by
+ * `lockfence s3` and by the blob store in S3 (blob.h). Reads files, but does
+ * not use the network.
  */
 #ifndef HF_BLOB_S3_CONFIG_H
 #define HF_BLOB_S3_CONFIG_H

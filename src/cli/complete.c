@@ -149,7 +149,7 @@ static void offer_options(const struct hf_opt *rows, struct hf_completion *to)
 /*
  * Commands whose names have the same first word form a group. Returns whether
  * `command` is the first of its group in the tool's list. This lets a group
- * such as "class" be offered only once.
+ * such as "class" ("class ls" and so on) be offered only once.
  */
 static bool is_first_of_group(const struct hf_tool *tool,
                               const struct hf_command *command)

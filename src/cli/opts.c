@@ -3,6 +3,10 @@
  * The command line parser; see opts.h. Values are parsed in opts_value.c, the
  * help is in opts_help.c, and --dump is in opts_dump.c. These are separate
  * files so that a program links only the parts that it calls.
+ *
+ * A row is one entry of a tool's option table, and describes an option or a
+ * heading. A command's name may have two words, as in "class ls"; the first
+ * word is then called its group.
  */
 #include "cli/opts.h"
 
@@ -64,11 +68,12 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
 /*
  * Finds the options whose long name begins with `word`. Returns how many there
  * are, and puts the first two into `matches`. If `is_shown` is set, only the
- * documented options are searched; otherwise only the refused options, which
- * exist just to give an error with advice. The caller tries the documented
- * options first, so that refused options never make an abbreviation of a
- * documented option ambiguous. Hidden options are never found, so that no
- * message names them and nobody gives one by accident.
+ * documented options are searched. Otherwise only the refused options are
+ * searched: those that users may know from other tools, and that exist here
+ * just to give an error with advice. The caller tries the documented options
+ * first, so that refused options never make an abbreviation of a documented
+ * option ambiguous. Hidden options are never found, so that no message names
+ * them and nobody gives one by accident.
  */
 static int find_by_prefix(const struct parser *parser, struct hf_opt_name word,
                           bool is_shown, struct hf_opt_match matches[2])
@@ -317,8 +322,8 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
         if (!next_command_word(parser, c, &word))
             continue;
         hf_spelling_offer_bytes(&spelling, word.text, word.size);
-        /* If the user typed another tool's name for this command, suggest this
-         * command. */
+        /* If the user typed the name that this command has in some other tool,
+         * such as "list" for "ls", suggest this command. */
         if (!hf_opt_has_name(c->others,
                              (struct hf_opt_name){typed, strlen(typed)}))
             continue;

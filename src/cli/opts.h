@@ -131,7 +131,8 @@ struct hf_opt {
     /* WORD: the accepted values, terminated by NULL. */
     const char *const *words;
     int value; /* CHOICE: the value to store */
-    /* Options with the same text here cannot be used together. May be NULL. */
+    /* The name of a group of mutually exclusive options, or NULL. Options with
+     * the same name here cannot be used together. */
     const char *excludes;
     /* Advice that is appended to errors about the value, or NULL. */
     const char *hint;

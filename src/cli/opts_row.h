@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Helpers for reading the rows of an option table, shared by the files that
- * implement opts.h and complete.h. Not for use outside this folder.
+ * Helpers for reading the rows of an option table (one row for each option or
+ * heading), shared by the files that implement opts.h and complete.h. Not for
+ * use outside this folder.
  */
 #ifndef HF_CLI_OPTS_ROW_H
 #define HF_CLI_OPTS_ROW_H
@@ -71,9 +72,9 @@ hf_command_shown(const struct hf_command *command)
     return command;
 }
 
-/* Returns the argument that makes the tool's `completer` list the shell
- * completions of the kind `offer`. Returns NULL if that kind needs no
- * completer. */
+/* A tool's `completer` is a shell command that lists keys or classes for tab
+ * completion. Returns the argument that makes it list the kind of values in
+ * `offer`, or NULL if that kind needs no completer. */
 static inline const char *hf_offer_completer_word(enum hf_opt_offer offer)
 {
     if (offer == HF_OFFER_KEY)

@@ -84,8 +84,8 @@ static size_t total_width(const struct table *table,
     return total;
 }
 
-/* Narrows the first column, if it has `folds` set and the columns that are
- * always shown would otherwise not fit into `width`. */
+/* Narrows the first column, if that column may be narrowed (`folds`) and the
+ * columns that are always shown would otherwise not fit into `width`. */
 static void fold_first_column(const struct table *table, size_t width,
                               struct layout *layout)
 {

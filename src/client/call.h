@@ -41,9 +41,9 @@ bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
 void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
                     struct hf_request *request);
 
-/* Return the value for the member `most` of a WATCH on this transport. That is
- * the maximum number of events in one answer, or 0 for no limit. An arbiter
- * needs a limit, because the size of its answers is bounded. */
+/* Return the maximum number of events that a WATCH on this transport should ask
+ * for in one answer (the request's member `most`), or 0 for no limit. An
+ * arbiter needs a limit, because the size of its answers is bounded. */
 uint32_t hf_call_page_size(const struct hf_transport *transport);
 /* Update `after` and `skip` in an answered WATCH, so that submitting it again
  * returns the events that follow. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads a class file for the class commands of lockctl, which show its rules
- * and whether the file would be trusted.
+ * Reads a class file (the configuration of one kind of lock) for the `lockctl
+ * class` commands. These show the rules in the file, and whether the lock
+ * service would trust the file.
  */
 #ifndef HF_CLIENT_CLASS_REVIEW_H
 #define HF_CLIENT_CLASS_REVIEW_H

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Expands the default key template for a command; see command_key.h. */
+/*
+ * Computes the lock key of a command from the key template of the class
+ * "default"; see command_key.h.
+ */
 #include "client/command_key.h"
 
 #include <stdio.h>

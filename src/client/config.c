@@ -198,8 +198,8 @@ enum hf_err hf_config_read_credentials(const char *path,
     int errnum;
 
     /* Report an unreadable key file here. libcurl would report it like an
-     * outage, and during an outage the jobs of a class with `quorum_loss: open`
-     * run without a lock. */
+     * outage, which would be dangerous: during an outage, the jobs of a class
+     * with `quorum_loss: open` run without a lock. */
     if (config->key && !hf_begins_with(config->key, "-----BEGIN") &&
         faccessat(AT_FDCWD, config->key, R_OK, AT_EACCESS) != 0 &&
         errno == EACCES)

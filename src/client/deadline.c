@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The arithmetic of a lease's deadline; see deadline.h. */
+/*
+ * Computes the deadline by which a job must have stopped if its lease is not
+ * renewed; see deadline.h.
+ */
 #include "client/deadline.h"
 
 /* The deadline comes TTL/RATE_SHARE before the TTL runs out, to allow for

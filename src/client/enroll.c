@@ -2,6 +2,10 @@
 /*
  * Enrolls this host and renews its certificate. See enroll.h and
  * docs/internals/enrollment.md.
+ *
+ * To enroll is to get a client certificate from an arbiter in exchange for a
+ * join token. The token contains a secret, the addresses of the arbiters, and
+ * the fingerprint of their CA.
  */
 #include "client/enroll.h"
 

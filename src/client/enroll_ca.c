@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes a CA certificate from a server's TLS handshake; see enroll_ca.h. */
+/*
+ * Takes a CA certificate from a server's TLS handshake; see enroll_ca.h. "The
+ * token" is the join token with which this host asks for a certificate. It
+ * contains the fingerprint of the CA.
+ */
 #include "client/enroll_ca.h"
 
 #include <stdio.h>

@@ -9,9 +9,9 @@ enum hf_failure hf_failure_of(enum hf_err code)
     switch (code) {
     case HF_ERR_UNAVAILABLE:
         return HF_FAILURE_OUTAGE;
-    /* The class no longer exists, we may no longer use it, or the key is
-     * frozen. These refusals must stay in effect even if the arbiters then
-     * become unreachable. */
+    /* The class no longer exists, we may no longer use it, or an operator has
+     * frozen the key (stopped all grants of it). These refusals must stay in
+     * effect even if the arbiters then become unreachable. */
     case HF_ERR_CONFIG:
     case HF_ERR_DENIED:
     case HF_ERR_FROZEN:

@@ -131,7 +131,7 @@ static bool handle_finished_call(struct hf_failover *failover, size_t slot,
 
     /* After a 401, retry once on a new connection, because the old connection
      * may have been opened with an earlier certificate. The request was not
-     * carried out, so even an at_most_once request can be repeated. */
+     * carried out, so it is safe to repeat even if `at_most_once` is set. */
     if (call->status == 401 && !failover->http->is_local &&
         !failover->has_reauthenticated) {
         failover->has_reauthenticated = true;

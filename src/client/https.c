@@ -352,8 +352,9 @@ static struct transfer *transfer_new(struct https_client *client,
     return NULL;
 }
 
-/* Read the pod's token. It is read for every request, because Kubernetes
- * replaces the file well before the token expires. */
+/* Read the service-account token of the Kubernetes pod in which we run. It is
+ * read for every request, because Kubernetes replaces the file well before the
+ * token expires. */
 static enum hf_err read_pod_token(const char *path,
                                   char token[HF_LOGIN_TOKEN_SIZE],
                                   struct hf_error *error)

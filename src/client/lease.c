@@ -12,8 +12,9 @@
  * no signals while a renewal blocks. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
-/* After this many slow renewals (see hf_lease_is_too_short in lease.h), we
- * conclude that the TTL is too short for this arbiter. */
+/* A renewal is slow if the next renewal is already due when its answer arrives.
+ * After this many slow renewals before the job has started, we conclude that
+ * the TTL is too short for this arbiter. */
 enum { SLOW_RENEWALS_MAX = 5 };
 
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,

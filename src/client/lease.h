@@ -24,9 +24,10 @@ struct hf_lease {
      * flight, and after the hold is lost or revoked. */
     struct hf_time renew_at;
     struct hf_time was_due; /* when the most recent renewal was due */
-    /* Set whenever hf_lease_renewed returns true. If that renewal succeeded
-     * only after SIGTERM was due, this is the time from `was_due` to its
-     * success; otherwise it is 0. hf_session_stall returns this. */
+    /* How late the renewal was that last saved the lease, that is, for which
+     * hf_lease_renewed returned true. If that renewal succeeded only after
+     * SIGTERM was due, this is the time from `was_due` to its success;
+     * otherwise it is 0. hf_session_stall returns this. */
     struct hf_span stall;
     struct hf_time kill_due; /* when to kill; set with the verdict TERM */
     enum hf_verdict verdict;

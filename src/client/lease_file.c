@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Creates lease files, and removes those of killed runs; see lease_file.h. */
+/*
+ * Creates lease files, in which a job can read how long its lease is valid, and
+ * removes the files that killed lockrun processes have left; see lease_file.h.
+ */
 #include "client/lease_file.h"
 
 #include <dirent.h>

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Creates the file for LOCK_STATE (see state_file.h) when the store is remote
- * and so provides no such file. The file is in /dev/shm, and the process that
- * created it holds a lock on it. If that process is killed, the file stays
- * until a later run by the same user finds it unlocked and removes it. On
- * average, one of every 64 runs looks for such files.
+ * Creates the file in which a job can read how long its lease is valid (see
+ * state_file.h). The job finds its path in the variable LOCK_STATE. This module
+ * is used only with a remote store, because a local store provides such a file
+ * itself. The file is in /dev/shm, and the process that created it holds a lock
+ * on it. If that process is killed, the file stays until a later run by the
+ * same user finds it unlocked and removes it. On average, one of every 64 runs
+ * looks for such files.
  */
 #ifndef HF_CLIENT_LEASE_FILE_H
 #define HF_CLIENT_LEASE_FILE_H

@@ -25,9 +25,10 @@ const char *hf_local_trace(struct hf_transport *transport);
 
 /*
  * The following functions are for a process that has only the state file of a
- * session (hf_session_state_fd) and may outlive the session's owner. An example
- * is the guardian, which ends the job if lockrun dies. These functions do not
- * block, and do not read the database.
+ * session (the file that describes its lease, see hf_session_state_fd), and
+ * that may outlive the process that opened the session. An example is the
+ * guardian, which ends the job if lockrun dies. These functions do not block,
+ * and do not read the database.
  */
 enum hf_local_lease {
     /* No other process has the key, although the lease may have expired. */
@@ -41,9 +42,10 @@ enum hf_local_lease {
  * HF_LOCAL_UNKNOWN if the file cannot be read, or if it was deleted without
  * being marked as ended. */
 enum hf_local_lease hf_local_lease_state(struct hf_sys *sys, int state_fd);
-/* Record the phase of the job, like hf_session_job, on behalf of the session's
- * owner. The owner must not call hf_session_job at the same time. The recorded
- * cgroup is not changed. Returns 0 or -errno. */
+/* Record the phase of the job (such as started or gone), like hf_session_job,
+ * on behalf of the process that opened the session. That process must not call
+ * hf_session_job at the same time. The recorded cgroup is not changed. Returns
+ * 0 or -errno. */
 int hf_local_job_phase(struct hf_sys *sys, int state_fd,
                        enum hf_lease_phase phase);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The local transport, on top of any store. hf_local_open uses it with the
- * SQLite store, and tests use it with a simulated store. Tools use
+ * The local transport passes requests to a lock service that runs inside this
+ * process. This module implements it on top of any store. hf_local_open uses it
+ * with the SQLite store, and tests use it with a simulated store. Tools use
  * client/open.h instead.
  */
 #ifndef HF_CLIENT_LOCAL_TRANSPORT_H
@@ -32,8 +33,8 @@ struct hf_local {
  * Create a transport on `store`, which the transport takes over and closes.
  * `classes` is the directory of class files, or NULL. `path` is the store's
  * file, or NULL if it has none. Both strings are copied. With `read_only`
- * nothing is created in the store, not even an epoch record. Returns NULL if
- * out of memory; the caller then still owns the store.
+ * nothing is created in the store, not even the record of its first epoch.
+ * Returns NULL if out of memory; the caller then still owns the store.
  */
 struct hf_transport *hf_local_new(struct hf_sys *sys, struct hf_store *store,
                                   const char *classes, const char *path,

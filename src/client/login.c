@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The device flow, and the file that stores a user's tokens; see login.h. */
+/*
+ * Logs a user in at an OpenID Connect provider with the OAuth device flow, and
+ * keeps the user's tokens in a file; see login.h.
+ */
 #include "client/login.h"
 
 #include <errno.h>

@@ -20,7 +20,8 @@ enum { HF_LOGIN_TOKEN_SIZE = 12 * 1024 };
 /* The user's identity, as the arbiter reports it. */
 struct hf_login_who {
     char identity[HF_IDENTITY_SIZE];
-    /* The name of the user in the setting "persons", or "". */
+    /* The name that the arbiter's setting "persons" gives to this identity, or
+     * "". */
     char person[HF_PERSON_SIZE];
 };
 

@@ -34,9 +34,10 @@ enum hf_err hf_machine_read(struct hf_machine *machine, struct hf_error *error)
         char id[64];
         ssize_t size = hf_proc_read(paths[i], id, sizeof(id));
 
-        /* If the read fails, fall back to the next id only if this file is
-         * missing or we may not read it. If we also fell back after a transient
-         * error, the same job would get a different key and could run twice. */
+        /* If the read fails, fall back from the machine id to the boot id only
+         * if the file is missing or we may not read it. If we also fell back
+         * after a transient error, the same job would get a different key and
+         * could run twice. */
         if (size < 0 && size != -ENOENT && size != -EACCES)
             return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-size,
                                       "cannot read %s for the lock's name",

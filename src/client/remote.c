@@ -3,6 +3,10 @@
  * The remote transport: encodes requests as HTTP, chooses their retry policy,
  * and cleans up after an ACQUIRE that was cancelled or sent more than once. See
  * remote.h and docs/internals/failover.md.
+ *
+ * An attempt is one copy of a request, sent to one arbiter. All attempts of an
+ * ACQUIRE carry the same grant id, a random id that the client has chosen. A
+ * WITHDRAW makes the store refuse further attempts with that id.
  */
 #include "client/remote.h"
 
@@ -41,13 +45,15 @@ struct remote {
     char *store_name;
     struct hf_sys *sys;
     const struct hf_remote_files *files;
-    /* For LOCK_STATE. It is created when the first session is opened. */
+    /* The file in which the job can read its deadline, and which the variable
+     * LOCK_STATE names. It is created when the first session is opened. */
     struct hf_lease_file file;
     struct hf_http_client *http;
     struct flight *flights;
     /* A random secret that proves that a session belongs to this transport. */
     uint8_t secret[HF_SECRET_SIZE];
-    /* These two come from the answer to the most recent DESCRIBE. */
+    /* These two come from the answer to the most recent DESCRIBE, the request
+     * that reads the rules of a lock class. */
     int64_t ttl_default_ms;
     bool class_has_min_hold;
     /* The TTL to send with an ACQUIRE, for the session that the arbiter opens
@@ -225,8 +231,9 @@ static bool is_done_locally(const struct remote *remote,
 }
 
 /* Add the owner id (client/owner_id.h) to the requests that need it: those that
- * may begin or end a minimum hold. Other requests avoid the cost of reading the
- * id's file. */
+ * may begin or end a minimum hold (a time for which the key stays taken even
+ * after its release). The id tells the arbiter who owns the minimum hold. Other
+ * requests avoid the cost of reading the id's file. */
 static void add_owner_id(struct remote *remote, struct hf_request *request)
 {
     struct hf_acquire_in *acquire = &request->in.acquire;

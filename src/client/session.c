@@ -200,14 +200,14 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
                          struct hf_wall wall)
 {
     init_request(session, &session->renew, HF_REQUEST_RENEW);
-    /* Limit how long the renewal may block. While VERIFYING there is no job to
-     * supervise, so no limit is needed. */
+    /* Limit how long the renewal may block. In the state VERIFYING the job has
+     * not started yet and needs no supervision, so no limit is needed. */
     if (session->state != VERIFYING)
         session->renew.in.renew.block_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
-    /* While VERIFYING, the job cannot start until a renewal is answered
-     * quickly. If at least two renewals have been slow, try the next arbiter,
-     * which may be faster. */
+    /* In the state VERIFYING, the job cannot start until a renewal is answered
+     * before the next one is due. If at least two renewals have been slow, try
+     * the next arbiter, which may be faster. */
     session->renew.in.renew.tries_next =
         session->state == VERIFYING && session->lease.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
@@ -221,8 +221,9 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
 }
 
 /* If the job was never started, end the minimum hold that came with the grant.
- * It would keep the key taken after the release, and so block other jobs for
- * nothing. Call this before closing the session. */
+ * A minimum hold keeps the key taken for some time after the grant, even if the
+ * key is released, and here would block other jobs for nothing. Call this
+ * before closing the session. */
 static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
                                 struct hf_wall wall)
 {
@@ -313,9 +314,9 @@ static void enter_held(struct hf_session *session)
     queue_event(session, HF_SESSION_GRANTED);
 }
 
-/* Report the grant to the session's owner. If a renewal is already due, renew
- * first, because the lease may have expired while this process was waiting or
- * stopped. */
+/* Report the grant to the caller of hf_session_next. If a renewal is already
+ * due, renew first, because the lease may have expired while this process was
+ * waiting or stopped. */
 static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
@@ -551,8 +552,9 @@ static struct hf_time renew_at(const struct hf_session *session)
 }
 
 /*
- * Report doubt if the renewal in flight is overdue. The renewal is not
- * cancelled, since it may still succeed. Returns true if an event was queued.
+ * Queue the event HF_SESSION_DOUBT if the renewal in flight is overdue. The
+ * renewal is not cancelled, since it may still succeed. Returns true if an
+ * event was queued.
  */
 static bool check_overdue_renewal(struct hf_session *session)
 {
@@ -567,9 +569,9 @@ static bool check_overdue_renewal(struct hf_session *session)
 /* Check the deadline, and return true if TERM or KILL was queued.
  *
  * With a local store, a hold survives its deadline as long as nobody else asks
- * for the key. So if the store is local and the lease is not in doubt,
- * hf_session_next sends any renewal that is due before it calls this function.
- * In all other cases it calls this function first. */
+ * for the key. So if the store is local and the last renewal has neither failed
+ * nor become overdue, hf_session_next sends any renewal that is due before it
+ * calls this function. In all other cases it calls this function first. */
 static bool check_deadline(struct hf_session *session, struct hf_time now)
 {
     if (session->state != HELD ||

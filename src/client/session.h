@@ -6,9 +6,10 @@
  * time, and requests go through a transport. lockrun and the simulator use the
  * same code.
  *
- * The owner of the session calls hf_session_next, each time with the current
- * time, until it returns HF_SESSION_NO_EVENT. It must do so after each command
- * such as hf_session_acquire, when hf_session_fd is readable, and at
+ * The owner of the session (the code that has created it) calls
+ * hf_session_next, each time with the current time, until it returns
+ * HF_SESSION_NO_EVENT. It must do so after each command such as
+ * hf_session_acquire, when hf_session_fd is readable, and at
  * hf_session_wake_at. The returned events tell the owner what to do with the
  * job.
  */
@@ -73,9 +74,10 @@ struct hf_session_options {
     /* The description of the client: its host, pid, program and note. */
     struct hf_holder holder;
     uint32_t uid;
-    /* Random bytes that the owner provides. A session uses 8 of them for its id
-     * and 16 for the grant id. A session that replaces a lost session uses the
-     * next 24, wrapping around at the end. */
+    /* Random bytes that the owner provides. A session uses 8 of them for its
+     * own id, and 16 for the grant id, which identifies its request for the
+     * key. A session that replaces a lost session uses the next 24, wrapping
+     * around at the end. */
     uint8_t random[64];
 };
 
@@ -86,8 +88,9 @@ struct hf_session_want {
     /* If not 0, this replaces the TTL in the session's options, and resets the
      * grace period to its default. */
     int64_t ttl_ms;
-    /* If not 0, the `digest` of the class rules from which the key was derived.
-     * The request fails with OUTDATED if the rules have changed since. */
+    /* If not 0, the hash (hf_class.digest) of the class rules from which the
+     * key was derived. The request fails with OUTDATED if the rules have
+     * changed since. */
     uint32_t digest;
 };
 

@@ -46,10 +46,11 @@ enum hf_feature {
     HF_FEATURE_MANY_HOSTS = 1 << 0,
     /* It may have several etcd clusters, and a request can name one. */
     HF_FEATURE_CLUSTERS = 1 << 1,
-    /* It has its own classes, and ignores the caller's class files. */
+    /* It has its own lock classes, and ignores the caller's class files. */
     HF_FEATURE_CLASSES = 1 << 2,
-    /* It knows identities and people, and uses them to hide keys and to
-     * authorize force-releases. */
+    /* It authenticates its clients, and knows which person each identity
+     * belongs to. It uses this knowledge to hide keys, and to decide who may
+     * end another client's hold by force. */
     HF_FEATURE_PERSONS = 1 << 3,
     /* A class can allow its jobs to run without a lock during an outage. */
     HF_FEATURE_FAIL_OPEN = 1 << 4,

@@ -8,6 +8,12 @@
  * In these files "we" and "our" refer to the client of the operation. To
  * "settle" is to find out for certain whether a write with an unknown outcome
  * was committed. docs/internals/core.md explains the transactions.
+ *
+ * A minimum hold is a record that keeps a key taken for some time after its
+ * grant, even if the key is released. A share is a shared hold. The epoch
+ * record stores the current epoch, the upper part of every fencing token. The
+ * grant id identifies the request; if the client sends the request again, each
+ * copy has the same grant id.
  */
 #ifndef HF_CORE_ACQUIRE_H
 #define HF_CORE_ACQUIRE_H
@@ -23,9 +29,9 @@ enum hf_acquire_state {
      * epoch to be read, or for a timer. */
     HF_ACQUIRE_START,
     /* Read the key's records before trying to put the hold. With any store, we
-     * read first if a quota or freeze applies. On etcd, where a failed try
-     * costs a commit, we also read first if we have tried before or if the
-     * store's cache does not show the key as free. */
+     * read first if a quota applies, or if an operator has frozen the key. On
+     * etcd, where a failed try costs a commit, we also read first if we have
+     * tried before or if the store's cache does not show the key as free. */
     HF_ACQUIRE_READ,
     HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
     HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
@@ -55,7 +61,8 @@ struct hf_acquire_seen {
     const struct hf_record *session;
     const struct hf_record *hold;
     /* The key's minimum hold. NULL if there is none, or if the minimum hold is
-     * a duplicate window (core/min_hold.h) that does not block us. */
+     * a duplicate window (a weaker kind that blocks only some requests, see
+     * core/min_hold.h) and does not block us. */
     const struct hf_record *min_hold;
     const struct hf_record *share; /* our own shared hold */
     const struct hf_record *wait;  /* our own row in the queue */
@@ -94,10 +101,10 @@ void hf_acquire_get_reads(struct hf_op *op, struct hf_acquire_seen *seen);
 void hf_acquire_guard(struct hf_op *op);
 
 /*
- * Add the condition that the client has not withdrawn this request
- * (op_withdraw.c). The condition is needed in every transaction that puts a
- * request's first record, whether that record is a hold or a row in the queue.
- * Does nothing outside an arbiter.
+ * Add the condition that the client has not cancelled this request with a
+ * WITHDRAW (op_withdraw.c). The condition is needed in every transaction that
+ * puts a request's first record, whether that record is a hold or a row in the
+ * queue. Does nothing outside an arbiter.
  */
 void hf_acquire_unless_withdrawn(struct hf_op *op);
 
@@ -150,9 +157,9 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
 
 /*
  * The key was granted at `revision`: answer GRANTED with the token. If the
- * client has gone, a core outside an arbiter releases the key. An arbiter
- * leaves the hold until its session ends, because the client may have learned
- * of the grant from another arbiter.
+ * client has gone, the key is released again, unless we run in an arbiter. An
+ * arbiter keeps the hold until its session ends, because the client may have
+ * learned of the grant from another arbiter.
  */
 void hf_acquire_granted(struct hf_op *op, uint64_t revision);
 

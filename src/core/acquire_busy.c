@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The answer of an ACQUIRE to a client that does not get the key, or has to
- * wait for it.
+ * Builds the answer to an ACQUIRE whose client does not get the key, or has to
+ * wait for it. "We" are that client. Each waiter has one record, called its
+ * row, in the key's queue in the store.
  */
 #include "core/acquire_busy.h"
 

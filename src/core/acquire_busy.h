@@ -20,8 +20,9 @@ void hf_acquire_report_blocker(struct hf_op *op,
 const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen);
 
 /*
- * Answer BUSY and end the operation. Fails it instead if the key is frozen, or
- * if a newer program wrote the hold.
+ * Answer BUSY and end the operation. The answer is an error instead of BUSY if
+ * an operator has frozen the key, or if a newer version of Holdfast wrote the
+ * record of the hold.
  */
 void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen);
 

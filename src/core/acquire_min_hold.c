@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An ACQUIRE checks the minimum hold (core/min_hold.h) that an earlier job has
- * left, and may create a minimum hold of its own. A minimum hold ends when its
- * lease expires, and the store may count the TTL from the lease's creation. So
- * a new lease is created just before each transaction that may grant the key. A
- * lease from an earlier attempt would end the minimum hold too early.
+ * A minimum hold is a record that keeps a key taken for some time after its
+ * grant, even if the key is released (core/min_hold.h). An ACQUIRE checks the
+ * minimum hold that an earlier job has left, and may create a minimum hold of
+ * its own.
+ *
+ * A minimum hold ends when its lease expires, and the store may count the TTL
+ * from the lease's creation. So a new lease is created just before each
+ * transaction that may grant the key. A lease from an earlier attempt would end
+ * the minimum hold too early.
  */
 #include "core/acquire_min_hold.h"
 
@@ -21,10 +25,12 @@ static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
 }
 
 /*
- * Return whether this duplicate window blocks us. A window (core/min_hold.h)
- * can block only an exclusive request from another owner. If such a request
- * does not wait, it is always blocked. If it waits, it is blocked only if its
- * grant would get a minimum hold, whose record would overwrite the window.
+ * Return whether this duplicate window blocks us. A duplicate window is a
+ * weaker kind of minimum hold, which keeps other hosts from repeating the same
+ * job. It can block only an exclusive request from a client other than its
+ * owner, the client that created it. If such a request does not wait, it is
+ * always blocked. If it waits, it is blocked only if its grant would get a
+ * minimum hold, whose record would overwrite the window.
  */
 static bool is_blocked_by(const struct hf_op *op,
                           const struct hf_holder *window)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Checks and creates the minimum hold (core/min_hold.h) of an ACQUIRE. "We" are
- * the client of the operation, as in acquire.h. Private to the core.
+ * Checks and creates minimum holds for an ACQUIRE. A minimum hold is a record
+ * that keeps a key taken for some time after its grant, even if the key is
+ * released (core/min_hold.h). "We" are the client of the operation, as in
+ * acquire.h. Private to the core.
  */
 #ifndef HF_CORE_ACQUIRE_MIN_HOLD_H
 #define HF_CORE_ACQUIRE_MIN_HOLD_H
@@ -9,9 +11,11 @@
 #include "core/acquire.h"
 
 /*
- * Part of hf_acquire_get_reads: set seen->is_duplicate. If the minimum hold
- * that was read is a duplicate window (core/min_hold.h) that does not block us,
- * remove it from `seen` and remember its revision.
+ * Part of hf_acquire_get_reads: set seen->is_duplicate, which says that another
+ * client has just run the same job. The minimum hold that was read may be a
+ * duplicate window, a weaker kind that blocks only some requests. If it is a
+ * window that does not block us, remove it from `seen` and remember its
+ * revision.
  */
 void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen);
 

@@ -2,6 +2,11 @@
 /*
  * The event dispatch of the core (core/core.h), and the life cycle of its
  * operations (core/op.h).
+ *
+ * An operation is the state machine that handles one request. A step is one
+ * call of hf_core_step, which handles one event. Many operations first have to
+ * wait until the core has read the epoch record, which stores the epoch (the
+ * upper part of every fencing token).
  */
 #include "core/core.h"
 
@@ -569,8 +574,9 @@ static void resume_blocked_ops(struct hf_core *core)
         else
             hf_op_start(op);
     }
-    /* Do not cache that the store is sealed. Later requests must read the
-     * record again, since an operator may have unsealed the store by then. */
+    /* Do not cache that the store is sealed (grants nothing until an operator
+     * raises the epoch). Later requests must read the epoch record again, since
+     * an operator may have raised the epoch by then. */
     if (core->seal.sealed)
         hf_seal_forget(core);
 }

@@ -31,8 +31,8 @@ struct hf_core;
 
 struct hf_core_options {
     struct hf_store_traits traits;
-    /* If set, the core never creates the epoch record or raises the epoch by
-     * itself. */
+    /* If set, the core never raises the epoch (the upper part of every fencing
+     * token) by itself, and never creates the record that stores the epoch. */
     bool read_only;
     /* If the store has not answered a request after this time, the core cancels
      * it and treats its outcome as unknown. */
@@ -68,8 +68,8 @@ struct hf_core_classes {
     const struct hf_class *const *list;
     size_t count;
     /* The next two members are set only in an arbiter. */
-    /* The timestamp that identifies the policy from which the classes come; see
-     * core/stamp.h. */
+    /* The timestamp that identifies the version of the policy (the set of all
+     * classes) from which these classes come; see core/stamp.h. */
     int64_t at_ms;
     /* The longest TTL that this policy or an earlier one has allowed. */
     int64_t ttl_max_ms;
@@ -137,8 +137,8 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
 const char *hf_core_trace(struct hf_core *core);
 
 /*
- * Return the policy stamp (core/stamp.h) that the core found when it last read
- * the epoch record.
+ * Return the policy stamp that the core last read from the store. The stamp
+ * names the newest version of the lock classes; see core/stamp.h.
  */
 struct hf_stamp hf_core_stamp(const struct hf_core *core);
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The list of freezes, and the checks of a key against it; see core/freeze.h.
+ *
+ * An operator sets a freeze to stop new grants of the keys below a prefix until
+ * a given time.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -29,8 +32,9 @@ static const struct hf_field record_fields[] = {
 
 /*
  * Replace an unreadable list with one freeze of all keys. The list is read
- * together with the epoch record, so reporting an error would make the epoch
- * unreadable too, and would stop renewals and releases.
+ * together with the epoch record, which renewals and releases need. Reporting
+ * an error would fail that whole read, and so would stop renewals and releases
+ * too.
  */
 static enum hf_err freeze_all(struct hf_freezes *freezes)
 {

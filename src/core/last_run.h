@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The record ran/PERIOD/KEY says how the last job of a key ended. The
- * transaction that releases the key writes it. The request NOT_STARTED also
- * writes the record, but without a token. No lock decision depends on the
- * record. Private to the core.
+ * transaction that releases the key writes it. The request NOT_STARTED, which
+ * reports a job that failed before it asked for its key, also writes the
+ * record, but without a token. No lock decision depends on the record. Private
+ * to the core.
  *
  * The record has no lease, and many keys are used only once, so old records
  * must be deleted. For that, time is divided into periods of 32 days, numbered

@@ -126,7 +126,7 @@ bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest)
 {
     if (!set_has(&memo->renewals, digest))
         return false;
-    /* Add it again, so that an entry in use is not evicted. */
+    /* Add the hash to the set again, so that an entry in use is not evicted. */
     set_add(&memo->renewals, digest);
     return true;
 }

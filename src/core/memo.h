@@ -59,15 +59,17 @@ struct hf_holder_cache *hf_memo_holders(struct hf_core *core);
 
 /*
  * Return a hash of the session, the holds that the renewal lists, and the
- * lease's `version` (see lease_version in store/store.h). Returns 0, which is
- * never cached, if `version` is 0.
+ * lease's `version`. As long as the store reports the same version, the holds
+ * on the lease are still there (see lease_version in store/store.h). Returns 0,
+ * which is never cached, if `version` is 0.
  */
 uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
                         const struct hf_renew_in *renew, uint64_t version);
 
 /*
- * Add such a hash to the cache, or look it up. A cached hash means: while the
- * lease has this version, all these holds exist and the session is not revoked.
+ * Add a hash from hf_memo_digest to the cache, or look it up. A cached hash
+ * means: while the lease has this version, all these holds exist and the
+ * session is not revoked.
  */
 void hf_memo_put_renewal(struct hf_memo *memo, uint64_t digest);
 bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest);

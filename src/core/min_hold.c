@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules for minimum holds and duplicate windows; see core/min_hold.h. */
+/*
+ * The rules for minimum holds and duplicate windows; see core/min_hold.h.
+ *
+ * A minimum hold is a record that keeps a key taken for some time after its
+ * grant, even if the key is released. A duplicate window is a weaker kind of
+ * minimum hold, which keeps other hosts from repeating the same job. The owner
+ * of either is the client that got the grant.
+ */
 #include "core/min_hold.h"
 
 #include <string.h>
@@ -36,8 +43,9 @@ static uint64_t hash_owner(const struct hf_op *op,
 /*
  * Return whether this request can get a duplicate window. Duplicates come from
  * other hosts, so a window exists only with an arbiter. A request that may wait
- * gets no window, and neither does a slot key (api/key.h). If a slot is taken,
- * a job tries the next slot. A window on a slot would therefore stop no
+ * gets no window, and neither does a request for a slot. Slots are the keys
+ * KEY/slot-1 to KEY/slot-N, which let N jobs run at once. If a slot is taken, a
+ * job tries the next slot. A window on a slot would therefore stop no
  * duplicate, and would only block a free slot.
  */
 static bool gets_window(const struct hf_op *op)

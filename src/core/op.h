@@ -12,6 +12,13 @@
  * If the client has gone, op->request is NULL. The operation may then continue,
  * for example to release a key that it may have acquired. An arbiter leaves
  * such a hold to its session; see hf_acquire_granted.
+ *
+ * The epoch record stores the epoch, the upper part of every fencing token. A
+ * minimum hold is a record that keeps a key taken for some time after its
+ * grant, even if the key is released. A duplicate window is a weaker kind of
+ * minimum hold, which keeps other hosts from repeating the same job. A share is
+ * a shared hold, a row is a waiter's record in the queue of a key, and a path
+ * is the key of a record in the store.
  */
 #ifndef HF_CORE_OP_H
 #define HF_CORE_OP_H
@@ -68,9 +75,10 @@ struct hf_op_kind {
 extern const struct hf_op_kind hf_op_seal;
 
 /*
- * Both constants are for op_enrollment.c. The first is the size of a path. Each
- * write of an enrollment record also examines up to HF_ENROLLMENT_SWEPT
- * enrollment records, and deletes those that expired long ago.
+ * Both constants are for op_enrollment.c, which keeps the records of join
+ * tokens and enrolled hosts. The first is the size of the path of such a
+ * record. Each write of such a record also examines up to HF_ENROLLMENT_SWEPT
+ * of these records, and deletes those that expired long ago.
  */
 enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 
@@ -78,9 +86,10 @@ enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 enum { HF_HANDOFF_MAX = 6 };
 
 /*
- * The number of holds that a renewal checks without extra reads (txn.h). The
- * other three actions of the transaction read the epoch, the session and its
- * revocation.
+ * The number of holds that a renewal can read in one branch of a transaction.
+ * Further holds need extra reads (txn.h). The other three actions of the branch
+ * read the epoch record, the session record, and the record that says whether
+ * operators have revoked the session.
  */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
 
@@ -90,7 +99,8 @@ struct hf_acquire {
     struct hf_session_ref session;
     struct hf_admission quota;
     bool prepared;
-    /* The last try was sent without the reads that would say why it failed. */
+    /* The last try (the transaction that puts our hold if the key is free) was
+     * sent without the reads that would explain a failure. */
     bool skips_reads;
     bool has_tried;
     bool waits;   /* The key was not free, and the client wants to wait. */
@@ -125,7 +135,8 @@ struct hf_acquire {
     hf_lease_id sent_lease;  /* in a transaction that is not answered yet */
     /* In a transaction that has granted the key, or may have. */
     hf_lease_id used_lease;
-    /* For each side of the transaction, the index of its first read. */
+    /* For each side of the transaction (then and otherwise), the index of its
+     * first read. */
     size_t reads_at[2];
     struct hf_time until;
     bool is_far_back; /* More rows are ahead of ours than fit into `ahead`. */
@@ -147,7 +158,8 @@ struct hf_acquire {
     /* Room for the paths of the rows in `ahead` while a transaction uses them.
      * The state ADOPT keeps its two paths here instead. */
     char rows[HF_AHEAD_MAX][HF_PATH_SIZE];
-    /* Room for the path of our withdrawal record; see op_withdraw.c. */
+    /* Room for the path of the record that says that the client has withdrawn
+     * this request; see op_withdraw.c. */
     char withdrawn[HF_PATH_SIZE];
     /* In the state ADOPT: the session in which an earlier copy of the request
      * got the key, and the revision of its hold. */
@@ -179,8 +191,8 @@ struct hf_release {
     /* An array of HF_HANDOFF_MAX, allocated when it is first needed. */
     struct hf_next_holder *next_holders;
     struct hf_result result;
-    /* The encoded last-run record (core/last_run.h). If its text is NULL, no
-     * such record is written. */
+    /* The encoded last-run record, which says how the job ended
+     * (core/last_run.h). If its text is NULL, no such record is written. */
     struct hf_value ran;
     char ran_path[HF_PATH_SIZE];
     /* The paths of old last-run records to delete, allocated when needed. */
@@ -225,8 +237,9 @@ struct hf_listing {
     /* The leases of the listed records are read one at a time. This is the
      * index of the current record in the answer. */
     size_t next;
-    /* The prefixes of the last-run records in the previous and the current
-     * period. */
+    /* The prefixes of the records of how jobs ended. These records are grouped
+     * into periods (core/last_run.h); one prefix is for the previous period and
+     * one for the current period. */
     char ran[2][HF_PATH_SIZE];
     char cursor[HF_CURSOR_SIZE];
     /* The cursor as a full path, once for each kind of record. */
@@ -341,8 +354,9 @@ struct hf_op {
         struct {
             struct hf_time sent_at;
             unsigned retries;
-            /* The result of hf_memo_digest, to be cached if the renewal
-             * succeeds; 0 caches nothing. */
+            /* A hash of the session, its holds and the version of its lease
+             * (hf_memo_digest). It is cached if the renewal succeeds; 0 caches
+             * nothing. */
             uint64_t digest;
             /* The index of the first hold in the current read. */
             size_t first;
@@ -378,8 +392,8 @@ struct hf_core {
      * decoding changes; see op_watch.c. */
     struct hf_time watch_at;
     struct hf_time decoding_until;
-    /* The last enrollment record that was checked for expiry. The next check
-     * continues after it. */
+    /* The last record of a join token or enrolled host that was checked for
+     * expiry. The next check continues after it. */
     char enrollment_swept[HF_ENROLLMENT_PATH_SIZE];
     /* The namespaces with a quota, the most recently used first. */
     struct hf_space *spaces;

@@ -10,6 +10,13 @@
  * second transaction writes the session record again, which makes a late grant
  * fail its condition. What the second transaction reads is therefore final.
  * Waiting in the queue is in op_wait.c.
+ *
+ * "We" are the client. The epoch record stores the epoch, the upper part of
+ * every fencing token. A minimum hold is a record that keeps a key taken for
+ * some time after its grant, even if the key is released. A share is a shared
+ * hold, and a row is a waiter's record in the queue. The grant id identifies
+ * the request; if the client sends the request again, each copy has the same
+ * grant id.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -270,9 +277,10 @@ static bool looks_free(const struct hf_op *op)
 /*
  * Return whether a grant must also put the session record. It must on a store
  * that cannot report on all its leases at once (shows_all_leases is false),
- * because an advance of the epoch then finds the leases through the session
- * records. On other stores, a session gets a record only when it waits for a
- * key, or when it must find out whether a write was committed.
+ * because an operator's advance of the epoch waits until the leases have ended,
+ * and on such a store it finds them through the session records. On other
+ * stores, a session gets a record only when it waits for a key, or when it must
+ * find out whether a write was committed.
  */
 static bool grant_puts_session(const struct hf_op *op)
 {
@@ -343,8 +351,8 @@ static void send_grant(struct hf_op *op)
  * Return whether to try to put the hold without reading the key first. That is
  * worthwhile if a failed try costs no commit, or if the key looks free. But
  * always read first if the class has a quota, because the read counts the
- * records of the namespace. Also read first if the key is frozen, because the
- * hold must then not be put at all.
+ * records of the namespace. Also read first if an operator has frozen the key,
+ * because the hold must then not be put at all.
  */
 static bool may_try_at_once(const struct hf_op *op)
 {
@@ -523,10 +531,10 @@ bool hf_acquire_handle_stale(struct hf_op *op,
 
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
-        /* Each freeze rewrites the epoch record, so the record may change many
-         * times in a row. Such changes are not failures of the store. So reset
-         * the count of retries whenever the record is newer than the last one
-         * seen. */
+        /* The epoch record is rewritten whenever an operator freezes keys (bans
+         * their grants), so the record may change many times in a row. Such
+         * changes are not failures of the store. So reset the count of retries
+         * whenever the record is newer than the last one seen. */
         if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
             op->u.acquire.epoch_seen = seen->epoch->changed;
             op->u.acquire.retries = 0;
@@ -627,12 +635,12 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
 }
 
 /*
- * Take over the session in which an earlier copy of the request got the key. If
- * the arbiter that opened that session cannot deliver the grant, it puts the
- * record abandoned/SESSION and then closes the session (op_session.c). We put
- * adopted/SESSION. Each of the two puts requires the other record to be absent.
- * The arbiter that opened the session therefore never closes a session that we
- * have given to the client.
+ * Take over the session in which an earlier copy of the request got the key.
+ * The arbiter that opened that session may be about to close it, because it
+ * could not deliver the grant. Before closing, that arbiter puts the record
+ * abandoned/SESSION (op_session.c). We put adopted/SESSION. Each of the two
+ * puts requires the other record to be absent, so that arbiter never closes a
+ * session that we have given to the client.
  */
 static void adopt(struct hf_op *op, const struct hf_record *hold,
                   const char *session)
@@ -874,8 +882,9 @@ static bool is_same_epoch_as_sent(const struct hf_op *op,
 }
 
 /*
- * Handle the answer to hf_acquire_settle. What it has read is final: we have
- * the key, or a row in the queue, or nothing.
+ * Handle the answer to hf_acquire_settle, the transaction that resolves a write
+ * with an unknown outcome. What it has read is final: we have the key, or a row
+ * in the queue, or nothing.
  */
 static void handle_settlement(struct hf_op *op)
 {

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The records of join tokens and of the hosts that have enrolled with them.
- * Each operation reads the records of the token and of the host, and decides
- * what to change. Its write takes effect only if those two records and the
- * epoch record are still unchanged. So two arbiters cannot spend one use of a
- * token twice, or give one name to two public keys. If the store already has
- * the requested change, the operation writes nothing, so it can be repeated
- * after an unknown outcome. The arbiter does all cryptography before and after
- * this operation; see docs/internals/enrollment.md.
+ * The records of join tokens and of enrolled hosts. A host enrolls by
+ * presenting a join token, and gets a client certificate in return. Each
+ * operation reads the records of the token and of the host, and decides what to
+ * change. Its write takes effect only if those two records and the epoch record
+ * are still unchanged. So two arbiters cannot spend one use of a token twice,
+ * or give one name to two public keys. If the store already has the requested
+ * change, the operation writes nothing, so it can be repeated after an unknown
+ * outcome. The arbiter does all cryptography before and after this operation;
+ * see docs/internals/enrollment.md.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,9 +110,11 @@ static enum hf_enrollment_state token_state(const struct hf_op *op,
 {
     if (token->state != HF_ENROLLMENT_VALID)
         return HF_ENROLLMENT_REVOKED;
-    /* A token is valid only in the epoch in which it was made. A restore of the
-     * store may have undone its uses or its revocation, and every restore leads
-     * to a new epoch. */
+    /*
+     * A restore of the store may have undone the uses or the revocation of a
+     * join token. Every restore leads to a new epoch (the upper part of fencing
+     * tokens). So a join token is valid only in the epoch in which it was made.
+     */
     if (token->epoch != op->core->seal.epoch)
         return HF_ENROLLMENT_VOID;
     if (token->expires_ms <= now_ms(op))

@@ -100,10 +100,11 @@ static bool describe_epoch(struct hf_op *op)
 }
 
 /*
- * Return the epoch that an advance would choose: above the current epoch and
- * the operator's `above`, and at least the store's epoch_min. epoch_min is the
- * lowest epoch that is safe to use. The store raises epoch_min whenever its
- * revisions might repeat, as after a restore.
+ * Return the epoch that an advance would choose: higher than the current epoch,
+ * higher than the value that the operator gave with --above, and at least the
+ * store's epoch_min. epoch_min is the lowest epoch that is safe to use. The
+ * store raises epoch_min whenever its revisions might repeat, as after a
+ * restore.
  */
 static uint32_t next_epoch(const struct hf_op *op)
 {
@@ -153,9 +154,10 @@ static bool choose_next_epoch(struct hf_op *op)
 }
 
 /*
- * Return how much longer holders may rely on leases that the store has lost. If
- * some arbiter has not reported the leases that it remembers, assume the
- * longest TTL that the policy allows.
+ * Return how much longer holders may rely on leases that the store has lost.
+ * After such a loss, each arbiter reports the longest TTL that it remembers. If
+ * some arbiter has not reported yet, assume the longest TTL that any lock class
+ * allows or has allowed.
  */
 static int64_t lost_leases_ms(const struct hf_core *core)
 {
@@ -281,8 +283,9 @@ static void seal(struct hf_op *op)
 
 /*
  * Return whether the store has lost data. That is the case if the recorded
- * epoch is below the store's epoch_min, or if no epoch is recorded although an
- * arbiter remembers that this store had one.
+ * epoch is below the store's epoch_min (the lowest epoch that is safe to use),
+ * or if no epoch is recorded although an arbiter remembers that this store had
+ * one.
  */
 static bool has_lost_data(const struct hf_op *op)
 {
@@ -332,8 +335,9 @@ static void advance(struct hf_op *op)
 /*
  * Advance if all leases have ended, or if the operator has asked not to wait.
  * Otherwise check again within a second. The end of the wait is computed anew
- * each time, because an arbiter that becomes reachable again may report the
- * leases that it remembers. That report can lengthen or shorten the wait.
+ * each time, because an arbiter that becomes reachable again may report how
+ * long the leases that the store has lost can last (see lost_leases_ms). That
+ * report can lengthen or shorten the wait.
  */
 static void wait_or_advance(struct hf_op *op)
 {

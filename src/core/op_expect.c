@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * EXPECT, FORGET and EXPECT_LIST: the jobs that must succeed regularly; see
- * docs/internals/overdue.md. No grant depends on their records:
+ * Tracks the jobs that must succeed regularly; see docs/internals/overdue.md.
+ * EXPECT registers such a job with its period, or reports one of its runs.
+ * FORGET retires the job, so that it is no longer expected. EXPECT_LIST lists
+ * the jobs. No grant depends on these records:
  *
  *   expect/KEY       how often the job must succeed, and when it last did
  *   expector/BY/KEY  empty; counts the jobs that one identity has added
@@ -57,9 +59,10 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    /* The alias is a keyed hash of the record's path. It uses the same secret
-     * as the hashes in session ids and grant ids. That is safe: those hashes
-     * are never computed from a path, so an alias cannot reveal them. */
+    /* The alias stands for the job's key without revealing that key. It is a
+     * keyed hash of the record's path, and uses the same secret as the hashes
+     * in session ids and grant ids. That is safe: those hashes are never
+     * computed from a path, so an alias cannot reveal them. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -162,9 +165,9 @@ static bool runs_job(const struct hf_op *op)
 }
 
 /*
- * Return whether the sender may retire the job with FORGET. It may if
- * hf_policy_may_retire_any says so, if it runs the job, or if the key is below
- * the sender's own local/IDENTITY/.
+ * Return whether the sender may retire the job with FORGET. It may in three
+ * cases: hf_policy_may_retire_any is true, the sender runs the job, or the key
+ * is below local/IDENTITY/, where IDENTITY is the sender's own identity.
  *
  * The last of the three tests is indirect. With the dummy name "nobody",
  * hf_key_is_of_other is true for a key below the local/IDENTITY/ of any
@@ -366,8 +369,8 @@ static void answer(struct hf_op *op, struct hf_send *send)
     } else if (op->state == READ && !add_jobs_to_answer(op, lists ? 2 : 1)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
     } else if (op->state == WRITE || lists || apply_request(op)) {
-        /* A sealed cluster may have lost records, so mark the list as
-         * incomplete. */
+        /* A cluster that is sealed (waiting for an operator to raise its epoch)
+         * may have lost records, so mark the list as incomplete. */
         op->request->out.expected.more |=
             op->core->options.in_arbiter && op->core->seal.sealed;
         hf_op_finish(op, HF_ANSWER_DONE);

@@ -8,6 +8,10 @@
  * outcome is unknown, they read again. Once a write has committed, its
  * conditions no longer hold. So if the write is repeated, at most one copy
  * takes effect.
+ *
+ * A minimum hold is a record that keeps a key taken for some time after its
+ * grant, even if the key is released. A force-release can end such a record
+ * too. A share is a shared hold.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -321,10 +325,11 @@ static void approved_before(struct hf_op *op)
 
 /*
  * Send the transaction for an approval. It deletes the force request, and
- * writes the permanent record of the approval (core/force.h). In a class with a
- * fence, it also deletes the hold. In an advisory class (one without a fence),
- * it leaves the hold and revokes the hold's session, so that renewals are
- * refused.
+ * writes the permanent record of the approval (core/force.h). If the request is
+ * marked `fenced` (the guarded resource refuses outdated tokens), the
+ * transaction also deletes the hold. Otherwise it leaves the hold and revokes
+ * the hold's session, so that renewals are refused. If the target is only a
+ * minimum hold, that record is deleted and no session is revoked.
  */
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {
@@ -376,9 +381,10 @@ static void approve(struct hf_op *op)
         !find_hold(op, force->hold.token, force->hold.who.session, &hold))
         return;
     force->hold = hold;
-    /* Delete the hold at once only if its class had a fence when the
-     * force-release was requested, and still has. Otherwise only revoke the
-     * session, which keeps the key taken until the job has stopped. */
+    /* Delete the hold at once only if its class had a fence (a resource that
+     * refuses outdated tokens) when the force-release was requested, and still
+     * has. Otherwise only revoke the session, which keeps the key taken until
+     * the job has stopped. */
     force->fenced =
         force->fenced && hf_policy_is_fenced(op, hold.who.class_name);
     snprintf(digits, sizeof(digits), "%06" PRIu64, hold.token % 1000000);
@@ -473,8 +479,8 @@ static void list_start(struct hf_op *op)
 }
 
 /*
- * Add the newest records of `list` to the answer, except hidden keys and
- * expired requests.
+ * Add the newest records of `list` to the answer, except expired requests and
+ * the records of keys that the client may not see.
  */
 static enum hf_err add_to_answer(struct hf_op *op,
                                  const struct hf_action_result *list,

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * FREEZE, THAW and FREEZE_LIST; see core/freeze.h. A change also rewrites the
- * epoch record. Every grant and hand-off is conditional on that record, so a
- * grant that was decided before the freeze cannot commit after it. The change
- * itself is conditional on the epoch record too. So the change can be repeated
- * after an unknown outcome: of the first write and its repetition, at most one
- * commits.
+ * FREEZE, THAW and FREEZE_LIST; see core/freeze.h. A freeze stops new grants of
+ * the keys below a prefix until a given time, and THAW lifts it. One record
+ * lists all freezes.
+ *
+ * A change of that list also rewrites the epoch record, which stores the upper
+ * part of the fencing tokens. Every grant is conditional on the epoch record,
+ * so a grant that was decided before the freeze cannot commit after it. The
+ * change itself is conditional on the epoch record too. So the change can be
+ * repeated after an unknown outcome: of the first write and its repetition, at
+ * most one commits.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -197,9 +201,10 @@ static void write_records(struct hf_op *op, bool is_empty)
 }
 
 /*
- * Return whether the new list is small enough for this client. The last quarter
- * of the record is reserved for root, so that operators cannot fill it and keep
- * root from freezing.
+ * Return whether the new list is small enough for this client. The record of
+ * the list has a size limit. The last quarter of that size is reserved for
+ * root, so that other operators cannot fill the record and keep root from
+ * adding a freeze.
  */
 static bool leaves_room(const struct hf_op *op)
 {

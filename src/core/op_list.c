@@ -111,10 +111,11 @@ static void list_refused(struct hf_op *op)
         char cursor[HF_CURSOR_SIZE];
 
         /*
-         * Build the record's page cursor (api/page.h). The counts of refusals
-         * are returned as records of the kind "waiter", and a waiter's cursor
-         * has "//" after the key. The suffix is needed because it affects the
-         * order: "a-b//" sorts before "a//", although "a-b" sorts after "a".
+         * Build the record's page cursor (api/page.h). Each count of refused
+         * requests is returned as a record of the kind "waiter", and a waiter's
+         * cursor has "//" after the key. The suffix is needed because it
+         * affects the order: "a-b//" sorts before "a//", although "a-b" sorts
+         * after "a".
          */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
         if (hf_policy_shows(op, out->infos[i].key) &&

@@ -5,13 +5,15 @@
  * nothing. If nobody waits, one transaction deletes the hold. If somebody
  * waits, the release of an exclusive hold is normally a hand-off: the same
  * transaction puts the hold of the next waiter. After the release of the last
- * share, a second transaction makes the hand-off. A hand-off requires the
- * waiter's row to be unchanged. The row is attached to the waiter's lease, so
- * an unchanged row proves that the lease still exists.
+ * share (shared hold), a second transaction makes the hand-off. A hand-off
+ * requires the waiter's row (its record in the queue) to be unchanged. The row
+ * is attached to the waiter's lease, so an unchanged row proves that the lease
+ * still exists.
  *
- * If the client says how its job ended, the transaction also puts that result
- * (core/last_run.h). If the store has no room for the result, the release is
- * repeated without it, because a full store can still delete.
+ * If the client says how its job ended, the transaction also puts that result,
+ * as the key's last-run record (core/last_run.h). If the store has no room for
+ * the result, the release is repeated without it, because a full store can
+ * still delete.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -111,9 +113,9 @@ static void encode_reported_result(struct hf_op *op)
 }
 
 /*
- * Add the put of the last-run record, and sometimes a read of old records for
- * sweep(). The caller must add no further action to the THEN side, because
- * sweep() expects that read to be the last.
+ * Add the put of the last-run record, and sometimes a read of old last-run
+ * records, which sweep() then deletes. The caller must add no further action to
+ * the THEN side, because sweep() expects that read to be the last.
  */
 static void put_result(struct hf_op *op)
 {
@@ -167,10 +169,10 @@ static bool sweep(struct hf_op *op)
  * Read the hold before releasing it. A release begins with this read in two
  * cases.
  *
- * First, if the current epoch is unknown or is not the token's. A revision
- * identifies a grant only within one epoch, and a local store can raise its
- * epoch and keep the holds. So the epoch in the hold's record must be compared
- * with the token's.
+ * First, if the current epoch (the upper part of fencing tokens) is unknown or
+ * is not the token's. A revision identifies a grant only within one epoch, and
+ * a local store can raise its epoch and keep the holds. So the epoch in the
+ * hold's record must be compared with the token's.
  *
  * Second, in an arbiter, unless use_cached_hold succeeds. Other clients of an
  * arbiter can know the token, so the record must show that the hold belongs to
@@ -194,13 +196,14 @@ static void read_hold(struct hf_op *op)
 }
 
 /*
- * Tell the store that the lease is losing a hold, so that the next renewal of
- * the lease does not use a cached answer. If this is the session's last hold,
- * also delete the session record. The exception is a session in which a write
- * had an unknown outcome (was_unsure). That write may still be on its way, with
- * the condition that the session record is absent. Deleting the record could
- * let the write commit late. The record of such a session is deleted only when
- * its lease ends.
+ * Add the session's bookkeeping to the release transaction. Tell the store that
+ * the lease is losing a hold, so that the next renewal of the lease does not
+ * use a cached answer. If this is the session's last hold, also delete the
+ * session record, unless some write of the session had an unknown outcome
+ * (was_unsure). That write may still be on its way to the store, and may be
+ * conditional on the session record being absent. Deleting the record could
+ * then let the write commit late. So such a session keeps its record until its
+ * lease ends.
  */
 static void update_session(struct hf_op *op)
 {
@@ -418,9 +421,10 @@ static void handle_conflict(struct hf_op *op)
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
-    /* A minimum hold prevents a hand-off, unless it is a duplicate window
-     * (core/min_hold.h). Without a hand-off, the waiters poll until the minimum
-     * hold ends. */
+    /* A minimum hold keeps the key taken for some time after the release, and
+     * so prevents a hand-off. The exception is a duplicate window, a weaker
+     * kind of minimum hold (core/min_hold.h). Without a hand-off, the waiters
+     * poll until the minimum hold ends. */
     release->window_revision = 0;
     if (min_hold && hf_min_hold_is_window(min_hold, &window))
         release->window_revision = min_hold->changed;

@@ -3,8 +3,9 @@
  * RENEW: send a keepalive for the session's lease, and then read. A successful
  * keepalive does not prove that the holds still exist, because a store may
  * accept it for a lease that is being revoked. So the answer depends on a later
- * read of the epoch record, the session record and the holds. The client counts
- * its deadline from before the keepalive was sent.
+ * read of the epoch record (which stores the upper part of the fencing tokens),
+ * the session record and the holds. The client counts its deadline from before
+ * the keepalive was sent.
  *
  * The store answers a keepalive with a version number (lease_version in
  * store/store.h). If that number is not 0 and is the same as at an earlier
@@ -52,8 +53,8 @@ static void keepalive(struct hf_op *op)
 }
 
 /*
- * Return the entry for this session's lease in the ring of revoked leases, or
- * NULL.
+ * Return the entry for this session's lease in the core's ring buffer of
+ * revoked leases, or NULL.
  */
 static hf_lease_id *find_revoked(const struct hf_op *op)
 {
@@ -193,8 +194,9 @@ static enum hf_err check_hold(const struct hf_record *hold,
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 
-/* The store was sealed, advanced or restored meanwhile: read the epoch and
- * start again. */
+/* The cached epoch record is no longer valid: the store was restored, or its
+ * epoch was raised or is about to be. Read the epoch record again, and restart
+ * the renewal. */
 static void begin_again(struct hf_op *op)
 {
     hf_seal_forget(op->core);
@@ -255,10 +257,11 @@ static void handle_read(struct hf_op *op)
         return;
     }
     hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
-    /* If the epoch record was rewritten with the same epoch, drop its cached
-     * revision. Each keepalive compares the record with that revision. With the
-     * old revision the comparison would keep failing, and each renewal would
-     * need a read. */
+    /* The epoch record may have been rewritten without a change of the epoch.
+     * If so, drop the cached record, whose revision is now outdated. Each
+     * keepalive compares the stored record with the cached revision. With an
+     * outdated revision that comparison would keep failing, and each renewal
+     * would need a read. */
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     renewed(op);

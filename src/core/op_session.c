@@ -26,8 +26,8 @@ static void open_start(struct hf_op *op)
     class = hf_policy_class(op);
     in = &op->request->in.open;
 
-    /* In an arbiter the session id contains the epoch, so the epoch must be
-     * known first. */
+    /* In an arbiter the session id contains the epoch (the upper part of
+     * fencing tokens), so the epoch must be known first. */
     if (!class || (op->core->options.in_arbiter && !hf_seal_require_known(op)))
         return;
     op->u.open_ttl_ms = in->ttl_ms ? in->ttl_ms : class->ttl_default_ms;
@@ -162,11 +162,11 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
 }
 
 /*
- * Return whether to keep trying to abandon the session during an outage. A
- * grant that is still on its way to the store may commit when the store is
- * back. This arbiter has not told the client about the session, so the client
- * cannot close it. If we gave up, the key might stay taken until the lease
- * expires.
+ * Return whether to keep trying to put abandoned/SESSION and close the session
+ * during an outage. A grant that is still on its way to the store may commit
+ * when the store is back. This arbiter has not told the client about the
+ * session, so the client cannot close it. If we gave up, the key might stay
+ * taken until the lease expires.
  */
 static bool must_try_again(const struct hf_op *op,
                            const struct hf_store_request *store)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * TRAIL: the arbiter has already read the answer from its audit trail
- * (arbiter/trail/trail.c). This operation only removes the keys that the client
- * may not see.
+ * TRAIL: read the history of locks. The arbiter has already read the answer
+ * from its audit trail (arbiter/trail/trail.c). This operation only removes the
+ * keys that the client may not see.
  */
 #include <string.h>
 
@@ -46,8 +46,9 @@ static void trail_start(struct hf_op *op)
         return;
     }
     /* Refuse the request if its key or prefix is itself hidden from the client.
-     * Otherwise the flag `more` would let a client guess a hidden key letter by
-     * letter. */
+     * Otherwise the answer's flag `more` (further pages exist) would show
+     * whether any hidden key has that prefix, and a client could guess a hidden
+     * key letter by letter. */
     if (!hf_policy_allows_read(op))
         return;
     remove_hidden(op, &request->out.trail);

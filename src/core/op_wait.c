@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The waiting part of ACQUIRE. A waiter has a row in the queue of the key,
- * attached to its lease. A release normally passes the key to the head of the
- * queue (op_release.c). The waiter notices this through a watch on its own row.
+ * The waiting part of ACQUIRE. A waiter has a record, called its row, in the
+ * queue of the key, attached to its lease. A release normally passes the key to
+ * the head of the queue (op_release.c). The waiter notices this through a watch
+ * on its own row.
  *
  * If the holder dies, nobody passes the key on, and the waiter gets it by
  * polling. A poll is one transaction that takes the key if nobody holds it and
- * nobody is ahead in the queue. The poll's conditions name the rows ahead, and
- * the SQLite store removes any named row whose owner is dead. On etcd a failed
- * write would cost a commit, so there a poll only reads until it finds the key
- * free.
+ * nobody is ahead in the queue. The poll has a condition on each row ahead.
+ * When the SQLite store checks a condition on a row whose owner is dead, it
+ * removes that row. On etcd a failed write would cost a commit, so there a poll
+ * only reads until it finds the key free.
  *
  * If several clients of this core wait for one key, only the first of them
  * watches and polls. The others sleep, because none of them can get the key
@@ -192,7 +193,8 @@ void hf_wait_enqueued(struct hf_op *op)
         hf_acquire_report_blocker(op, &seen);
     acquire->saw_free = is_our_turn(op, &seen);
     if (acquire->saw_free)
-        /* This checks that the store is not sealed, and then polls. */
+        /* This checks that the store is not sealed (refusing all grants until
+         * its epoch is raised), and then polls. */
         hf_acquire_next_step(op);
     else
         hf_wait_sleep(op);
@@ -416,10 +418,11 @@ static const char *row_ahead(struct hf_op *op, size_t place)
 
 /*
  * Build the poll of a waiter that is too far back to take the key. It reads the
- * queue. Its conditions name the rows at the head, so that the SQLite store
- * removes those whose owners are dead. The store does that only in a
- * transaction that writes, so the poll includes a delete. The delete changes
- * nothing, because it runs only if its row is absent.
+ * queue. It also has a condition on each row at the head of the queue, because
+ * that makes the SQLite store remove the rows whose owners are dead. The store
+ * does that only in a transaction that writes, so the poll includes a delete of
+ * the first row. The delete changes nothing, because it runs only if that row
+ * is already absent.
  */
 static void poll_from_far_back(struct hf_op *op)
 {
@@ -612,8 +615,9 @@ void hf_wait_left(struct hf_op *op)
         return;
     }
     if (revision) {
-        /* The key was granted, but the epoch has changed, so we cannot make its
-         * token. The hold ends when the session does. */
+        /* The key was granted, but the epoch (the upper part of the fencing
+         * token) has changed meanwhile, so we cannot compute the token. The
+         * hold ends when the session does. */
         if (op->request)
             op->request->unsettled = true;
         hf_op_fail(op, HF_ERR_SEALED, "the epoch changed during the wait");

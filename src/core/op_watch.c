@@ -3,8 +3,14 @@
  * WATCH: report the changes to keys with a prefix. This is a long poll: it
  * answers when there is at least one change, and the client asks again for the
  * next ones. The store reports only puts and deletes. To recognize an event
- * such as a hand-off, this file examines all changes of one revision together.
- * It calls those changes a step.
+ * such as a hand-off (a release that passes the key directly to a waiter), this
+ * file examines all changes of one revision together. It calls those changes a
+ * step.
+ *
+ * A result, or last-run record, says how a job ended. A share is a shared hold.
+ * A minimum hold is a record that keeps a key taken for some time after its
+ * grant, even if the key is released. An abandonment is the record that an
+ * arbiter puts before it closes a session whose grant it could not deliver.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -62,8 +68,9 @@ struct step {
     size_t count;
     /* The step contains a result, an abandonment or a force-release. Only in
      * that case is the step searched for these records, once for each event.
-     * This saves much time for an advance of the epoch, which has very many
-     * changes but no such records. */
+     * This saves much time when an operator raises the epoch: that step deletes
+     * all holds and waiters, and so has very many changes, but none of these
+     * records. */
     bool has_details;
     bool advances_epoch;
 };
@@ -150,9 +157,10 @@ static bool is_forced(const struct step *step, const struct seen *of)
 }
 
 /*
- * Return whether the record is a duplicate window. Such a record
- * (core/min_hold.h) comes with every run of a cron line, so reporting it would
- * only clutter the history.
+ * Return whether the record is a duplicate window: a weaker kind of minimum
+ * hold, which keeps other hosts from repeating the same job (core/min_hold.h).
+ * Such a record comes with every run of a cron job, so reporting it would only
+ * clutter the history.
  */
 static bool is_window(const struct seen *seen)
 {
@@ -295,8 +303,9 @@ static size_t bytes_of(const struct seen *seen)
 }
 
 /*
- * The events of a step are reported in this order: ends, beginnings, minimum
- * holds. The store reports the changes of a revision in any order.
+ * The events of a step are reported in this order: the ends of holds and waits,
+ * then their beginnings, then new minimum holds. The store reports the changes
+ * of a revision in any order.
  */
 enum { ENDED, BEGUN, KEPT, RANKS };
 
@@ -409,8 +418,8 @@ static enum hf_err decode_force(struct seen *seen)
 }
 
 /*
- * Decode an operator's action. It uses the same members of `seen` as a
- * force-release.
+ * Decode the record of an operator's action, such as a freeze (core/action.h).
+ * An action uses the same members of `seen` as a force-release.
  */
 static enum hf_err decode_action(struct seen *seen)
 {
@@ -593,7 +602,8 @@ static void take_turn(struct hf_op *op)
  * more. On a busy machine the turns of many watchers can be overdue at once,
  * and they would all decode in one burst. To prevent that, a second backlog,
  * `decoding_until`, counts only the decoding that has really begun here. If
- * that backlog is too large, the watcher sleeps until it has passed.
+ * that backlog is too large, the watcher sleeps until the time
+ * `decoding_until`.
  */
 static void turn_has_come(struct hf_op *op)
 {

@@ -4,11 +4,14 @@
  * answers. A copy of that ACQUIRE which is still on its way to an arbiter or to
  * the store must not take the key.
  *
- * So this operation puts the record withdrawn/GRANT on a fixed-term lease. In
- * an arbiter, an ACQUIRE can take a free key or join the queue only while
- * withdrawn/GRANT is absent. The operation also deletes a row that a copy has
- * put into the queue. If a copy has got the key, the operation deletes that
- * hold and its minimum hold, unless the client says that it uses the grant.
+ * So this operation puts the record withdrawn/GRANT, on a lease that is never
+ * renewed. GRANT is the grant id, which all copies of the ACQUIRE share. In an
+ * arbiter, an ACQUIRE can take a free key or join the queue only while
+ * withdrawn/GRANT is absent. The operation also deletes any record that a copy
+ * has put into the key's queue. If a copy has got the key, the operation
+ * deletes that hold, unless the client says that it uses the grant. With the
+ * hold it normally deletes the minimum hold, the record that would keep the key
+ * taken for some time after a release.
  */
 #include <string.h>
 
@@ -75,8 +78,9 @@ static void release_stray_hold(struct hf_op *op)
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     /* As long as the hold exists, the key's minimum hold is the one that came
      * with this grant, so it is safe to delete. But keep the minimum hold if it
-     * has replaced the duplicate window of an earlier run, because other hosts
-     * could otherwise repeat that run. */
+     * has replaced the duplicate window of an earlier run. That window kept
+     * other hosts from repeating the earlier run, and the minimum hold now has
+     * to do so. */
     if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = RELEASE;

@@ -3,6 +3,10 @@
  * Decides whether a request is allowed, by the rules of its class and the
  * identity of its client; see core/policy.h. Also makes and checks the session
  * ids and grant ids of an arbiter.
+ *
+ * A class is the configuration for one kind of lock. It lists the clients that
+ * may use it (`allow`) and its operators. It may also reserve keys, which can
+ * then be locked only through a class that reserves them.
  */
 #include <stdio.h>
 #include <string.h>
@@ -31,9 +35,10 @@ static uint8_t ttl_level(int64_t ttl_ms)
 
 /*
  * The layout of an arbiter's session id, as offsets in hex digits. It has the
- * lease, the level of the TTL, the epoch in which the session was opened, and a
- * keyed hash. The hash also covers the client's identity and secret, and so
- * proves that an arbiter issued the id to that client.
+ * lease, the TTL as compressed by ttl_level, the epoch (the upper part of
+ * fencing tokens) in which the session was opened, and a keyed hash. The hash
+ * also covers the client's identity and secret, and so proves that an arbiter
+ * issued the id to that client.
  */
 enum { ID_LEVEL = 16, ID_EPOCH = 18, ID_PROOF = 22, ID_DIGITS = 32 };
 
@@ -412,8 +417,8 @@ bool hf_policy_shows_all(const struct hf_op *op, const char *prefix)
 }
 
 /*
- * The client must be an operator of every class whose jobs the freeze could
- * stop.
+ * A freeze stops new grants of the keys below a prefix. To set or lift one, the
+ * client must be an operator of every class whose jobs the freeze could stop.
  */
 bool hf_policy_allows_freeze(struct hf_op *op)
 {
@@ -449,9 +454,10 @@ bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
 }
 
 /*
- * Both the operator who asks and the one who approves must be known persons.
- * Otherwise one person could ask under an unknown identity, and then approve
- * the request.
+ * A force-release needs two people: one operator asks for it, and another
+ * approves it. The arbiter must know which person each of their identities
+ * belongs to. Otherwise one person could ask under an unknown identity, and
+ * then approve the request.
  */
 bool hf_policy_allows_person(struct hf_op *op)
 {
@@ -541,9 +547,9 @@ static bool allows_lease(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * Check that a class with "tier: entity" locks only keys that the shard map
- * assigns to the entity tier, a separate group of etcd clusters. This keeps the
- * load of its many keys away from the other clusters
+ * Check that a class with "tier: entity" locks only keys that are assigned to
+ * the entity tier, a separate group of etcd clusters. This keeps the load of
+ * the class's many keys away from the other clusters
  * (docs/internals/shards.md).
  */
 static bool allows_tier(struct hf_op *op, const struct hf_class *class)
@@ -561,9 +567,11 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * Check that a class with slots locks only its slot keys and their queues. A
- * client that locked the plain key would run in addition to the holders of all
- * slots.
+ * A class with slots lets N jobs run at once: each job locks one of the keys
+ * KEY/slot-1 to KEY/slot-N, and waits for a slot at KEY/next-slot (with
+ * one_per_host, also at KEY/next-slot@HOST). Check that a request in such a
+ * class is for one of those keys. A client that locked KEY itself would run in
+ * addition to the holders of all slots.
  */
 static bool allows_slot(struct hf_op *op, const struct hf_class *class)
 {
@@ -638,8 +646,9 @@ static bool allows_owner(struct hf_op *op)
 }
 
 /*
- * Root may retire any job, whatever the classes say, so that it can clean up
- * after a host or a class that no longer exists.
+ * To retire a job is to stop expecting regular runs of it (op_expect.c). Root
+ * may retire any job, whatever the classes say, so that it can clean up after a
+ * host or a class that no longer exists.
  */
 bool hf_policy_may_retire_any(const struct hf_op *op)
 {
@@ -704,8 +713,10 @@ static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * Check the rules that depend on the state of the store: seal, shard map,
- * freezes and rate limit.
+ * Check the rules that depend on the state of the store. The store must not be
+ * sealed (waiting for a new epoch), this cluster must serve the key, the key
+ * must not be frozen by an operator, and the request must be within the rate
+ * limit.
  */
 static bool allows_now(struct hf_op *op, const struct hf_class *class)
 {
@@ -761,7 +772,8 @@ static bool allows_cluster(struct hf_op *op)
 /*
  * Return whether the class has changed in a way that the request does not
  * reflect: the client used older rules to choose its key, or the class now
- * demands a longer minimum hold than the request's record has.
+ * demands a longer minimum hold (the time for which the key stays taken after a
+ * grant) than the request's record has.
  */
 static bool is_outdated(const struct hf_op *op, const struct hf_class *class)
 {

@@ -60,9 +60,10 @@ bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
                                    const char *session);
 
 /*
- * Return whether an advance of the epoch has certainly ended this session.
- * Always false on SQLite, which can raise its epoch without ending sessions.
- * There the caller must check whether the session record still exists.
+ * Return whether this session has certainly ended because the epoch (the upper
+ * part of fencing tokens) was raised after the session was opened. Always false
+ * on SQLite, which can raise its epoch without ending sessions. There the
+ * caller must check whether the session record still exists.
  */
 bool hf_policy_has_outlived_epoch(const struct hf_core *core,
                                   const char *session);
@@ -79,17 +80,18 @@ bool hf_policy_allows_person(struct hf_op *op);
  */
 bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
 
-/* Check that the client may freeze or thaw the prefix of its request. */
+/* Check that the client may set or lift a freeze (a ban on new grants) for the
+ * prefix of its request. */
 bool hf_policy_allows_freeze(struct hf_op *op);
 
 /* Return whether the client is root, or an operator of any class. */
 bool hf_policy_is_any_operator(const struct hf_op *op);
 
 /*
- * Check that the client may retire the expected job of its key with FORGET.
- * Unless hf_policy_may_retire_any is true, the caller must also check that the
- * client has run that job, or that the key is below the client's own
- * local/IDENTITY/.
+ * Check that the client may send a FORGET for its key. FORGET retires a job, so
+ * that regular runs of it are no longer expected (op_expect.c). Unless
+ * hf_policy_may_retire_any is true, the caller must also check that the client
+ * has run that job, or that the key is below the client's own local/IDENTITY/.
  */
 bool hf_policy_allows_forget(struct hf_op *op);
 
@@ -120,9 +122,10 @@ bool hf_policy_has_valid_key(struct hf_op *op);
 const struct hf_class *hf_policy_class(struct hf_op *op);
 
 /*
- * Check that the shard map allows this cluster to accept a new holder or waiter
- * for the key. For an ACQUIRE in an arbiter, this function also calls
- * hf_policy_still_allows. The epoch must be known.
+ * Check that the shard map, which assigns keys to etcd clusters, allows this
+ * cluster to accept a new holder or waiter for the key. For an ACQUIRE in an
+ * arbiter, this function also calls hf_policy_still_allows. The epoch must be
+ * known.
  */
 bool hf_policy_allows_here(struct hf_op *op);
 
@@ -147,7 +150,8 @@ bool hf_policy_shows_rules(const struct hf_op *op);
 
 /*
  * Return whether the client may see the restricted parts of this class: its
- * lists of clients and operators, its waiver, and the keys that it reserves.
+ * lists of clients and operators, its waiver (who accepts the risk of running
+ * without fencing), and the keys that it reserves.
  */
 bool hf_policy_shows_class(const struct hf_op *op,
                            const struct hf_class *class);

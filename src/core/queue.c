@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The queue of a key consists of rows in the store, ordered by the revision
- * that created them. Rows ahead of ours can disappear, but none can be added,
- * so a list of the rows ahead never becomes incomplete.
+ * The queue of a key consists of one record in the store for each waiter,
+ * called its row. The rows are ordered by the revision that created them. Rows
+ * ahead of ours can disappear, but none can be added, so a list of the rows
+ * ahead never becomes incomplete.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,9 +14,10 @@
 #include "core/queue.h"
 
 /*
- * Return whether the row's key can be used as a path: it must fit into a path
- * buffer, and contain no NUL. Holdfast never writes a row that fails this test.
- * Such a row still blocks the queue, like any row that cannot be parsed.
+ * Return whether we can name this row in a transaction: its key in the store
+ * must fit into HF_PATH_SIZE bytes, and contain no NUL. Holdfast never writes a
+ * row that fails this test. Such a row still blocks the queue, like any row
+ * that cannot be parsed.
  */
 static bool is_path(const struct hf_record *row)
 {
@@ -120,8 +122,10 @@ void hf_queue_next_holders(struct hf_op *op,
         next_holder = &release->next_holders[release->next_count];
         if (!is_path(row) || hf_record_decode_holder(row->value, &who, NULL))
             return;
-        /* A waiter with a minimum hold must first get a lease for it. So it
-         * gets no hand-off, and takes the key itself. */
+        /* This waiter's grant would come with a minimum hold, a record that
+         * keeps the key taken for some time and needs a new lease of its own.
+         * The waiter must get that lease first. So a release does not pass the
+         * key to this waiter, and the waiter takes the key itself. */
         if (who.min_hold.ms)
             return;
         shared = who.mode == HF_SHARED;

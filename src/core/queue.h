@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Interprets the queue of a key, as it was read from the store. Private to the
- * core.
+ * Interprets the queue of a key, as it was read from the store. Each waiter has
+ * one record in the queue, called its row. Private to the core.
  */
 #ifndef HF_CORE_QUEUE_H
 #define HF_CORE_QUEUE_H
@@ -25,7 +25,8 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
  * Set release->next_holders to the waiters that get the key next, with their
  * encoded holds. These are the head of the queue and, if that waiter is shared,
  * the shared waiters directly behind it, up to HF_HANDOFF_MAX. There are none
- * if the head needs a minimum hold, or if memory runs out; the waiters then
+ * if memory runs out, or if the first waiter needs a minimum hold
+ * (core/min_hold.h), for which it must get a lease itself; the waiters then
  * find the free key when they poll.
  */
 void hf_queue_next_holders(struct hf_op *op,

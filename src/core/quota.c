@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Enforces the quotas of namespaces; see core/quota.h. */
+/*
+ * Enforces the quotas of namespaces; see core/quota.h. A namespace is the first
+ * two segments of a key. To find out how much of a quota is used, the core asks
+ * the store to count the namespace's records, and adds the writes that the core
+ * has admitted but that the count may not include yet.
+ */
 #include "core/op.h"
 
 #include <stdlib.h>
@@ -160,9 +165,10 @@ bool hf_quota_begin(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * If the quota has admitted a write of this operation, count that write as
- * answered (space->answered). It need no longer be added to later counts: if it
- * was committed, the store includes it in those counts itself.
+ * If the quota has admitted a write of this operation, record that the store
+ * has answered that write (space->answered). The core then no longer adds the
+ * write to the results of later counts, because those results already include
+ * it if it was committed.
  */
 static void end_pending_write(struct hf_admission *quota)
 {

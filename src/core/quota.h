@@ -23,8 +23,8 @@ struct hf_op;
 enum { HF_SPACES_MAX = 512 };
 
 /*
- * Counting a namespace takes four reads: holds, shares, waiters and minimum
- * holds.
+ * Counting a namespace takes four reads: exclusive holds, shared holds,
+ * waiters, and minimum holds (records that keep a key taken after its release).
  */
 enum { HF_COUNT_READS = 4, HF_COUNT_PATH_SIZE = 16 + HF_NAMESPACE_SIZE };
 
@@ -109,8 +109,8 @@ bool hf_quota_pay(struct hf_op *op, const struct hf_class *class);
 bool hf_quota_begin(struct hf_op *op, const struct hf_class *class);
 
 /*
- * Add the counting reads to the read that precedes a write, unless a recent
- * count is good enough.
+ * An ACQUIRE reads the key before it writes a hold or a waiter. Add the reads
+ * that count the namespace to that read, unless a recent count is good enough.
  */
 void hf_quota_count(struct hf_op *op);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Builds the paths of the store's records, and encodes and decodes their JSON;
- * see core/record.h.
+ * Builds the paths (the keys in the store) of the store's records, and encodes
+ * and decodes their JSON; see core/record.h.
  */
 #include "core/record.h"
 
@@ -322,7 +322,7 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
                  : HF_ERR_OK;
 }
 
-/* The path of a share or waiter ends with "//" and the grant id. */
+/* The path of a shared hold or a waiter ends with "//" and the grant id. */
 enum { TAIL_SIZE = 2 + 2 * HF_GRANT_ID_SIZE };
 
 static bool has_tail(enum hf_hold_kind kind)
@@ -399,8 +399,9 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
         return invalid_path(error);
     if (hf_is_hold(info))
         (void)hf_token_make(info->who.epoch, record->changed, &info->token);
-    /* A minimum hold is put together with its hold, so its revision gives the
-     * token of that grant. */
+    /* A minimum hold (the record that keeps a key taken after its release) is
+     * put in the same transaction as its hold, so its revision gives the token
+     * of that grant. */
     if (info->kind == HF_MIN_HOLD)
         (void)hf_token_make(info->who.epoch, record->changed,
                             &info->who.kept_token);

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The internal operation that reads the epoch record into the core's cache and
- * decides whether the store is sealed; see core/seal.h. The SQLite store knows
- * by itself which epochs are safe (keeps_epoch in store/store.h). So on SQLite
- * this operation also creates the record and raises the epoch, and no operator
- * is needed.
+ * decides whether the store is sealed; see core/seal.h. The epoch is the upper
+ * part of every fencing token, and is raised when the store's revisions might
+ * repeat, as after a restore. A sealed store grants and renews nothing until an
+ * operator raises the epoch.
+ *
+ * The SQLite store knows by itself which epochs are safe (keeps_epoch in
+ * store/store.h). So on SQLite this operation also creates the record and
+ * raises the epoch, and no operator is needed.
  */
 #include <string.h>
 
@@ -121,9 +125,10 @@ static void cache_epoch(struct hf_op *op, const struct hf_epoch_record *record,
 /*
  * Decide whether the epoch record `found`, which may be NULL, is valid for this
  * store. It is invalid if it is missing, outdated or from another store. An
- * invalid record is replaced if the store keeps its own epoch and the core may
- * write. If it cannot be replaced, the store is treated as sealed. If the
- * record shows an unfinished advance, the store is always treated as sealed.
+ * invalid record is replaced if the store is SQLite (keeps_epoch) and the core
+ * may write. If it cannot be replaced, the store is treated as sealed. If the
+ * record shows that an operator has begun to raise the epoch and has not
+ * finished, the store is always treated as sealed.
  */
 static void check_record(struct hf_op *op, const struct hf_record *found)
 {

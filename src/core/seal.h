@@ -28,7 +28,9 @@ struct hf_seal {
     struct hf_op *reading;
     /* The last attempt to read the record has failed. */
     bool failed;
-    /* The shard map and the freezes, which are read in the same transaction. */
+    /* The shard map (which keys this cluster serves) and the freezes (which
+     * keys operators have blocked). They are read in the same transaction as
+     * the epoch record. */
     struct hf_map_record map;
     struct hf_freezes freezes;
     struct hf_stamp stamp; /* the policy stamp in the epoch record */
@@ -62,9 +64,9 @@ bool hf_seal_agrees(const struct hf_core *core, const struct hf_record *record);
 
 /*
  * Like hf_seal_agrees, but also accept a record that was rewritten with the
- * same epoch, as a freeze or a shard move does. That is enough to confirm an
- * existing hold, but not to grant a new one. Returns false if the store is
- * sealed.
+ * same epoch, as happens when the freezes or the shard map change. That is
+ * enough to confirm an existing hold, but not to grant a new one. Returns false
+ * if the store is sealed.
  */
 bool hf_seal_continues(const struct hf_core *core,
                        const struct hf_record *record);

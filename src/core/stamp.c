@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares and merges policy stamps; see core/stamp.h. */
+/*
+ * Compares and merges policy stamps; see core/stamp.h. A policy is a version of
+ * the set of lock classes. A stamp names the newest policy, and the classes
+ * that this policy changes.
+ */
 #include "core/stamp.h"
 
 #include <string.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The policy stamp is a part of a cluster's epoch record. It names the newest
- * policy (the set of lock classes) and the classes that this policy changes.
- * Every grant is conditional on the epoch record, so an arbiter that still has
- * older rules for a class notices the stamp, and grants nothing in that class.
- * See docs/internals/policy.md.
+ * The policy stamp is a part of a cluster's epoch record (see core/seal.h). The
+ * stamp names the newest policy (the set of lock classes) and the classes that
+ * this policy changes. Every grant is conditional on the epoch record, so an
+ * arbiter that still has older rules for a class notices the stamp, and grants
+ * nothing in that class. See docs/internals/policy.md.
  */
 #ifndef HF_CORE_STAMP_H
 #define HF_CORE_STAMP_H

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Waiting in a key's queue (op_wait.c). An ACQUIRE joins, polls and leaves the
- * queue. Between polls its waiter sleeps and has no operation, so core.c passes
- * the waiter's events to this module. "We" are the client of the operation, as
- * in acquire.h. Private to the core.
+ * Waiting in a key's queue (op_wait.c), in which each waiter has one record,
+ * called its row. An ACQUIRE joins, polls and leaves the queue. Between polls
+ * its waiter sleeps and has no operation (struct hf_op), so core.c passes the
+ * waiter's events to this module. "We" are the client of the operation, as in
+ * acquire.h. Private to the core.
  */
 #ifndef HF_CORE_WAIT_H
 #define HF_CORE_WAIT_H

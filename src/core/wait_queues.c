@@ -74,8 +74,9 @@ struct hf_waiter *hf_queues_add(struct hf_queues *queues, const char *key)
 }
 
 /*
- * Return whether `a` is behind `b` in the queue. Rows that one transaction
- * created are ordered by their paths, which end with the grant id.
+ * Return whether `a` is behind `b` in the queue. Waiters whose records were
+ * created by the same transaction are ordered by the keys of those records,
+ * which end with the grant id.
  */
 static bool is_behind(const struct hf_waiter *a, const struct hf_waiter *b)
 {

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replaces, appends to and claims a fenced file; see file.h. */
+/*
+ * Replaces, appends to and claims a fenced file; see file.h.
+ *
+ * The *mark* is the highest fencing token that was accepted for the file. It is
+ * kept in a second file, which writers also lock. A reader *claims* the file by
+ * raising the mark to its token, so that older holders can no longer write. New
+ * contents are first *staged*, that is, written to a temporary file.
+ */
 #include "fence/file.h"
 
 #include <errno.h>
@@ -42,9 +49,9 @@ void hf_fence_file_clear(struct hf_fence_file *file)
 
 /*
  * Like hf_fence_check, with one exception. Strict mode allows one write per
- * token, and so normally refuses a token that equals the mark. But a holder
- * that has only claimed the file (see hf_fence_file_read) may still make its
- * one write.
+ * token, and so normally refuses a token that equals the mark. But if the
+ * holder has raised the mark only by reading the file, the holder may still
+ * make its one write.
  */
 static enum hf_err check_token(const struct hf_fence_file_mark *mark,
                                const struct hf_fence_holder *holder,
@@ -274,8 +281,8 @@ static int append_staged_contents(struct hf_fence_file *file, int fd,
 }
 
 /*
- * Append the staged contents to `fd`. The mark first records the old size of
- * the file, so that an interrupted append can be undone.
+ * Append the staged contents to `fd`. Before that, record the old size of the
+ * file in the mark file, so that an interrupted append can be undone.
  */
 static enum hf_err append_to_fd(struct writing *writing, int fd,
                                 const struct hf_fence_holder *holder,
@@ -445,8 +452,8 @@ static enum hf_err admit_reader(struct hf_fence_file *file,
         return HF_ERR_OK;
     err = hf_fence_mark_peek(&file->location, file->sys, &mark, error);
     /*
-     * A job that holds another key may read the file: its token cannot be
-     * compared with this mark.
+     * A job that holds another lock key may read the file without a check,
+     * because tokens of different keys cannot be compared.
      */
     if (err || hf_fence_decide(&mark.mark, holder) == HF_FENCE_OTHER_KEY)
         return err;

@@ -71,8 +71,9 @@ enum hf_err hf_fence_file_stage(struct hf_fence_file *file, int input,
                                 int64_t size, struct hf_error *error);
 
 /*
- * Lock the mark, check the token, and replace the file with the staged
- * contents, or append them. Waits up to a minute for another writer.
+ * Lock the mark, check the token, and replace the file with the contents that
+ * hf_fence_file_stage has read, or append them. Waits up to a minute for
+ * another writer.
  *
  * Errors: those of hf_fence_check, DAMAGED, NOSPACE, DENIED, UNFENCED,
  * UNAVAILABLE and NOMEM mean that the file was not changed, although the mark
@@ -88,9 +89,10 @@ enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
  *
  * An exclusive holder first claims the file: an interrupted append is undone,
  * and the mark is raised durably, so that no lower token can write afterwards.
- * A claim does not count as the one write that strict mode allows. The token of
- * a shared holder is only checked. With a token of 0, or a token for another
- * key than the mark's, the file is opened without any check.
+ * With holder->strict, each token may write only once; a claim does not count
+ * as that write. The token of a shared holder is only checked. With a token of
+ * 0, or a token for another key than the mark's, the file is opened without any
+ * check.
  *
  * Errors: REJECTED (the file does not exist; it is claimed all the same),
  * STALE, OTHER_SESSION, OTHER_KEY, DAMAGED, NOSPACE, and those of

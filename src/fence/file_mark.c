@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads, locks and writes the file .NAME.fence; see file_mark.h. */
+/*
+ * Reads, locks and writes the file .NAME.fence; see file_mark.h. That file has
+ * the *mark* of the file NAME, which is the highest fencing token that was
+ * accepted for it. The mark is written alternately to two *slots* of fixed
+ * size, so that one intact copy survives a power failure.
+ */
 #include "fence/file_mark.h"
 
 #include <errno.h>
@@ -14,8 +19,8 @@
 
 /*
  * A slot has room for the longest key and session id together with all other
- * members. The page size is a multiple of the slot size, so a slot never spans
- * two pages.
+ * members of the JSON object. The page size is a multiple of the slot size, so
+ * a slot never spans two pages.
  */
 enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
 /*

@@ -26,9 +26,11 @@ struct hf_fence_file_mark {
     uint32_t version; /* of the format; always 1 */
     uint64_t turn;    /* how often the mark has been written */
     struct hf_fence_mark mark;
-    /* The holder has claimed the file, but has not written it yet. */
+    /* The holder has raised the mark when it read the file (a *claim*), but has
+     * not written the file yet. */
     bool is_unwritten;
-    /* The inode of the file that the fence wrote, or first claimed. */
+    /* The inode of the file as lockfence last wrote it or, before any write, as
+     * it was first claimed. */
     uint64_t inode;
     /*
      * While an append is in progress, `is_appending` is set, and the two

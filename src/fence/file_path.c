@@ -134,10 +134,10 @@ static const char *describe_type(mode_t mode)
 
 /*
  * Return whether the file itself is a mount point, as after a bind mount. Such
- * a file also has another path, and writers that use that path would check a
- * different mark. Kernels before 5.8 do not report mount ids. There this
- * function returns false, and the rename that would replace the file fails
- * instead.
+ * a file also has another path, and writers that use that path would compare
+ * their tokens with a different .NAME.fence file. Kernels before 5.8 do not
+ * report mount ids. There this function returns false, and the rename that
+ * would replace the file fails instead.
  */
 static bool is_mount_point(const struct hf_fence_path *location)
 {

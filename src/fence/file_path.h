@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Finds a file that is to be fenced: resolves symlinks, opens its directory,
- * and checks that a mark next to the file can guard it. Internal to the file
- * fence.
+ * and checks that the file can be protected by a second file in that directory,
+ * which records the highest accepted token. Internal to the file fence.
  */
 #ifndef HF_FENCE_FILE_PATH_H
 #define HF_FENCE_FILE_PATH_H

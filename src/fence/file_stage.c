@@ -20,8 +20,8 @@
 /* The size of the buffer through which the input is copied. */
 enum { CHUNK_BYTES = 256 * 1024 };
 /*
- * Temporary files are named like the mark, plus one of these suffixes. Random
- * digits follow RANDOM_SUFFIX.
+ * A temporary file for the file NAME is called .NAME.fence, plus one of these
+ * suffixes. Random digits follow RANDOM_SUFFIX.
  */
 #define LINK_SUFFIX ".new"
 #define RANDOM_SUFFIX ".new-"

@@ -41,9 +41,9 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
                                 struct hf_error *error);
 
 /*
- * Replace the file with the new contents, with one rename(2). The caller holds
- * the lock on the mark and has called hf_fence_stage_sweep. Returns 0 or
- * -errno.
+ * Replace the file with the new contents, with one rename(2). The caller has
+ * locked .NAME.fence (hf_fence_mark_lock) and has called hf_fence_stage_sweep.
+ * Returns 0 or -errno.
  */
 int hf_fence_stage_publish(struct hf_fence_stage *stage,
                            const struct hf_fence_path *location,
@@ -56,7 +56,7 @@ void hf_fence_stage_clear(struct hf_fence_stage *stage,
 
 /*
  * Remove the temporary files that killed writers have left next to the file.
- * The caller holds the lock on the mark. Errors are ignored.
+ * The caller has locked .NAME.fence (hf_fence_mark_lock). Errors are ignored.
  */
 void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
                           const struct hf_fence_path *location,

@@ -91,8 +91,8 @@ static const char *field(const PGresult *result, int code)
 }
 
 /*
- * Return whether the error says that a schema, function or table of the guard
- * (pg_guard.sql) is missing.
+ * Return whether the error says that a schema, function or table of
+ * pg_guard.sql, the SQL code that checks fencing tokens, is missing.
  */
 static bool is_not_installed(const char *state, const char *text)
 {

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes and checks the claim object of an S3 object; see s3_claim.h. */
+/*
+ * Writes and checks the claim object of an S3 object; see s3_claim.h.
+ *
+ * A lock holder *claims* an object before reading it, so that older holders can
+ * no longer overwrite it. The claim is a second, small object, the *claim
+ * object*, which records the holder's token and the version that was read. The
+ * *mark* of either object is the token, session id and lock key in its
+ * metadata.
+ */
 #include "fence/s3_claim.h"
 
 #include <stdio.h>
@@ -44,8 +52,8 @@ static bool is_unchanged_since_claim(const struct hf_s3_object *object,
            strcmp(version, claimed->read) == 0;
 }
 
-/* Return a copy of the holder whose flags `rekey` and `strict` are set for a
- * check against the claim object's mark. */
+/* Return a copy of the holder, with the flags `rekey` and `strict` adjusted for
+ * comparing its token with that of the claim object. */
 static struct hf_fence_holder
 for_claim_object(const struct hf_fence_holder *holder,
                  const struct hf_s3_object *object)
@@ -53,10 +61,10 @@ for_claim_object(const struct hf_fence_holder *holder,
     struct hf_fence_holder presented = *holder;
 
     /*
-     * If the object has a mark, the holder's lock key is compared only with the
-     * key in that mark. The key in the claim object may be outdated, because
-     * put --rekey updates only the object. Setting `rekey` turns off the
-     * comparison with the claim object's key.
+     * If the data object has a mark, do not compare the holder's lock key with
+     * the key in the claim object; setting `rekey` turns that comparison off.
+     * The claim object's key may be outdated, because `put --rekey` changes the
+     * key only in the data object.
      */
     presented.rekey = holder->rekey || object->is_marked;
     presented.strict = false;
@@ -129,8 +137,9 @@ static enum hf_err put_claim_object(struct hf_s3 *s3,
 
     /*
      * Use strict mode, which refuses an equal token, so that a holder cannot
-     * claim twice. A second claim would overwrite the recorded version,
-     * although the job may still be using the data from its first read.
+     * claim twice. A second claim would overwrite the record of which version
+     * the holder has read, although the job may still be using the data from
+     * its first read.
      */
     presented.strict = true;
     format_version(object, version);

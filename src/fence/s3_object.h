@@ -21,7 +21,8 @@ enum { HF_S3_VERSION_SIZE = HF_S3_ETAG_SIZE + HF_S3_PUT_ID_SIZE };
 #define HF_S3_META_SESSION "x-amz-meta-lock-grant"
 #define HF_S3_META_KEY "x-amz-meta-lock-key"
 #define HF_S3_META_PUT "x-amz-meta-lock-put"
-/* Only on claim objects: the version that the holder read; see s3_claim.h. */
+/* The version of an object that a holder has read. It is stored on the separate
+ * object that records the read (s3_claim.h). */
 #define HF_S3_META_READ "x-amz-meta-lock-read"
 
 struct hf_s3_object {

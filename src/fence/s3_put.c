@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes an S3 object under the rule of the fence; see s3_put.h. */
+/*
+ * Writes an S3 object unless the writer's fencing token is stale; see s3_put.h.
+ * The *mark* of an object is the highest token that has written it, and is kept
+ * in its metadata. The token of the newest reader is kept in a second object,
+ * the *claim object*.
+ */
 #include "fence/s3_put.h"
 
 #include <inttypes.h>
@@ -10,10 +15,11 @@
 #include "fence/s3_claim.h"
 
 /*
- * Each round reads and checks the marks, and then sends one conditional PUT.
- * Several writers with the same token may collide repeatedly, so a put makes up
- * to ROUNDS_MAX rounds. GUARD_MAX is the largest size, in bytes, of a guard
- * object, which holds nothing but a mark.
+ * Each round checks the token against the object and its claim object, and then
+ * sends one conditional PUT. Several writers with the same token may collide
+ * repeatedly, so a put makes up to ROUNDS_MAX rounds. GUARD_MAX is the largest
+ * size, in bytes, of an object that exists only to carry a mark (see
+ * hf_s3_put_guard).
  */
 enum { ROUNDS_MAX = 10, GUARD_MAX = 2048 };
 
@@ -177,10 +183,11 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
             return give_up(&attempt, outcome, error);
         err = check_token(&attempt, result, error);
         /*
-         * The check may fail while an earlier PUT of ours is still in doubt. If
-         * the ETag is unchanged, as when a newer holder has only claimed the
-         * object, that PUT can still succeed. In that case, report an unknown
-         * outcome instead of the refusal.
+         * Our token may be refused while the outcome of an earlier PUT of ours
+         * is still unknown. That PUT can still succeed if the ETag is
+         * unchanged, for example because the newer holder has only read the
+         * object. In that case, report an unknown outcome instead of the
+         * refusal.
          */
         if (err && attempt.may_have_written &&
             !strcmp(attempt.object.etag, before))

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Writes an S3 object unless the writer's fencing token is stale. It reads the
- * mark of the object (see rule.h), checks the token, and writes on the
- * condition that the ETag has not changed since. The store checks that
- * condition. So if a newer holder changes the ETag after this writer has read
- * the mark, the store refuses the write. Used by lockfence-helper.
- * docs/internals/s3-fence.md explains why this is safe.
+ * object's *mark* (the highest token that has written it), checks the token,
+ * and writes on the condition that the ETag has not changed since. The store
+ * checks that condition. So if a newer holder changes the ETag after this
+ * writer has read the mark, the store refuses the write. Used by
+ * lockfence-helper. docs/internals/s3-fence.md explains why this is safe.
  */
 #ifndef HF_FENCE_S3_PUT_H
 #define HF_FENCE_S3_PUT_H
@@ -21,8 +21,8 @@ struct hf_s3_put {
     const char *id;                      /* from hf_s3_put_id */
     bool adopt;                          /* accept an object without a mark */
     /*
-     * The object holds nothing but a mark (a guard object or a claim object),
-     * so there is no claim on it to check.
+     * The object exists only to carry a mark, as for `lockfence s3 guard` or in
+     * s3_claim.h. So do not check whether a newer holder has read it.
      */
     bool is_guard;
 };

@@ -5,10 +5,11 @@
  * only a wait with __WCLONE or __WALL reports it.
  *
  * Two helpers are clone children: the signal sentinel (job/signal_sentinel.h)
- * and the collector of the job's output (cmd/lockrun/output.h). The guardian is
- * an ordinary child. If the guardian is killed, the job's processes become
- * children of lockrun. ECHILD from waitid(2) then proves that all of them have
- * exited, even while the two helpers still run. That proof needs no /proc.
+ * and the collector of the job's output (cmd/lockrun/output.h). The guardian,
+ * which is the helper between lockrun and the command, is an ordinary child. If
+ * the guardian is killed, the job's processes become children of lockrun.
+ * ECHILD from waitid(2) then proves that all of them have exited, even while
+ * the two helpers still run. That proof needs no /proc.
  */
 #ifndef HF_JOB_CLONE_CHILD_H
 #define HF_JOB_CLONE_CHILD_H

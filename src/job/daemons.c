@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recognises daemons among the processes of a job; see daemons.h. */
+/*
+ * Recognises daemons among the processes of a job; see daemons.h. A *daemon* is
+ * a process that has left the job's session (setsid(2)), and has closed the
+ * job's output and the *marker*. The marker is the write end of a pipe that the
+ * command inherits.
+ */
 #include "job/daemons.h"
 
 #include <dirent.h>
@@ -235,12 +240,14 @@ bool daemons_all_detached(struct tree *tree)
 }
 
 /*
- * Returns how many of the processes are daemons, provided that all others are
- * zombies; a daemon need not reap its children. Returns 0 otherwise.
+ * If each process in `pids` is a daemon or a zombie, returns the number of
+ * daemons. Otherwise returns 0. Zombies are allowed because a daemon need not
+ * reap its children.
  *
- * So the result is 0 while a process is exiting; lockrun waits for that exit,
- * and can then remove the job's cgroup. The result is also 0 if a process has
- * been reaped, because it may have left a child that is missing from `pids`.
+ * A process that is still exiting makes the result 0; lockrun waits for that
+ * exit, and can then remove the job's cgroup. A process that has already been
+ * reaped also makes the result 0, because it may have left a child that is
+ * missing from `pids`.
  */
 static size_t count_daemons(const struct daemons *daemons,
                             const struct pids *pids)
@@ -263,9 +270,10 @@ static size_t count_daemons(const struct daemons *daemons,
  * `known`, and adds them. Returns true if any running process of the job is not
  * a daemon, or if the job cannot be listed.
  *
- * The kernel's lists of children do not show a process whose parent /proc
- * hides. They also miss an orphan that moves to the guardian after we have read
- * the guardian's list, and before we read the list of the orphan's old parent.
+ * This scan is needed because following the lists of children in /proc can miss
+ * a process in two ways. /proc may hide its parent. Or the process may be
+ * orphaned while we read, and move from a list that we have not read yet to one
+ * that we have already read: that of our subreaper, the guardian (guardian.h).
  */
 static bool scan_finds_worker(const struct daemons *daemons, struct tree *tree,
                               struct pids *known)
@@ -302,7 +310,8 @@ bool daemons_only(struct daemons *daemons, struct tree *tree)
      *
      * The second list could miss that worker if a process exits or is reaped
      * while we read /proc, because that changes the kernel's lists of children.
-     * So we count again, and require that all daemons are still running.
+     * So we count the daemons again, and require that all daemons are still
+     * running.
      */
     is_match = count > 0 && list_job(tree, &second) &&
                pids_has_all(&first, &second) &&

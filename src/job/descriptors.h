@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Closes inherited descriptors in the helper processes that lockrun forks, such
- * as the guardian and the supervisor of a hook. A helper keeps only the
- * descriptors that it needs, so that it holds no pipe or lock of lockrun or of
- * lockrun's caller open.
+ * Closes inherited descriptors in the helper processes that lockrun forks. A
+ * helper keeps only the descriptors that it needs, so that it holds no pipe or
+ * lock of lockrun or of lockrun's caller open.
  */
 #ifndef HF_JOB_DESCRIPTORS_H
 #define HF_JOB_DESCRIPTORS_H

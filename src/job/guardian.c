@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockrun's side of the guardian: starts it and reads its reports. See
- * guardian.h.
+ * lockrun's side of the *guardian*, the helper process that starts the command
+ * and ends the job if lockrun cannot. This file starts the guardian, and reads
+ * its reports from the *page*, which is memory that the two processes share.
+ * See guardian.h.
  */
 #include "job/guardian.h"
 
@@ -23,10 +25,11 @@
 #define RESUME_AFTER hf_span_ms(1000)
 
 /*
- * The command must have started by the deadline, `kill_at`. If lockrun is
- * waiting for the start and wakes up more than LATE after the deadline, lockrun
- * was stalled. The guardian may have been stalled too, so it gets EXTRA_TIME to
- * report that the command has started.
+ * The command must have started by the deadline `kill_at`, at which the job is
+ * due for SIGKILL. If lockrun is waiting for the start and wakes up more than
+ * LATE after the deadline, we assume that lockrun was stopped or not scheduled.
+ * The same may have happened to the guardian, so it gets EXTRA_TIME to report
+ * that the command has started.
  */
 #define LATE hf_span_ms(20)
 #define EXTRA_TIME hf_span_ms(25)

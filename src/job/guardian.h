@@ -46,7 +46,8 @@ struct guardian_options {
 struct guardian {
     struct guardian_page *page; /* NULL until the guardian is started */
     pid_t pid; /* 0 before the start and after the guardian has exited */
-    /* The value of page->change that guardian_next_change reported last. */
+    /* The command's state change that guardian_next_change reported last,
+     * encoded as in page->change. */
     uint64_t seen;
     /* When the guardian was stopped by a signal; HF_TIME_NEVER while it
      * runs. */

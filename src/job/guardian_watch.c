@@ -8,6 +8,10 @@
  * the shared page). A *stall* is a period in which a process should have run
  * but did not, because it was stopped or the machine was suspended or
  * overloaded.
+ *
+ * The *page* is the memory that the guardian shares with lockrun. With a local
+ * store, the *session file* records the state of the lease and whether the job
+ * is running; the next holder of the key reads it too.
  */
 #include "job/guardian_watch.h"
 
@@ -42,8 +46,8 @@
 /*
  * If the deadline passed while the guardian was stalled, the guardian delays
  * SIGKILL, so that lockrun can try to renew the lease first. The delay depends
- * on the state of the lease, which the guardian reads from the local store's
- * session file every LEASE_CHECK_INTERVAL.
+ * on the state of the lease, which the guardian reads from the session file
+ * every LEASE_CHECK_INTERVAL.
  *
  * If nobody has taken the key, the delay is KILL_DELAY_STOPPED for a stopped
  * lockrun and KILL_DELAY_RUNNING for a running lockrun. If the state is
@@ -171,7 +175,8 @@ static void detach_from_caller(const struct guard *guard)
  * record it nevertheless in three cases.
  *
  * First, lockrun is dead. The cgroup may then vanish before the next holder
- * checks it, because the cgroup may lie inside that of another job.
+ * checks it: it may lie inside the cgroup of an enclosing job, and be removed
+ * with that one.
  *
  * Second, the guardian has ended the job. The lease is then about to expire,
  * and the next holder may be unable to see the cgroup.
@@ -514,9 +519,10 @@ static bool should_leave_running(const struct guard *guard)
 }
 
 /*
- * Notes that the command was resumed when its SIGTERM was already due, which
- * makes terminate_at delay the signal. The delay is granted only once for each
- * value of `term_at`, so that repeated stops cannot postpone SIGTERM forever.
+ * Called when the stopped command has been resumed. If its SIGTERM is already
+ * due, records the time, which makes terminate_at delay the signal. The delay
+ * is granted only once for each value of `term_at`, so that repeated stops
+ * cannot postpone SIGTERM forever.
  */
 static void note_resumption(struct guard *guard)
 {

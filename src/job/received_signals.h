@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A record of the signals that a helper process (the guardian or the signal
- * sentinel) has received, kept in memory that the helper shares with lockrun.
- * lockrun uses the record to find out whether a signal was sent to lockrun
- * alone or to other processes too.
+ * A record of the signals that one of lockrun's helper processes (guardian.h,
+ * signal_sentinel.h) has received, kept in memory that the helper shares with
+ * lockrun. lockrun uses the record to find out whether a signal was sent to
+ * lockrun alone or to other processes too.
  */
 #ifndef HF_JOB_RECEIVED_SIGNALS_H
 #define HF_JOB_RECEIVED_SIGNALS_H

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The signal sentinel; see signal_sentinel.h. */
+/* The signal sentinel, a process that only records the signals that its process
+ * group receives; see signal_sentinel.h. */
 #include "job/signal_sentinel.h"
 
 #include <errno.h>

@@ -109,9 +109,10 @@ static int become_command(void *argument)
     int errnum;
 
     /*
-     * Have the kernel kill the command if the guardian is killed. This is only
-     * an additional safeguard: a program that changes its user loses the
-     * setting, and the command's children do not inherit it.
+     * Have the kernel kill the command if its parent, lockrun's guardian
+     * process, is killed. This is only an additional safeguard: a program that
+     * changes its user loses the setting, and the command's children do not
+     * inherit it.
      */
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != child->parent)

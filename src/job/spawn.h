@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Starts the command. Only guardian_watch.c calls this module.
+/*
+ * Starts the command. Only guardian_watch.c calls this module.
  *
  * With a cgroup, on x86-64, the child is created in the cgroup and shares its
  * parent's memory until execve(). The parent is suspended during that time, and
  * cannot kill a child that hangs. That is acceptable with a cgroup, because
- * lockrun can kill everything in the cgroup. On a local store, the next holder
- * of the key can do that too. Without a cgroup the parent must be able to kill
- * the child, so it uses fork(2). */
+ * lockrun can kill everything in the cgroup. If the lock is in a local store,
+ * the next holder of the key can do that too. Without a cgroup the parent must
+ * be able to kill the child, so it uses fork(2).
+ */
 #ifndef HF_JOB_SPAWN_H
 #define HF_JOB_SPAWN_H
 
@@ -17,8 +19,8 @@
 #include "job/signals.h"
 #include "job/socket_activation.h"
 
-/* If possible, the job inherits the session file and the marker pipe
- * (job/daemons.h) under descriptor numbers at least this high. */
+/* If possible, the job inherits `session_fd` and `marker_fd` (see below) under
+ * descriptor numbers at least this high, which scripts do not use. */
 enum { INHERITED_FD_LEAST = 700 };
 
 struct spawn {

@@ -11,8 +11,9 @@
 /* The kernel does not report that a process has lost its parent, so we poll. */
 #define TICK hf_span_ms(50)
 
-/* Whether the parent of the process has exited. lockrun and its guardian are
- * subreapers, so one of them has then become the new parent. */
+/* Whether the parent of the process has exited. lockrun and its helper process,
+ * the guardian, are subreapers, so one of them has then become the new
+ * parent. */
 static bool is_orphan(const struct tree *tree, pid_t pid)
 {
     struct hf_proc_about about;

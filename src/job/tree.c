@@ -303,9 +303,10 @@ static void send_signal(struct target target, int number, struct pids *refused)
 }
 
 /*
- * Signals those of the targets that a new search of the job finds, and closes
- * all their pidfds. /proc does not tell us the parent of a hidden process, but
- * still lists that process among the children of its parent.
+ * Signals targets whose chain of parents we cannot follow, because /proc hides
+ * a process (hidepid). /proc still lists a hidden process among the children of
+ * its parent. So we list the job's processes again from the top down, and
+ * signal the targets that are in that list. Closes the pidfds of all targets.
  */
 static void signal_hidden(struct tree *tree, const struct target *targets,
                           size_t count, int number, struct pids *refused)

@@ -2,9 +2,10 @@
 /*
  * The job's process tree. This module finds all descendants of the command,
  * signals and kills them, and tells when the kernel reports that none is left.
- * lockrun and its guardian (job/guardian.h) are subreapers, so a process cannot
- * hide by setsid or a double fork. If the job has a cgroup, that is used to
- * kill everything in one step.
+ * lockrun and its *guardian* (job/guardian.h), the helper process that is the
+ * command's parent, are subreapers, so a process cannot hide by setsid or a
+ * double fork. If the job has a cgroup, that is used to kill everything in one
+ * step.
  *
  * lockrun and the guardian have one struct tree each. This module knows nothing
  * of leases. docs/internals/process-tree.md explains the rules.
@@ -143,8 +144,8 @@ void tree_resume(struct tree *tree);
  *
  * The first call spares the guardians of lockruns that run inside the job.
  * Those guardians then record that their own jobs are dead, which frees their
- * keys. If those guardians were killed together with their jobs, nobody could
- * record that, and their keys would stay taken for a TTL.
+ * keys. If we killed those guardians too, the keys would stay taken until their
+ * leases expire.
  */
 void tree_kill(struct tree *tree, struct pids *refused);
 

@@ -3,10 +3,11 @@
  * The public functions of libholdfast. Each session has two threads. The worker
  * acquires, renews and releases the locks through lib/locks.h, and is the only
  * thread that uses the network. The watchdog calls the program's fence
- * callback. The watchdog waits only for a timer and for the mutex, which the
- * worker does not hold while it uses the network. So the callback is on time
- * even if the worker is blocked. The program and both threads share one entry
- * for each key, under one mutex.
+ * callback, which tells the program to stop using a lock that is being lost.
+ * The watchdog waits only for a timer and for the mutex, which the worker does
+ * not hold while it uses the network. So the callback is on time even if the
+ * worker is blocked. The program and both threads share one entry for each key,
+ * under one mutex.
  */
 #include "lib/holdfast.h"
 
@@ -29,8 +30,9 @@
 /* How long the watchdog sleeps while no key is held. A grant wakes it. */
 #define IDLE_SPAN hf_span_ms(3600000)
 /*
- * The largest accepted `wait_ms`. It is above the limit of any class, and small
- * enough that adding it to a time cannot overflow.
+ * The largest accepted `wait_ms`. It is above any limit that can be configured
+ * for a class of locks, and small enough that adding it to a time cannot
+ * overflow.
  */
 #define WAIT_MAX_MS (INT64_C(1) << 40)
 

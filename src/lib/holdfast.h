@@ -3,6 +3,9 @@
  * libholdfast lets a program take locks from an arbiter, the server of
  * Holdfast. See holdfast(3).
  *
+ * A lock is named by a key, and belongs to a class: a named set of rules, such
+ * as the TTL and the longest wait.
+ *
  * A session holds any number of keys. A thread of the library renews their
  * lease in the background, so the program may block. If the lease is lost, the
  * library calls the program's fence callback, but it cannot stop the program.
@@ -88,8 +91,9 @@ void holdfast_close(struct holdfast_session *session);
 
 /*
  * Acquire `key`. While others hold it, wait for at most `wait_ms`, which may be
- * from 0 to the limit of the class. The key is held if, and only if, this
- * returns OK. A session cannot ask for a key again until it has released it.
+ * from 0 to the longest wait that the lock's class allows. The key is held if,
+ * and only if, this returns OK. A session cannot ask for a key again until it
+ * has released it.
  */
 enum holdfast_status holdfast_wait(struct holdfast_session *session,
                                    const char *key, enum holdfast_mode mode,
@@ -147,16 +151,17 @@ int holdfast_in_doubt(struct holdfast_session *session, const char *key);
  */
 int64_t holdfast_left_ms(struct holdfast_session *session, const char *key);
 /*
- * Returns the key's fencing token, which lockrun would pass as LOCK_TOKEN. It
- * is available from when the key is granted until its release begins; at other
- * times the result is 0.
+ * Returns the key's fencing token, the number that lockrun(1) passes to its
+ * command in the variable LOCK_TOKEN. The token is available from when the key
+ * is granted until its release begins; at other times the result is 0.
  */
 int64_t holdfast_token(struct holdfast_session *session, const char *key);
 /*
- * Returns the id of the arbiter's session in which the key was granted. lockrun
- * would pass this id as LOCK_SESSION. A fenced resource checks the id together
- * with the token. The string is valid from when the key is granted until its
- * release begins; at other times the result is "".
+ * Returns the id under which the arbiter knows the lease that holds the key.
+ * lockrun(1) passes the same id to its command in the variable LOCK_SESSION. A
+ * resource that refuses late writes checks this id together with the fencing
+ * token. The string is valid from when the key is granted until its release
+ * begins; at other times the result is "".
  */
 const char *holdfast_session_id(struct holdfast_session *session,
                                 const char *key);

@@ -2,6 +2,12 @@
 /*
  * The state machines of locks and sessions; see locks.h. "Rule S5" and "rule
  * L1" refer to the numbered safety and liveness rules in docs/protocol.md.
+ *
+ * A session is a lease at the arbiter (the lock server), which several locks
+ * share. A hold is the arbiter's record that a session has a key. A renewal
+ * lists the holds of the session, and the answer says which of them still
+ * exist. A withdrawal cancels an acquisition, and undoes its grant if there was
+ * one.
  */
 #include "lib/locks.h"
 
@@ -17,10 +23,11 @@ enum {
     HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
     /*
-     * An acquisition fails when the lock's `delays` reaches this number.
-     * `delays` counts each renewal that was answered too slowly to confirm the
-     * grant. Once `wait_until` has passed, `delays` also counts each loss of
-     * the session or of the grant.
+     * An acquisition fails when the lock's `delays` reaches this number. A new
+     * grant must be confirmed by a renewal before it is used, and `delays`
+     * counts each renewal that was answered too slowly for that. Once
+     * `wait_until` has passed, `delays` also counts each loss of the session or
+     * of the grant.
      */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
@@ -38,8 +45,9 @@ struct session {
     struct session *next;
     uint64_t number; /* sessions are numbered, and listed, by age */
     enum {
-        /* Asking for the rules of the class, from which the transport learns
-         * whether acquisitions must carry an owner id (client/owner_id.h). */
+        /* Asking the arbiter for the rules of the lock class. From the answer
+         * the transport learns whether acquisitions must identify their owner
+         * (client/owner_id.h). */
         DESCRIBING,
         OPENING,
         OPEN,
@@ -83,8 +91,10 @@ struct hf_lock {
     unsigned delays;
     struct session *session;
     /*
-     * The number of the last session that turned out to be in another etcd
-     * cluster than this key. Only newer sessions are tried.
+     * Keys may be spread over several etcd clusters, and a session can hold
+     * only keys of its own cluster. This is the `number` of the last session
+     * that turned out to be in the wrong cluster for this key. The lock tries
+     * only newer sessions.
      */
     uint64_t misdirected;
     /* This lock's entry in the session's last renewal, or NULL. */
@@ -394,8 +404,8 @@ static bool is_outage(const struct hf_error *error)
 /*
  * Return whether the lock should try again after this error. A lock keeps
  * trying through an outage until `wait_until` (rule L1). It gives up at once if
- * the store is sealed, which means that the store has lost data and grants
- * nothing until an operator intervenes.
+ * the store is sealed, which means that the store grants nothing until an
+ * operator intervenes, for example after a loss of data.
  */
 static bool should_retry(const struct hf_lock *lock,
                          const struct hf_error *error)
@@ -542,8 +552,9 @@ static void renewal_answered(struct hf_locks *locks, struct session *session)
 }
 
 /*
- * End the session if the time for the fence callback has come. A renewal that
- * succeeds after that time does not revive the session (rule S10).
+ * End the session if its lease is so close to expiry that the program must be
+ * told to stop. A renewal that succeeds after that time does not revive the
+ * session (rule S10).
  */
 static void check_deadline(struct hf_locks *locks, struct session *session)
 {
@@ -582,9 +593,9 @@ static void dispatch_answer(struct hf_locks *locks,
 /* ---- what is due --------------------------------------------------------- */
 
 /*
- * Return whether the next renewal must list the holds that are marked as lost.
- * That is so only if the session has no other holds, so that the list would
- * otherwise be empty (rule L8).
+ * A renewal normally leaves out the holds of locks that are marked as lost.
+ * Return whether the next renewal must list them anyway, because the session
+ * has no other holds and the list must not be empty (rule L8).
  */
 static bool lists_lost_holds(const struct hf_locks *locks,
                              const struct session *session)

@@ -2,6 +2,8 @@
 /*
  * Parses and checks a class file, by the table in class_file.def; see
  * service/class_file.h.
+ *
+ * A class file is the YAML configuration for one kind of lock.
  */
 #include "service/class_file.h"
 
@@ -444,10 +446,11 @@ static enum hf_err check_order(const struct reader *reader, const char *low,
 }
 
 /*
- * Check the waiver, which names who accepts the risk of a lock without a fence.
- * A class that has "purpose: correctness" but no fence must have a complete
- * waiver. Any other class must have none. An expired waiver is accepted,
- * because no job should stop just because a review is late.
+ * Check the waiver. A lock is risky if two holders at once would do damage
+ * ("purpose: correctness"), and yet the guarded resource does not check fencing
+ * tokens. The waiver names who accepts that risk. A risky class must have a
+ * complete waiver, and any other class must have none. An expired waiver is
+ * accepted, because no job should stop just because a review is late.
  */
 static enum hf_err check_waiver(const struct reader *reader)
 {
@@ -479,7 +482,8 @@ static enum hf_err check_waiver(const struct reader *reader)
 }
 
 /*
- * Check that `duplicate_window` is 0 or at least a second. The window is timed
+ * `duplicate_window` is the time after a grant in which other hosts cannot
+ * repeat the job. Check that it is 0 or at least a second. The window is timed
  * by a lease, and no lease is shorter than a second.
  */
 static enum hf_err check_window(const struct reader *reader)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads lock classes from a directory of class files. The local transport and
- * the tools read each class when it is first needed. An arbiter reads all of
- * them when it starts (hf_classes_read_all). A class that was read stays as it
- * is, even if its file changes. class_file.h parses the files.
+ * Reads lock classes from a directory of class files. The tools, and clients
+ * that use a local store, read each class when it is first needed. An arbiter
+ * reads all of them when it starts (hf_classes_read_all). A class that was read
+ * stays as it is, even if its file changes. class_file.h parses the files.
  *
  * NAME.yaml defines the class NAME. A class file controls who may lock what, so
  * a file is refused if anybody but root and the current user could have written

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Passes requests and answers between the core and a store; see
- * service/service.h.
+ * Passes requests and answers between the core, which has the locking logic,
+ * and a store; see service/service.h.
  */
 #include "service/service.h"
 
@@ -10,8 +10,8 @@
 struct hf_service {
     struct hf_core *core;
     struct hf_store *store;
-    /* The caller's own store request while it is outstanding; otherwise
-     * NULL. */
+    /* The request from hf_service_submit_direct, which bypasses the core, while
+     * it is outstanding; otherwise NULL. */
     const struct hf_store_request *aside;
     /* when the core's next timer is due */
     struct hf_time wake_at;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The lock service connects the core (core/core.h) to a store: it passes the
- * core's requests to the store, and the store's answers back. lockrun runs one
- * service on the embedded store, an arbiter runs one for each etcd cluster, and
- * the simulator runs many.
+ * The lock service connects the core, which has the locking logic but does no
+ * I/O (core/core.h), to a store: it passes the core's requests to the store,
+ * and the store's answers back. lockrun runs one service on a local SQLite
+ * database, an arbiter runs one for each etcd cluster, and the simulator runs
+ * many.
  *
  * Use a service from one thread; it never calls back. Submit requests, wait for
  * hf_service_fd or hf_service_wake_at, and then call hf_service_next until it
@@ -61,7 +62,8 @@ bool hf_service_has_session(const struct hf_service *service,
                             const struct hf_request *request);
 
 /* Return the policy stamp that the core has last read from the store. The stamp
- * announces a change of the lock classes; see core/stamp.h. */
+ * is a notice that "lockctl policy apply" has changed some lock classes, or is
+ * about to; see core/stamp.h. */
 struct hf_stamp hf_service_stamp(const struct hf_service *service);
 
 /*

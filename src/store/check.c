@@ -113,8 +113,9 @@ static enum hf_err check_branch(const struct hf_branch *branch,
  */
 
 /*
- * An iterator over all actions of a transaction. `side` counts the action
- * lists: `then` and `otherwise` of the first branch, then those of the second.
+ * An iterator over all actions of a transaction. Each branch of the transaction
+ * has two lists of actions, and `side` selects a list: 0 and 1 are `then` and
+ * `otherwise` of the first branch, 2 and 3 are those of the second, and so on.
  */
 struct place {
     const struct hf_store_request *request;

@@ -8,7 +8,7 @@ noinst_LIBRARIES += src/store/libhf_sqlite.a
 src_store_libhf_sqlite_a_SOURCES =
 src_store_libhf_sqlite_a_LIBADD = $(call objects,src/store/sqlite/*.c)
 
-# The store on etcd, with the messages that protoc-c writes. They are in the release
+# The store on etcd, with the C files that protoc-c generates. Those are in the release
 # tarball, so that only those who change etcd.proto need protoc-c.
 if HAVE_ETCD
 noinst_LIBRARIES += src/store/libhf_etcd.a

@@ -15,6 +15,13 @@
  *                record knows the revisions that created and last changed it.
  *   outstanding  A request is outstanding from `submit` until `next` returns it
  *                or `cancel` forgets it.
+ *   epoch        The upper part of a fencing token; the lower part is a
+ *                revision. A higher epoch keeps tokens rising when revisions
+ *                may repeat, as after a restore from a backup.
+ *   job          The processes that a client runs while it holds a lock.
+ *   lapsed       A lease has lapsed if it was not renewed within its TTL.
+ *   arbiter      The lock server. Clients on one machine can do without it, by
+ *                opening a local store themselves.
  *
  * Calls. The caller fills in a `struct hf_store_request`, passes it to `submit`
  * and gets the same request back from `next`, with the answer filled in. That
@@ -246,7 +253,8 @@ struct hf_branch {
      * a key that carries a message for the client. The next renewal of that
      * lease then does not return the same `lease_version` as before. */
     hf_lease_id disturbs;
-    /* A hint that the lease named in `disturbs` is about to be revoked. */
+    /* A hint that the lease whose id is in `disturbs` is about to be
+     * revoked. */
     bool is_last;
     /* Allows the store to treat the conditions as failed even though they hold,
      * as in a weak compare-and-swap. If that happens, the caller submits the
@@ -431,8 +439,9 @@ struct hf_store_request {
     bool may_lag;
     /* For LEASE_RENEW: an HF_IF_UNCHANGED condition on a key that the caller
      * relies on. An empty key means no condition. The lease is renewed whether
-     * or not the condition holds. If it does not hold, the `lease_version` in
-     * the answer tells the caller to read its keys again. */
+     * or not the condition holds. If the condition does not hold, the answer
+     * has a `lease_version` (see below) that tells the caller to read the keys
+     * of the lease again. */
     struct hf_condition guard;
 
     /* WATCH: report changes of keys that begin with `prefix`, of revisions
@@ -558,8 +567,8 @@ struct hf_store_checks {
     /* The last epoch that the handle which sealed the store saw before the
      * seal, or 0. */
     uint32_t last_seen_sealer;
-    /* This handle can write its state file, so `last_seen_here` survives a
-     * restart. */
+    /* This handle can write the local file in which it remembers what it has
+     * seen of the cluster, so `last_seen_here` survives a restart. */
     bool has_state_file;
     /* While the store is sealed, each arbiter reports the longest TTL that it
      * remembers, so that it is known how long lost leases may last. This is the
@@ -583,7 +592,10 @@ struct hf_store_status {
     uint64_t bytes_quota;
 };
 
-/* What the core must know about the store. Constant while it is open. */
+/*
+ * What the lock logic in src/core must know about the store. These values do
+ * not change while the store is open.
+ */
 struct hf_store_traits {
     /* A transaction whose conditions fail costs no commit, so there is no need
      * to read first. */
@@ -592,8 +604,9 @@ struct hf_store_traits {
      * still ask the store before it gives its lock up. */
     bool local;
     /* The store itself knows which epochs are safe (`epoch_min`), because all
-     * its data is on one machine. So the core may write a missing or outdated
-     * epoch record without waiting for an operator. */
+     * its data is on one machine. So if the key in which src/core keeps the
+     * current epoch is missing or outdated, src/core may write that key without
+     * waiting for an operator. */
     bool keeps_epoch;
     bool shows_all_leases; /* LEASE_SHOW accepts HF_LEASE_ALL */
     /* Estimates, without a request to the store, whether `key` exists on a
@@ -618,12 +631,13 @@ struct hf_store_traits {
     void *context;
     /* The store owns the status and keeps it up to date. May be NULL. */
     const struct hf_store_status *status;
-    /* Only a store on a cluster sets these two pointers. It owns what they
-     * point to and keeps that up to date. After a failed check, jobs may still
-     * be running under leases that the cluster has lost. `lost_leases_end` is
-     * the time by which all those leases have lapsed. If checks->unheard is not
-     * 0, that time may be too early, because an arbiter that has not reported
-     * may have granted a longer TTL. */
+    /* Only a store on a cluster sets these two pointers. The store owns the
+     * data that they point to, and keeps it up to date. If the checks find that
+     * the cluster has lost data, jobs may still be running under leases that
+     * the cluster has lost. `lost_leases_end` is the time by which all those
+     * leases have lapsed. It is computed from the longest TTL that any arbiter
+     * has reported. So it may be too early while some arbiters have not
+     * reported (checks->unheard is not 0). */
     const struct hf_store_checks *checks;
     const struct hf_time *lost_leases_end;
 };

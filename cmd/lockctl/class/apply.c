@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl policy apply` asks an arbiter to read its class files and its
- * configuration, and to store them as the policy of all arbiters. The command
- * prints what has changed.
+ * `lockctl policy apply` asks one arbiter (a lock server) to read its
+ * configuration and its class files, which define named sets of rules for
+ * locks. That arbiter stores them as the *policy*, which all arbiters then use.
+ * The command prints what has changed.
  */
 #include <inttypes.h>
 #include <string.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `lockctl class ls` lists the available classes. */
+/*
+ * `lockctl class ls` lists the available classes. A *class* is a named set of
+ * rules for locks, such as their TTL.
+ */
 #include <string.h>
 
 #include "cli/table.h"
@@ -28,8 +31,8 @@ struct listing {
     struct table table;
     struct hf_json json;
     struct class_files files;
-    /* The classes from an arbiter's policy. If there is no arbiter, this is
-     * empty and `files` is used. */
+    /* The classes that the arbiter (the lock server) has sent. If there is no
+     * arbiter, this is empty and `files` is used. */
     struct hf_request *policy;
     int status;
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl class show CLASS` shows the rules of a class, with their meaning and
- * their cost.
+ * `lockctl class show CLASS` shows the rules of a class of locks, what they
+ * mean, and how much load they put on the store.
  */
 #include <string.h>
 

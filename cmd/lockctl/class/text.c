@@ -65,9 +65,9 @@ void class_add_value(struct table *table, const struct hf_class *class,
  */
 enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 
-/* With hold_min or duplicate_window, a further record keeps the key locked
- * after the job has ended. That record is written together with the grant, but
- * removing it takes one more commit. */
+/* If the class has the setting hold_min or duplicate_window, a further record
+ * keeps the key locked after the job has ended. That record is written together
+ * with the grant, but removing it takes one more commit. */
 static unsigned int commits_per_job(const struct hf_class *class)
 {
     return COMMITS_PER_JOB + (class->hold_min_ms || class->duplicate_window_ms);

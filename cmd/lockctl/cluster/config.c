@@ -221,8 +221,9 @@ static enum hf_err read_entry(struct cluster_config *config,
 
     config->name = map->name;
     /*
-     * The default start command must not wait for the member, because a member
-     * becomes ready only after a majority of the members has started.
+     * The default command that starts an etcd member must not wait until the
+     * member is ready, because a member becomes ready only after a majority of
+     * the members has started.
      */
     config->start = "systemctl start --no-block etcd";
     config->prefix = "/holdfast/";

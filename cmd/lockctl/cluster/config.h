@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads the configuration of one etcd cluster, which says where its members,
- * its snapshots and its witnesses (witness.h) are. The configuration is an
- * entry of clusters.yaml, which lockctl-cluster(8) describes. This module also
- * contacts the configured cluster, through etcdctl and through the arbiter.
+ * its snapshots and its witnesses are. (A witness is a folder or bucket that
+ * records which epochs, the high parts of fencing tokens, the cluster has
+ * used.) The configuration is an entry of clusters.yaml, which
+ * lockctl-cluster(8) describes. This module also contacts the configured
+ * cluster, through etcdctl and through the arbiter.
  */
 #ifndef LOCKCTL_CLUSTER_CONFIG_H
 #define LOCKCTL_CLUSTER_CONFIG_H
@@ -30,8 +32,8 @@ struct cluster_config {
     const char *name;
     /* The URL of the blob store (blob.h) for snapshots. */
     const char *snapshots;
-    /* How many snapshots to keep. It is 0 for S3, where lockctl removes
-     * none. */
+    /* How many snapshots to keep. For S3 this is 0, because lockctl never
+     * removes snapshots there. */
     size_t keep;
     const char *witnesses[CLUSTER_WITNESSES_MAX];
     size_t witness_count;
@@ -57,9 +59,9 @@ bool cluster_config_file_exists(void);
  */
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
                                 struct hf_error *error);
-/* After a loss of data, the old leases must expire before a new epoch starts.
- * Returns the minimum time to wait for that, in ms: `longest_ttl`, plus 1 % for
- * clock drift. */
+/* After a loss of data, the old leases must expire before the cluster grants
+ * locks again. Returns the minimum time to wait for that, in ms: `longest_ttl`,
+ * plus 1 % for clock drift. */
 int64_t cluster_config_lease_wait_ms(const struct cluster_config *config);
 /* Frees the configuration. */
 void cluster_config_clear(struct cluster_config *config);

@@ -3,6 +3,10 @@
  * `lockctl cluster drill` rehearses a restore: it restores a snapshot into a
  * temporary cluster on this machine, and checks the result. It only reads the
  * real snapshots and witnesses, and never contacts the real cluster.
+ *
+ * A *witness* is a folder or bucket that records which *epochs* a cluster has
+ * used. The epoch is the high part of every fencing token, and each restore
+ * starts a higher one.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -62,10 +66,9 @@ static enum hf_err fetch_snapshot(struct drill *drill, struct hf_error *error)
 }
 
 /*
- * Checks that every witness (a record, kept outside etcd, of the epochs that
- * were used) has the snapshot's epoch or a higher one. A real restore needs
- * only a majority of the witnesses, but a drill is meant to find every broken
- * one.
+ * Checks that every witness has the snapshot's epoch or a higher one. A real
+ * restore needs only a majority of the witnesses, but a drill is meant to find
+ * every broken one.
  */
 static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
 {
@@ -79,9 +82,10 @@ static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
                 "the witness %s does not confirm epoch %" PRIu32, witness->url,
                 drill->snapshot.epoch);
     }
-    /* A later step, try_fence, checks that a fence refuses an old token after
-     * it has seen a token of the restored cluster. As the old token, use the
-     * highest token that the real cluster can have granted. */
+    /* A later step, try_fence, writes a file with a token of the restored
+     * cluster, and then checks that a write with `old_token` is refused. Set
+     * `old_token` to the highest token that the real cluster can have
+     * granted. */
     snprintf(drill->old_token, sizeof(drill->old_token), "%" PRIu64,
              (((uint64_t)drill->witnesses.highest + 1) << 48) - 1);
     return HF_ERR_OK;

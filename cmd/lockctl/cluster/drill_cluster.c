@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the temporary cluster of a drill; see drill_cluster.h. */
+/* Runs the temporary etcd cluster of a drill (a rehearsal of a restore); see
+ * drill_cluster.h. */
 #include "cmd/lockctl/cluster/drill_cluster.h"
 
 #include <errno.h>
@@ -67,7 +68,9 @@ enum hf_err drill_cluster_init(struct drill_cluster *cluster,
     config->key = cluster->key;
     snprintf(cluster->witness, SCRATCH_PATH_SIZE, "%s/witness", scratch->path);
     config->witnesses[config->witness_count++] = cluster->witness;
-    /* If this fails, the first use of the witness reports it. */
+    /* The witness is the folder in which the restore records the epochs that it
+     * has used. If mkdir fails, the first use of that folder reports the
+     * error. */
     (void)mkdir(cluster->witness, 0700);
     for (size_t i = 0; i < real->member_count; i++) {
         struct cluster_config_member *member =
@@ -131,8 +134,8 @@ static enum hf_err start_member(struct drill_cluster *cluster,
     return spawn(cluster, false, argv, error);
 }
 
-/* Starts the arbiter without a state file, as if all arbiters had been lost
- * together with etcd. */
+/* Starts the arbiter (the lock server) without any saved knowledge about etcd,
+ * as if all arbiters had been lost together with etcd. */
 static enum hf_err start_arbiter(struct drill_cluster *cluster,
                                  struct hf_error *error)
 {
@@ -180,9 +183,9 @@ static bool are_all_running(struct drill_cluster *cluster,
 }
 
 /*
- * Deletes the shard map and the policy from the restored data. The map refers
- * to other clusters, which the drill does not have, and the policy might not
- * allow the drill's test job.
+ * Deletes two settings from the restored data. One is the shard map, which
+ * assigns keys to etcd clusters that the drill does not have. The other is the
+ * policy (the rules for locks), which might not allow the drill's test job.
  */
 static enum hf_err drop_settings(const struct cluster_config *config,
                                  struct hf_error *error)

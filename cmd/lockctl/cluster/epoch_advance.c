@@ -4,6 +4,12 @@
  * Unless --yes is given, it first shows what would end, and continues only
  * after the user has typed the number of the current epoch. `lockctl cluster
  * init NAME` uses the same code to advance an empty cluster to its first epoch.
+ *
+ * The *epoch* is the high part of every fencing token. A *sealed* cluster
+ * grants and renews no locks. A cluster is sealed during an advance, and when
+ * an arbiter (a lock server) detects that etcd has lost data. A *witness* is a
+ * folder or bucket outside etcd that records the epochs that were used, so that
+ * none is used twice.
  */
 #include "cmd/lockctl/cluster/epoch_advance.h"
 
@@ -26,7 +32,7 @@
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_span_ms(5000)
-/* The plan lists no more holds than this. */
+/* The preview of what the advance would end lists no more holds than this. */
 enum { NAMED_MAX = 50 };
 
 struct advancing {
@@ -45,15 +51,15 @@ struct advancing {
     int64_t own_wait_ms;
     /* The arbiter has carried out our own advance. */
     bool is_advanced;
-    /* In a restore, the highest epoch that the witnesses (records of the used
-     * epochs, kept outside etcd) knew while the cluster was down, or 0. */
+    /* In a restore, the highest epoch that the witnesses knew while the cluster
+     * was down, or 0. */
     uint32_t lost_epoch;
 };
 
 /*
  * Whether the arbiter will refuse the advance because no arbiter or witness
  * knows which epochs were used. The arbiter makes that decision; we only
- * predict it for the plan.
+ * predict it, in order to tell the user beforehand.
  */
 static bool is_last_epoch_unknown(const struct advancing *advancing)
 {
@@ -82,8 +88,8 @@ static void print_min_holds(const struct hf_records *list, struct hf_buf *to)
     }
 }
 
-/* Appends the plan as text: what the advance would end, and how long it would
- * wait. */
+/* Appends a preview for the user: which holds the advance would end, and how
+ * long it would wait. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
     const struct hf_epoch_info *info = &advancing->show.out.epoch;
@@ -174,9 +180,10 @@ static void print_json(const struct advancing *advancing, const char *outcome,
 }
 
 /*
- * Unless --yes is given, shows the plan on standard error and asks for
- * confirmation. For `cluster init`, the user must type the cluster's name. For
- * `epoch advance`, the user must type the number of the current epoch.
+ * Unless --yes is given, shows the preview from print_plan on standard error
+ * and asks for confirmation. For `cluster init`, the user must type the
+ * cluster's name. For `epoch advance`, the user must type the number of the
+ * current epoch.
  */
 static enum hf_err confirm(const struct advancing *advancing,
                            struct hf_error *error)
@@ -224,10 +231,11 @@ void epoch_describe_operator(char to[HF_HOST_SIZE])
 }
 
 /*
- * Asks the arbiter whether the cluster is now unsealed, with a higher epoch
- * than when the plan was made. If so, *now describes that epoch. An arbiter
- * that cannot be asked counts as "no". The request uses a separate connection,
- * because our advance may be pending on ctl->transport.
+ * Asks the arbiter whether an advance has been completed since read_state, so
+ * that the cluster has a higher epoch and is not sealed. If so, *now describes
+ * the new epoch. An arbiter that cannot be asked counts as "no". The request
+ * uses a separate connection, because our advance may be pending on
+ * ctl->transport.
  */
 static bool is_overtaken(const struct advancing *advancing,
                          struct hf_epoch_info *now)
@@ -269,9 +277,9 @@ static void print_progress(struct lockctl *ctl, struct hf_time end)
 }
 
 /*
- * Waits for `own_wait_ms`. The progress messages count down to `end`, when both
- * this wait and the arbiter's wait are over. Errors: NOT_HELD if somebody else
- * advances the epoch meanwhile.
+ * Waits for `own_wait_ms`. The progress messages count down to `end`, when this
+ * wait and the arbiter's own wait for leases to expire are both over. Errors:
+ * NOT_HELD if somebody else advances the epoch meanwhile.
  */
 static enum hf_err wait_for_lost_leases(const struct advancing *advancing,
                                         struct hf_time end,
@@ -384,9 +392,10 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         lockctl_open(ctl, false, error) || call_advance(advancing, end, error))
         return error->code;
     advancing->is_advanced = true;
-    /* Record the actual epoch at the witnesses. It is higher than the reserved
-     * epoch if an arbiter sealed the cluster between our reservation and our
-     * advance. */
+    /* We have reserved an epoch at the witnesses, but the cluster may have
+     * started a higher one. That happens if an arbiter sealed the cluster
+     * between our reservation and our advance. So record the actual epoch at
+     * the witnesses. */
     if (witnesses_record(&advancing->witnesses, request->out.epoch.epoch,
                          error))
         return hf_error_wrap(error, "the epoch has been advanced");
@@ -413,11 +422,11 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
         info->next = witnesses->highest + 1;
     witnesses->must_remember = checks->failed[0] != '\0';
     /*
-     * After a loss of data, wait for the longest TTL unless --now was given.
-     * Data counts as lost if a check has sealed the store, or if `cluster init`
-     * finds that the witnesses already know an epoch. Even an arbiter that
-     * knows the last epoch may not know the last leases that were granted in
-     * that epoch.
+     * After a loss of data, wait for the longest TTL unless --now was given,
+     * because the arbiters may not know all leases that were granted before the
+     * loss. Data counts as lost if one of the arbiters' checks of etcd has
+     * failed, or if `cluster init` finds that the witnesses already know an
+     * epoch.
      */
     if (checks->failed[0] || (advancing->name && witnesses->highest))
         advancing->own_wait_ms =
@@ -563,12 +572,12 @@ static int run(struct lockctl *ctl, const char *name)
 }
 
 /*
- * Somebody else has started the epoch `other`. Checks that this epoch is high
- * enough for our restore to succeed. It must be above `lost_epoch`, and at
- * least as high as every epoch that the witnesses know now. The witnesses may
- * know `other` itself, because the other advance has reserved its epoch with
- * them. If `other` is too low, we fail rather than advance again, because new
- * jobs may be running.
+ * Called during a restore if somebody else has already started the epoch
+ * `other`. Checks that `other` was not in use before the restore. It must be
+ * above `lost_epoch`, the highest epoch from before the restore. It must also
+ * be at least the highest epoch that the witnesses know now; the two may be
+ * equal, because whoever started `other` has recorded it there. If `other` is
+ * too low, we fail rather than advance again, because new jobs may be running.
  */
 static enum hf_err accept_other_epoch(const struct advancing *advancing,
                                       const struct hf_epoch_info *other,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl epoch show` and `lockctl cluster status`. Both also work on a sealed
- * store.
+ * `lockctl epoch show` and `lockctl cluster status`. Both also work while the
+ * store is sealed, that is, while it grants no locks, as after a loss of data.
  */
 #include "cmd/lockctl/cluster/epoch_show.h"
 

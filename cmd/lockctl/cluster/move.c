@@ -9,9 +9,10 @@
  * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
  * records the new map in the cluster. From then on, new requests for the keys
  * that move away are refused. *Drain* waits until those keys are free. *Finish*
- * makes the new map the current one. If a cluster gains keys, it must advance
- * its epoch, which ends all holds. So in such a cluster, Begin and Drain apply
- * to all keys.
+ * makes the new map the current one. If a cluster gains keys, it must *advance*
+ * (raise) its *epoch*, the high part of its fencing tokens, so that the tokens
+ * of those keys keep rising. An advance ends all holds. So in such a cluster,
+ * Begin and Drain apply to all keys.
  */
 #include "cmd/lockctl/cluster/move.h"
 
@@ -237,9 +238,10 @@ static bool gains_keys(const struct move *move, const struct cluster *cluster)
 /* ---- draining ------------------------------------------------------------ */
 
 /*
- * Reads the records of one key (SHOW) or of a prefix (LIST). If one of those
- * records keeps the cluster from being drained, puts the record's key into
- * cluster->blocker. Sets *has_more if the answer was truncated.
+ * Reads the records (holds, minimum holds and waiters) of one key (SHOW) or of
+ * a prefix (LIST). If one of them is for a key that the move must wait for,
+ * puts that key into cluster->blocker. Sets *has_more if the answer was
+ * truncated.
  */
 static enum hf_err search_records(struct move *move, struct cluster *cluster,
                                   enum hf_request_kind kind, const char *key,
@@ -277,7 +279,8 @@ static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
     size_t size = 0;
     bool has_more;
 
-    /* If the previous blocker is still there, no search is needed. */
+    /* If the key that we waited for last time is still in use, no search is
+     * needed. */
     memcpy(last_blocker, cluster->blocker, sizeof(last_blocker));
     cluster->blocker[0] = '\0';
     if (last_blocker[0] &&
@@ -347,8 +350,9 @@ static enum hf_err write_record(struct move *move,
     return send_request(move, cluster, &request);
 }
 
-/* Returns the highest epoch that another cluster recorded when the move began.
- * No key that moves to `cluster` was granted in a higher epoch. */
+/* Each cluster has recorded its epoch at the beginning of the move. Returns the
+ * highest of those epochs, leaving out that of `cluster`. No key that moves to
+ * `cluster` was granted in a higher epoch. */
 static uint32_t epoch_of_others(const struct move *move,
                                 const struct cluster *cluster)
 {
@@ -362,10 +366,11 @@ static uint32_t epoch_of_others(const struct move *move,
 }
 
 /*
- * If the cluster has witnesses (records of the used epochs, kept outside etcd),
- * reserves an unused epoch greater than *above at the witnesses. In that case,
- * also sets *above to the reserved epoch minus 1, so that the caller's advance
- * asks for the reserved epoch.
+ * Does nothing unless the cluster has witnesses, which are records of the used
+ * epochs that are kept outside etcd. Otherwise chooses an unused epoch greater
+ * than *above, and reserves it at the witnesses. Then sets *above to that epoch
+ * minus 1. The caller asks for the next epoch after *above, and so gets the
+ * reserved one.
  */
 static enum hf_err reserve_epoch(struct move *move,
                                  const struct cluster *cluster, uint32_t *above)
@@ -415,9 +420,13 @@ static enum hf_err take_step(struct move *move, bool *is_done)
     const struct cluster *end = move->clusters + move->count;
     struct cluster *cluster;
 
-    /* A cluster that is sealed here was sealed by an epoch advance of this
-     * move, which was then interrupted; check_epoch has already failed for any
-     * other seal. Complete that advance first. */
+    /*
+     * A cluster is sealed (it grants no locks) from the start of an epoch
+     * advance until the advance is complete. If we find a sealed cluster, this
+     * move began an advance there and was interrupted, so complete that advance
+     * first. A cluster that was sealed for any other reason never gets here,
+     * because check_epoch has failed for it.
+     */
     for (cluster = move->clusters; cluster < end; cluster++)
         if (cluster->epoch.sealed)
             return finish_cluster(move, cluster);

@@ -2,6 +2,10 @@
 /*
  * `lockctl cluster restore` rebuilds an etcd cluster from a snapshot. The
  * actual work is done by etcdutl, which a shell script runs on each member.
+ *
+ * The *epoch* is the high part of every fencing token. The restored cluster
+ * must start an epoch that was never used. The *witnesses* are folders or
+ * buckets outside etcd that record the used epochs.
  */
 #include "cmd/lockctl/cluster/restore.h"
 
@@ -286,10 +290,10 @@ static enum hf_err refuse_live_cluster(const char *who, const char *evidence,
 }
 
 /*
- * Finds out which members are running. If a member is running, and the mark
- * files (see MARK) show that an interrupted restore of the same snapshot
- * started it, we resume that restore. Any other running member is an error,
- * because the cluster may be alive.
+ * Finds out which members are running. If a member is running, and the members'
+ * MARK files show that an interrupted restore of the same snapshot started it,
+ * we resume that restore. Any other running member is an error, because the
+ * cluster may be alive.
  */
 static enum hf_err inspect_members(struct command *command,
                                    struct hf_error *error)
@@ -313,11 +317,12 @@ static enum hf_err inspect_members(struct command *command,
         if (command->is_running[i])
             running = config->members[i].name;
         /*
-         * A mark file names the restore that produced a member's data. To
-         * resume a restore, all members must have the same mark file, with one
+         * The file MARK names the restore that produced a member's data. To
+         * resume a restore, that file must be the same on all members, with one
          * exception: running members at the start of the list may lack the
-         * file. The reason is that the last step of a restore renames the files
-         * member by member, and may have been interrupted.
+         * file. The reason is that the last step of a restore renames the file
+         * to FINISHED_MARK on one member after the other, and may have been
+         * interrupted.
          */
         marks_agree &= line[1] || command->is_running[i];
         if (!mark[0])
@@ -380,15 +385,16 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
      * lost_epoch is the highest epoch that the lost cluster has used, and
      * normally comes from the witnesses. But in a resumed restore, the
      * witnesses may already know the new epoch. In that case, keep the value
-     * that inspect_members has read from the mark file.
+     * that inspect_members has read from the file MARK.
      */
     if (!command->is_resumed)
         command->restore.lost_epoch = command->witnesses.highest;
     return witnesses_check(&command->witnesses, error);
 }
 
-/* Appends how long the restore waits. We know only the lower bound, because the
- * arbiters cannot be asked for their leases while the cluster is down. */
+/* Appends how long the restore waits for the old leases to expire. We know only
+ * the lower bound, because the arbiters cannot be asked for their leases while
+ * the cluster is down. */
 static void print_wait(const struct command *command, struct hf_buf *to)
 {
     struct phrase wait =
@@ -507,9 +513,9 @@ static enum hf_err check_origin(const struct restore *restore,
         return error->code;
     mark = last_line(&child);
     size = strcspn(mark, " ");
-    /* Every restore leaves a mark file. So a member without one must have been
-     * replaced after our restore. Such a member has copied our data from the
-     * other members. */
+    /* Every restore leaves the file MARK or FINISHED_MARK on each member. So a
+     * member that has neither file was not restored again, but replaced after
+     * our restore. Such a member has copied our data from the other members. */
     if (strcmp(mark, "none") == 0)
         return HF_ERR_OK;
     if (size == strlen(ours) && strncmp(mark, ours, size) == 0)

@@ -152,8 +152,8 @@ static int is_snapshot_file(const struct dirent *entry)
  * before it, and removes the older ones. Snapshots with a later date are
  * neither counted nor removed, so that wrong dates cannot displace the new
  * snapshot. The files are visited in descending order, so each NAME.json is
- * removed before its NAME.db. An interrupted run therefore leaves no
- * description whose data is missing.
+ * removed before its NAME.db. An interrupted run therefore leaves no NAME.json
+ * whose NAME.db is missing.
  */
 static enum hf_err prune(const struct cluster_config *config,
                          const char *newest, struct hf_error *error)
@@ -195,10 +195,14 @@ static enum hf_err prune(const struct cluster_config *config,
 /* ---- taking a snapshot --------------------------------------------------- */
 
 /*
- * Checks that the cluster is not sealed, and that no witness (witness.h) knows
- * a higher epoch than the cluster does. A seal or a higher epoch would suggest
- * that the cluster has lost data, and such data must not become the newest
- * snapshot. Then fills in the description of the new snapshot.
+ * Checks that the cluster shows no sign of lost data, because such data must
+ * not become the newest snapshot. Then fills in the description of the new
+ * snapshot.
+ *
+ * One sign is that the cluster is sealed, that is, has stopped granting locks.
+ * The other is that a witness knows a higher epoch than the cluster does. The
+ * epoch is the high part of every fencing token, and witnesses are records of
+ * the used epochs that are kept outside etcd.
  */
 static enum hf_err check_and_describe(struct lockctl *ctl,
                                       const struct cluster_config *config,
@@ -211,8 +215,9 @@ static enum hf_err check_and_describe(struct lockctl *ctl,
     struct hf_epoch_info info;
     char *to = snapshot->name;
 
-    /* Read the witnesses before the cluster. In the other order, an epoch
-     * advance in between would make the cluster look outdated. */
+    /* Read the witnesses' epoch before the cluster's. In the other order, the
+     * cluster would look outdated if somebody raised the epoch between the two
+     * reads. */
     witnesses_read(witnesses, config, false);
     if (cluster_config_epoch(config, ctl, &info, error))
         return error->code;
@@ -362,7 +367,8 @@ static enum hf_err publish(const struct cluster_config *config,
         blob_write(url, file_of(config, "newest", "json", file), fields,
                    snapshot, HF_BLOB_REPLACE, error))
         return error->code;
-    /* Record the epoch at any witness that is new or has missed an advance. */
+    /* The witnesses record, outside etcd, which epochs the cluster has used.
+     * Write the current epoch to any witness that is new or has missed it. */
     if (witnesses_record(witnesses, snapshot->epoch, error))
         err = HF_ERR_UNAVAILABLE;
     else

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and reserves epochs at the witnesses of a cluster; see witness.h. */
+/*
+ * Reads and reserves epochs at the witnesses of a cluster; see witness.h. A
+ * witness is a folder or bucket whose numbered files record the epochs (the
+ * high parts of fencing tokens) that the cluster has used.
+ */
 #include "cmd/lockctl/cluster/witness.h"
 
 #include <inttypes.h>

@@ -2,8 +2,9 @@
 /*
  * `lockctl acquire KEY --pid PID`, and the watcher process that it leaves
  * behind. The command holds the key on behalf of the process PID, which is
- * called the owner. To do so, it runs lockrun with a placeholder job, which is
- * called the keeper. See acquire.h.
+ * called the *owner*. To do so, the *watcher* runs lockrun with a placeholder
+ * job, which is called the *keeper*. If the keeper is killed, the watcher kills
+ * the owner. See acquire.h.
  */
 #include "cmd/lockctl/locks/acquire.h"
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The keeper process of `lockctl acquire`, and the functions with which
- * `lockctl release` finds and ends it; see acquire.h.
+ * `lockctl release` finds and ends it; see acquire.h. The *keeper* is a
+ * placeholder job under which lockrun holds a key for another process, the
+ * *owner*.
  */
 #include "cmd/lockctl/locks/acquire_keeper.h"
 
@@ -127,8 +129,9 @@ pid_t keeper_find(const struct hf_hold_info *hold)
 
     process_tree_read(hold, &tree);
     for (size_t i = 0; !tree.has_lost_holder && i < tree.count; i++) {
-        /* Check the session too, because an ordinary job may have the keeper of
-         * another hold among its descendants. */
+        /* The name alone is not enough, because an ordinary job may have the
+         * keeper of another hold among its descendants. So also check that the
+         * process has this hold's LOCK_SESSION. */
         if (strcmp(tree.list[i].name, KEEPER_NAME) == 0 &&
             process_has_session(tree.list[i].pid, hold->who.session))
             return (pid_t)tree.list[i].pid;

@@ -11,8 +11,9 @@
 #include "api/request.h"
 
 /*
- * The descriptors that the keeper inherits: a pidfd of the owner, and a pipe to
- * the watcher. The keeper writes its pid into the pipe when it starts, and one
+ * The descriptors that the keeper inherits: a pidfd of the process for which
+ * the key is held, and a pipe to the watcher (the parent of the keeper's
+ * lockrun). The keeper writes its pid into the pipe when it starts, and one
  * more byte before it exits normally. It prints the job's LOCK_* variables on
  * standard output, between two NUL bytes.
  */

@@ -165,9 +165,9 @@ int lockctl_force_release(struct lockctl *ctl)
 
 /* ---- approve ------------------------------------------------------------- */
 
-/* Converts the key that the approver has given to a full key, as force-release
- * does with its operand. The store is reopened, because operand_key needs it
- * closed. */
+/* Expands the key `given`, which the approver has typed, into a full key, as
+ * force-release does with its operand. The store is reopened, because
+ * operand_key needs it closed. */
 static enum hf_err complete_key(struct lockctl *ctl, const char *given,
                                 char key[HF_KEY_SIZE], struct hf_error *error)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `lockctl freeze`, `thaw` and `freezes`, which set, lift and list freezes; see
- * freeze.h.
+ * `lockctl freeze`, `thaw` and `freezes`, which set, lift and list freezes. A
+ * freeze temporarily prevents new jobs from starting if their key has a given
+ * prefix.
  */
 #include "cmd/lockctl/locks/freeze.h"
 

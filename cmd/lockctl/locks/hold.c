@@ -165,7 +165,7 @@ const char *hold_event_text(enum hf_event_kind kind)
         [HF_EVENT_FREED] = "no longer kept",
     };
 
-    /* The kinds that are not listed above have the same name for people as in
+    /* For an event kind that is not in `words`, people see the same name as in
      * JSON. */
     return kind < sizeof(words) / sizeof(words[0]) && words[kind]
                ? words[kind]

@@ -79,8 +79,9 @@ void hold_event_json(struct hf_json *json, const struct hf_event *event);
  * holder and ids. */
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
 /*
- * Adds the members that describe a force-release: its id, who asked for it, who
- * approved it, and why. Adds nothing if nobody has asked for one.
+ * Adds the members that describe a force-release (the ending of a hold by
+ * operators): its id, who asked for it, who approved it, and why. Adds nothing
+ * if nobody has asked for one.
  */
 void hold_force_json(struct hf_json *json,
                      const struct hf_force_summary *force);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads, sorts and prints the list of holds; see list.h. */
+/*
+ * Reads, sorts and prints the list of holds; see list.h. A *minimum hold* is
+ * the record that keeps a key locked for some time after its grant, even if the
+ * job ends earlier, as for --hold-min.
+ */
 #include "cmd/lockctl/locks/list.h"
 
 #include <inttypes.h>
@@ -207,11 +211,10 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     begin_list(prefix, list);
     /*
-     * `lockctl ls` without --live needs the complete list, so read all pages
-     * for it. (It calls this function to apply --sort or to read another user's
-     * store, for example.) For `ls --live` and the other commands, read only
-     * the first page. Those commands either must be quick, or use the list only
-     * to suggest or complete names.
+     * Read all pages only for `lockctl ls` without --live, which must show the
+     * complete list. For `ls --live` and the other commands, read only the
+     * first page. They either must be quick, or use the list only to suggest or
+     * complete names.
      */
     list->request.in.list.all = ctl->opts.command &&
                                 ctl->opts.command->id == LOCKCTL_LS &&

@@ -66,19 +66,20 @@ enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
 /* Frees the list. */
 void list_clear(struct list *list);
 /*
- * Lets the user name a command by its path alone, although its key also depends
- * on its arguments. `key` is the key that operand_key has made of `operand`. If
- * the operand is a path and `key` is not in use, this looks for keys in use
- * that belong to the same program with arguments. If there is exactly one such
- * key, it is copied to `key`. Errors: as for list_read.
+ * Lets the user name a job by the path of its program alone, although the job's
+ * key also depends on the arguments. `key` is the key that the program would
+ * get without arguments. If `operand` is a path and nobody uses `key`, this
+ * function looks for keys in use that belong to the same program with
+ * arguments. If there is exactly one such key, it is copied to `key`. Errors:
+ * as for list_read.
  */
 enum hf_err list_find_command_line(struct lockctl *ctl, const char *operand,
                                    char key[HF_KEY_SIZE],
                                    struct hf_error *error);
 /* Sorts the lines. Lines that are equal in `order` stay sorted by key. */
 void list_sort(struct list *list, enum list_order order);
-/* Compares two struct hf_hold_info for qsort: by key; then holds before minimum
- * holds before waiters; then by the order of creation. */
+/* Compares two struct hf_hold_info for qsort: by key; then holds first, minimum
+ * holds (--hold-min) next, and waiters last; then by the order of creation. */
 int list_compare(const void *a, const void *b);
 
 /* Appends the list to ctl->out as a table that is fitted to `width` characters,

@@ -46,8 +46,9 @@ struct listing {
 
 /*
  * Formats one part of the list, as JSON items or as a table of its own. The
- * part stays in ctl->out until the next part arrives or the command ends. So a
- * short list is printed either completely or not at all.
+ * text is not written to standard output until the next part arrives or the
+ * command ends. So a list that has only one part is printed either completely
+ * or not at all.
  */
 static bool print_part(void *context, const struct list *part)
 {

@@ -20,8 +20,8 @@ struct process {
 };
 
 struct process_tree {
-    /* The holder's lockrun is gone, and `list` has the processes that it left
-     * behind. */
+    /* The lockrun process that took the key is gone, and `list` has the
+     * processes that it left behind. */
     bool has_lost_holder;
     /* The holder's process exists, but /proc hides it from us. */
     bool is_hidden;

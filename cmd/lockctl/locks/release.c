@@ -196,8 +196,9 @@ static int report_outcome(struct releasing *releasing, enum outcome outcome)
     return 0;
 }
 
-/* Whether the hold is the only record of its session. The release must then
- * delete the session's record too, because nobody else will. */
+/* Whether the session (the lease) of this hold has no other record, such as a
+ * hold or a waiter. The release must then delete the session's own record too,
+ * because nobody else will. */
 static bool is_last_of_session(const struct releasing *releasing)
 {
     const struct hf_request *list = &releasing->list;
@@ -251,9 +252,9 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
 
 /*
  * Releases a hold that `lockctl acquire` has made. Such a hold belongs to a
- * lockrun in the background, whose job is the keeper process (acquire.h). We
- * end the keeper so that lockrun releases the key, and then check that the hold
- * is gone.
+ * lockrun in the background, whose job is a placeholder process, the keeper
+ * (acquire.h). We end the keeper so that lockrun releases the key, and then
+ * check that the hold is gone.
  */
 static int release_through_keeper(struct releasing *releasing, pid_t keeper)
 {

@@ -2,6 +2,10 @@
 /*
  * `lockctl show KEY` shows who holds a key, who waits for it, and why it is
  * stuck.
+ *
+ * The *records* of a key are the store's entries for it, such as its holds and
+ * waiters. With lockrun --slots, several jobs can run under one key at once.
+ * Each of them then holds a *slot*, which is the separate key KEY/slot-N.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -229,11 +233,11 @@ static bool has_name(const char *key, const char *asked)
 }
 
 /*
- * Whether the key in line `i` of shown->list is one that the user may have
+ * Whether the key in entry `i` of shown->list is one that the user may have
  * meant. There are three cases. The key may end with the same name as the
- * requested key. It may lie below the requested key, as the key of a command
- * with arguments lies below the key of the bare command. Or its holder may run
- * the program whose path the user gave.
+ * requested key. It may begin with the requested key and a slash, as the key of
+ * a command with arguments begins with the key of the bare command. Or its
+ * holder may run the program whose path the user gave.
  */
 static bool is_alike(const struct shown *shown, size_t i)
 {
@@ -242,7 +246,8 @@ static bool is_alike(const struct shown *shown, size_t i)
     const char *key = lines[i].info->key;
     size_t size = strlen(asked);
 
-    /* A key with several shared holds has several lines; count it only once. */
+    /* The list has one entry per hold, so a key with several shared holds is
+     * repeated; count it only once. */
     if (i > 0 && strcmp(key, lines[i - 1].info->key) == 0)
         return false;
     return has_name(key, asked) ||
@@ -250,8 +255,8 @@ static bool is_alike(const struct shown *shown, size_t i)
            runs_program(lines[i].info, shown->ctl->opts.operands[0]);
 }
 
-/* Returns the record of line `i` of `below` if it occupies a slot of the key,
- * otherwise NULL. */
+/* Returns the record in entry `i` of shown->below if that record holds one of
+ * the slots of the requested key. Otherwise returns NULL. */
 static const struct hf_hold_info *slot_of(const struct shown *shown, size_t i)
 {
     const struct hf_hold_info *info = shown->below.lines[i].info;
@@ -298,10 +303,8 @@ static void slots_json(const struct shown *shown, struct hf_json *json)
 }
 
 /*
- * Writes the "why" sentence for a key that has slots. With --slots, several
- * jobs can run under one key at once; each of them holds a slot, which is a
- * separate key below that key. If no slot is taken, writes nothing and returns
- * false.
+ * For a key that has slots, writes the sentence that says why the key is or is
+ * not stuck. If no slot is taken, writes nothing and returns false.
  */
 static bool explain_slots(struct shown *shown)
 {
@@ -386,8 +389,9 @@ static void add_refused(const struct shown *shown)
             "refused", info->refused, time_print(info->who.since_wall_ms).text);
 }
 
-/* Returns the record of line `i` of `all` if it is another user's hold of this
- * key, or of this command with any arguments. Otherwise returns NULL. */
+/* Returns the record in entry `i` of shown->all if it is another user's hold of
+ * the requested key, or of the key of the same command with arguments.
+ * Otherwise returns NULL. */
 static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
 {
     const struct hf_hold_info *info = shown->all.lines[i].info;
@@ -598,8 +602,9 @@ static void explain_key(struct shown *shown)
 }
 
 /*
- * Reads the epoch of the cluster that serves the key, to learn whether that
- * cluster is sealed. A sealed cluster grants and renews nothing.
+ * Asks whether the etcd cluster that serves the key is sealed, as it is after a
+ * loss of data. A sealed cluster grants and renews nothing. That state is part
+ * of the answer to EPOCH_SHOW.
  */
 static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Composes the "why" sentence of `lockctl show`; see why.h. */
+/* Composes the sentence in which `lockctl show` says why a key is stuck; see
+ * why.h. */
 #include "cmd/lockctl/locks/why.h"
 
 #include <inttypes.h>

@@ -25,8 +25,8 @@ struct why {
     /* The pid of that lockrun if it is gone, so that nobody renews the lease;
      * otherwise 0. */
     uint32_t gone_pid;
-    /* If this key has no records: the number of held keys that the user may
-     * have meant instead, and one of those keys. */
+    /* If nobody holds or waits for this key: the number of held keys that the
+     * user may have meant instead, and one of those keys. */
     size_t alike_count;
     const char *alike_key;
 };

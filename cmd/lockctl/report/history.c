@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl history [KEY|PREFIX]` shows who held a key in the past, and how each
- * run ended.
+ * run ended. A *run* is one hold of a key, or a wait that did not lead to a
+ * hold.
  */
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads and describes the past and present runs of keys; see history_reader.h.
+ * A *run* is a hold, or a wait that did not lead to one. The *trail* is the
+ * file in which an arbiter (a lock server) records past runs.
  */
 #include "cmd/lockctl/report/history_reader.h"
 
@@ -142,8 +144,8 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
     /*
      * If the run has not ended, assume that its lease is valid. add_current
-     * later replaces this assumption with the real state. The assumption
-     * remains for a run that began after history_read listed the current holds.
+     * later sets the real state of the lease, unless the run began after
+     * history_read listed the current holds.
      */
     run.info.lease_known = !run.has_ended;
     if (run.has_ended)
@@ -259,10 +261,10 @@ static bool is_loss_unexplained(const struct history_run *run)
 }
 
 /*
- * Marks the runs that lost their lock through a force-release. A run's own
- * record says only that the lock was lost. The arbiter's trail of past runs
- * normally shows the force-release, but the trail may have been lost or have a
- * gap. So we also read the approved force-releases from the store.
+ * Marks the runs that lost their lock because operators forced its release. A
+ * run's own record says only that the lock was lost. The arbiter's trail of
+ * past runs normally shows the force-release, but the trail may have been lost
+ * or have a gap. So we also read the approved force-releases from the store.
  */
 static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
                                    struct hf_error *error)

@@ -15,9 +15,9 @@
 #include "cmd/lockctl/lockctl.h"
 
 /*
- * The value of `queued_ms` for a run that is known only from the store's record
- * of each key's last run. The list of changes or the trail does not have such a
- * run.
+ * The value of `queued_ms` for a run that is missing from the list of changes
+ * or the trail. We know of such a run only because the store separately keeps a
+ * record of each key's last run.
  */
 enum { HISTORY_FORGOTTEN = -1 };
 
@@ -45,8 +45,8 @@ struct history_run {
      * is used, so that the runs stay in the order of their tokens.
      */
     int64_t order_ms;
-    /* The epoch and revision at which the run ended, encoded like a token; or
-     * 0. */
+    /* The store's revision at which the run ended, encoded like a fencing token
+     * so that the two can be compared; or 0. */
     uint64_t ended_at;
     /* When the holder began to wait, in ms since 1970; 0 if it is not known to
      * have waited. */
@@ -74,9 +74,11 @@ struct history {
      * if `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
-    /* Ignore the etcd clusters that had the keys before a `cluster move`. */
+    /* Ignore the etcd clusters that served the keys before `lockctl cluster
+     * move` assigned them elsewhere. */
     bool skips_former_clusters;
-    /* With `is_whole`, also include the runs of the key's slots. */
+    /* With `is_whole`, also include the runs of the keys KEY/slot-N, which
+     * lockrun --slots uses. */
     bool with_slots;
     /* Runs that ended before this time may be left out; 0 asks for all runs.
      * history_read lowers the value if the arbiter's clock is or was behind. */
@@ -94,8 +96,8 @@ struct history {
     /* Runs before this time may be missing because of a gap. */
     int64_t gap_ms;
     /*
-     * The position that corresponds to `gap_ms`: an epoch and revision, encoded
-     * like a token. Unlike `gap_ms`, it does not depend on any clock.
+     * The same limit as `gap_ms`, but as a revision of the store, encoded like
+     * a fencing token. Unlike `gap_ms`, it does not depend on any clock.
      */
     uint64_t gap_token;
     int64_t asked_ms; /* when the reading began, by our own clock */
@@ -133,7 +135,7 @@ int history_compare_jobs(const struct history_run *a,
 /*
  * Returns the token by which a run is ordered; unlike times, tokens do not
  * depend on clocks. A run whose command could not start has no token, so we
- * compute one from the epoch and revision of its record.
+ * compute the token that a grant at the revision of its record would have had.
  */
 uint64_t history_token(const struct history_run *run);
 /* Sorts the runs by their job, and the runs of a job by history_token. */

@@ -87,8 +87,8 @@ enum {
     HEIGHT = 100
 };
 
-/* Returns the top of the vertical axis: a round number that no value exceeds,
- * and whose half is a round number too. */
+/* Returns the value at the top of the vertical axis, which is at least as high
+ * as all `values`. Both the result and half of it are round numbers. */
 static double axis_top(const double *values)
 {
     static const double rounds[] = {1, 2, 4, 6};

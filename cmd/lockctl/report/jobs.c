@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * `lockctl jobs` shows the last run of each job, with overdue and failed jobs
- * first. `lockctl forget` retires a job from that list. A job here is a key in
- * one user's store.
+ * first. `lockctl forget` *retires* a job, that is, removes it from that list.
+ * A *job* here is a key in one user's store, and a *run* is one hold of that
+ * key or one wait for it. The *trail* is the file in which an arbiter (a lock
+ * server) records past runs.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,9 +52,8 @@ struct job {
     /*
      * Whether the job's state is uncertain. This is set in two cases. In the
      * first, the last known run succeeded, but a later run may be missing
-     * because the arbiter's trail (its file of past runs) has a gap. In the
-     * second, the job may be overdue although the arbiter says that it is not
-     * (may_be_overdue).
+     * because the trail is incomplete. In the second, the job may be overdue
+     * although the arbiter says that it is not (may_be_overdue).
      */
     bool is_unknown;
     /* Why the job is overdue or fails --check, or "". The text is not
@@ -90,8 +91,9 @@ static bool is_outlasted(const struct history_run *run,
 
 /*
  * Whether `run` is an attempt that could not start its command, and was made
- * while the failed run `holder` still had the key. If so, `holder` ended after
- * `run`. `holder` then remains the job's last run, although its token is lower.
+ * while the failed run `holder` still had the key. Runs are normally ordered by
+ * their tokens, which puts `run` last. But `holder` ended later, or has not
+ * ended yet, and so must remain the job's last run.
  */
 static bool precedes_failure(const struct history_run *run,
                              const struct history_run *holder)
@@ -126,8 +128,9 @@ static void add_run(struct job *job, const struct history_run *run,
                   history_may_have_ended_since(run, from_ms) ||
                   run->info.who.since_wall_ms >= from_ms;
 
-    /* A key that has moved between clusters has an --expect-every record in
-     * each. Use the one with the lower age_ms, which is the newer one. */
+    /* If a key has moved from one etcd cluster to another, both clusters have a
+     * record of its --expect-every. Use the one with the lower age_ms, which is
+     * the newer one. */
     if (run->due.is_forgotten)
         job->forgotten = run->due;
     else if (run->is_expectation &&
@@ -260,16 +263,14 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
 }
 
 /*
- * Returns the time since the job's last success, measured with our own clock.
- * The caller uses the result to check an arbiter's claim that the job is not
- * overdue. That claim depends on the clock of the arbiter that recorded the
- * success, and on the clock of the arbiter that answers. Either may be wrong.
+ * Returns the time since the job's last success, by our own clock. The caller
+ * uses it to check an arbiter's statement that the job is not overdue, because
+ * the clock of any arbiter may be wrong.
  *
  * If the job has never succeeded, we count from when it was first expected.
- * Otherwise we count from the recorded time of its last success, unless the
- * trail (the arbiter's file of past runs) shows that the last run had already
- * ended before that time. The recorded time is then too late, and we count from
- * the end of that run.
+ * Otherwise we count from the recorded time of its last success. But a success
+ * cannot be later than the end of the last run. So if the trail shows an
+ * earlier end, we count from that end instead.
  */
 static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
 {
@@ -278,9 +279,10 @@ static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
     if (!due->ok_ms)
         return asked_ms - due->since_ms;
     /*
-     * If a key has several slots (--slots), a success in any slot is recorded
-     * under the first slot. So for a slot we ignore the end of its last run:
-     * the recorded success may be that of a later run in another slot.
+     * With --slots, a job has several keys, called slots, and a success in any
+     * slot is recorded under the first slot. So if this key is a slot, we
+     * ignore the end of its last run: the recorded success may be that of a
+     * later run in another slot.
      */
     if (job->last->latest_ms && hf_is_hold(&job->last->info) &&
         !hf_key_slot(job->last->info.key) && !job->is_unknown)
@@ -568,8 +570,8 @@ int lockctl_jobs(struct lockctl *ctl)
     bool forgets = ctl->opts.command->id == LOCKCTL_FORGET;
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
-    /* forget retires a job in one cluster only, so it does not read the
-     * clusters that had the key before a move. */
+    /* `lockctl forget` retires a job only in the etcd cluster that serves its
+     * key now. So do not read the clusters that served the key earlier. */
     struct history history = {.key = key,
                               .is_whole = true,
                               .with_slots = true,
@@ -606,8 +608,8 @@ int lockctl_jobs(struct lockctl *ctl)
     return status;
 }
 
-/* forget retires exactly the jobs that `lockctl jobs` would list, so the two
- * commands share their code. */
+/* `lockctl forget` retires exactly the jobs that `lockctl jobs` would list, so
+ * the two commands share their code. */
 int lockctl_forget(struct lockctl *ctl)
 {
     return lockctl_jobs(ctl);

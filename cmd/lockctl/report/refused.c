@@ -12,11 +12,10 @@
 #include "cmd/lockctl/main.h"
 
 /*
- * Adds one key's count of refusals, from one store or arbiter, to `to`. The
- * entries of `to` from index `first` on are the counts read so far for the same
- * store, for example from its other arbiters. If one of those entries has the
- * same key, the count is added to that entry. Otherwise a new entry is
- * appended.
+ * Adds one key's count of refusals to `to`. Several arbiters (lock servers) may
+ * each report a count for the same key. So if an entry of `to` at index `first`
+ * or later has this key, the count is added to that entry. Otherwise a new
+ * entry is appended. The entries before `first` belong to other users' stores.
  */
 static void add_count(struct history *to, size_t first,
                       const struct hf_hold_info *info)

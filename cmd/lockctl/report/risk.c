@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads the risk register: the classes that should have a fence, but have a
- * waiver with an expiry date instead.
+ * Finds the lock classes that should have a fence, but have a waiver instead. A
+ * fence is a check of fencing tokens by the resource. A *waiver* states that
+ * somebody accepts the risk of running without a fence until a certain date.
  */
 #include "cmd/lockctl/report/risk.h"
 
@@ -27,9 +28,9 @@ static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
 }
 
 /*
- * Reads the risks from the class files. An invalid file is an error. If we
- * skipped that file, the report would look complete although a class is
- * missing.
+ * Reads the classes that have a waiver from the class files. An invalid file is
+ * an error. If we skipped that file, the report would look complete although a
+ * class is missing.
  */
 static enum hf_err read_files(struct lockctl *ctl, struct report *report,
                               struct hf_error *error)

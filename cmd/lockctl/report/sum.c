@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Computes the figures of a report from past runs. The runs are sorted by
- * namespace and key, so that the runs of each namespace and of each key are
- * adjacent.
+ * Computes the figures of a report from past *runs*, which are holds of keys
+ * and waits for them. The runs are sorted by namespace and key, so that the
+ * runs of each namespace and of each key are adjacent.
  */
 #include "cmd/lockctl/report/sum.h"
 
@@ -27,9 +27,9 @@ static bool is_in_progress(const struct history_run *run)
 }
 
 /*
- * Whether the run holds the key KEY/next-slot. The holder of that key is not
- * running a job; it is the first in line for one of the slots of KEY (--slots),
- * and so counts as waiting.
+ * Whether the run holds the key KEY/next-slot. With --slots, only a limited
+ * number of jobs can run under KEY at once, and the first of the waiting jobs
+ * holds KEY/next-slot. So such a hold counts as a wait.
  */
 static bool is_turn(const struct history_run *run)
 {

@@ -14,13 +14,12 @@
 enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };
 
 /*
- * The sentinel (job/signal_sentinel.h) is an idle helper process. If the
- * sentinel gets the same signal as we do, the sender has signalled the whole
- * job, so we normally need not forward the signal. Such a sender may signal the
- * processes one by one, and reach the sentinel after us. So when we get a
- * signal, we wait HELD_MS, and then ask the sentinel whether it got the same
- * signal too. The sentinel may have got the signal up to GOT_WITHIN_MS before
- * we did.
+ * We normally need not forward a signal that was sent to the whole job. To
+ * detect that case we run an idle helper process, the sentinel
+ * (job/signal_sentinel.h), and ask whether it got the same signal. A sender
+ * that signals processes one by one may reach the sentinel after us, so we wait
+ * HELD_MS before we ask. We also count a signal that the sentinel got up to
+ * GOT_WITHIN_MS before we did.
  */
 enum { HELD_MS = 50, GOT_WITHIN_MS = 1000 };
 

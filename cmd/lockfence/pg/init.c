@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence pg plan prints the SQL that installs the guard (pg_guard.sql), and
- * lockfence pg init runs it.
+ * lockfence pg plan prints the SQL that installs the guard, and lockfence pg
+ * init runs it. The *guard* is the set of triggers and functions (pg_guard.sql)
+ * that makes a table refuse writes with stale fencing tokens.
  */
 #include <string.h>
 

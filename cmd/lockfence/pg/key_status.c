@@ -40,8 +40,8 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
         return err;
     memcpy(show.key, key, strlen(key) + 1);
     /*
-     * Each etcd cluster has its own epoch, so ask the cluster that serves the
-     * key.
+     * A token consists of an epoch and a revision. Each etcd cluster has its
+     * own epoch and revisions, so ask the cluster that serves the key.
      */
     memcpy(epoch.key, show.key, sizeof(epoch.key));
     err = hf_call(sys, transport, &show, error);
@@ -49,7 +49,7 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
         record_holder(&show, answer);
     if (!err)
         err = hf_call(sys, transport, &epoch, error);
-    /* Without an epoch record, no token was ever issued. */
+    /* If the store has no epoch yet, it has never issued a token. */
     if (!err && epoch.out.epoch.exists)
         answer->issued = (uint64_t)epoch.out.epoch.epoch << 48 |
                          epoch.out.epoch.store_revision;

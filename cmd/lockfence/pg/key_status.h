@@ -3,7 +3,8 @@
  * Queries the lock store about one key: with which token it is held, and which
  * tokens were issued. Read-only.
  *
- * This is not a fence: the answer may be outdated as soon as it arrives.
+ * The answer cannot protect a write, because it may be outdated as soon as it
+ * arrives.
  */
 #ifndef LOCKFENCE_PG_KEY_STATUS_H
 #define LOCKFENCE_PG_KEY_STATUS_H

@@ -200,8 +200,8 @@ static enum hf_err choose_below(const struct lockfence_run *run,
 }
 
 /*
- * Returns the mark before and after the bump. The subquery still sees the old
- * mark, because it uses the snapshot of the statement.
+ * Raises the mark, and returns its old and new value. The subquery still sees
+ * the old mark, because it uses the snapshot of the statement.
  */
 static const char bump_sql[] =
     "SELECT coalesce((SELECT m.token::text FROM holdfast.mark m "

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence pg run: runs a command whose connections carry the token. */
+/*
+ * lockfence pg run: runs a command whose PostgreSQL connections carry the
+ * fencing token.
+ *
+ * The *guard* is the set of triggers and functions (pg_guard.sql) that makes a
+ * table refuse writes with stale fencing tokens. Each guarded table accepts the
+ * tokens of one lock key. A holder *claims* the key by recording its token in
+ * the database, which then refuses all older holders.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,19 +120,19 @@ static enum hf_err set_session_name(const struct lockfence_run *run,
 }
 
 /*
- * Lists the keys that guard tables, in one row. Returns no row if $1 is among
- * those keys, or if no table is guarded.
+ * Lists, in one row, the lock keys whose tokens the guarded tables accept.
+ * Returns no row if $1 is among those keys, or if no table is guarded.
  */
 static const char other_keys_sql[] =
     "SELECT string_agg(DISTINCT key, ', ' ORDER BY key) FROM holdfast.guarded "
     "HAVING NOT bool_or(key = $1::text)";
 
 /*
- * Fail if the database has guarded tables but our key guards none of them,
- * because all of those tables would refuse our token. We report this before the
- * command starts, because psql may continue after a refused statement and exit
- * with 0. A database without guarded tables is accepted, because its functions
- * may call holdfast.guard.
+ * Fail if the database has guarded tables but all of them expect tokens of
+ * other keys, and so would refuse ours. We report this before the command
+ * starts, because psql may continue after a refused statement and exit with 0.
+ * A database without guarded tables is accepted, because its functions may call
+ * holdfast.guard.
  */
 static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
                               const struct hf_fence_holder *holder)
@@ -145,8 +153,8 @@ static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
     return err;
 }
 
-/* Return UNFENCED if a table that this key should guard has lost its guard (the
- * trigger from pg_guard.sql that refuses stale tokens). */
+/* Return UNFENCED if a table that was set up for this key has been dropped, or
+ * if its guard is gone, disabled or bypassed. */
 static enum hf_err check_tables(const struct lockfence_run *run,
                                 struct hf_pg *pg,
                                 const struct hf_fence_holder *holder)
@@ -327,9 +335,9 @@ static enum hf_err check_refusals(const struct lockfence_run *run,
 }
 
 /*
- * After the command has exited, check that its writes were fenced and accepted.
- * The command's exit status does not show that, because the command may have
- * ignored a refusal.
+ * After the command has exited, check that the guard was in place and has
+ * accepted the command's writes. The command's exit status does not show that,
+ * because the command may have ignored a refusal.
  */
 static enum hf_err check_after_command(const struct lockfence_run *run,
                                        const struct hf_fence_holder *holder,

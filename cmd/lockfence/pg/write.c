@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence pg write: runs SQL or copies data in one guarded transaction. */
+/* lockfence pg write: runs SQL or copies data in one transaction, which fails
+ * if the fencing token is stale. */
 #include "fence/pg_write.h"
 
 #include <errno.h>

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockfence s3 get: checks the reader's token, claims the object, and reads it.
+ * To *claim* an object is to record the reader's token, so that older holders
+ * can no longer overwrite the object. The *mark* of an object is the highest
+ * token that has written it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -96,8 +99,7 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
  * Check the token of a reader, and claim the object, so that older holders can
  * no longer overwrite it. Nothing is checked or claimed if the reader has no
  * token, or a token of another key. A shared holder is checked, but does not
- * claim. An existing object without a mark (a recorded token) is claimed only
- * if --adopt is given.
+ * claim. An existing object without a mark is claimed only if --adopt is given.
  */
 static enum hf_err admit_reader(const struct lockfence_run *run,
                                 struct s3_session *session,

@@ -178,8 +178,8 @@ enum hf_err command_s3_check(const struct lockfence_run *run)
         else
             print_check(&check, !err, run->out);
         /*
-         * If the store cannot be fenced, that finding is the error to report. A
-         * failure to print must not overwrite it.
+         * If the S3 store has failed the check, report that error. A failure to
+         * print must not overwrite it.
          */
         if (!err)
             err = frame_print(run);

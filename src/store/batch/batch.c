@@ -6,6 +6,12 @@
  * in alternating turns. Most reads are followed by a write, so clients that
  * read together then also share a commit. merge.c builds the combined
  * transaction.
+ *
+ * A group is the set of requests that are sent as one transaction, and each of
+ * these requests is a member of the group. Groups go to the inner store, the
+ * store that this module wraps. A request consists of branches. Each branch has
+ * conditions, `then` actions and `otherwise` actions, like a whole transaction
+ * of etcd.
  */
 #include "store/batch/batch.h"
 
@@ -19,10 +25,11 @@
 enum {
     /* The most commits in flight. More would add latency, but no throughput. */
     COMMITS_MAX = 2,
-    /* Half of a full group, which is enough to be worth a commit. */
+    /* Half the size of a full group. A group of this size is large enough to be
+     * worth a commit of its own. */
     HALF = HF_STORE_BRANCHES_MAX / 2,
-    /* The most reads in one group. etcd would turn a longer transaction into a
-     * commit. */
+    /* The most reads in one group. A transaction with more reads would cost a
+     * commit in etcd, although it writes nothing. */
     READS_MAX = 100,
     /* Filling a group stops after this many queued requests did not fit. */
     SKIPPED_MAX = 64
@@ -76,7 +83,8 @@ struct group {
     enum purpose purpose;
     struct members members;
     /* Writing requests that conflict with this group. After the group's commit,
-     * each of them first gets a dry run (see enum purpose). */
+     * each of them is first sent without its writes, to see whether its
+     * conditions still hold (a dry run; see enum purpose). */
     struct members rivals;
     size_t count; /* the number of members, including cancelled ones */
     size_t reads;
@@ -170,10 +178,10 @@ static struct members *queue_for(struct batch *batch,
         return NULL;
     if (hf_store_txn_writes(request))
         return &batch->writes;
-    /* A read is not grouped if it has conditions, because etcd would turn a
-     * group of such reads into a commit. A read is not grouped either if fewer
-     * than half of its actions get a single key, because reading ranges of keys
-     * would delay the rest of the group. */
+    /* A read is not grouped if it has conditions, because a group of such reads
+     * needs nested transactions, which cost a commit in etcd. A read is not
+     * grouped either if fewer than half of its actions are GETs of a single
+     * key, because reading ranges of keys would delay the rest of the group. */
     if (request->branch_count != 1 || branch->condition_count ||
         2 * count_of(branch->then, branch->then_count, HF_DO_GET) <
             branch->then_count)
@@ -196,9 +204,10 @@ static bool fits_in_group(const struct group *group,
 }
 
 /*
- * Returns whether `group` is a group of writes and the member conflicts with
- * it. If so, and if the member is allowed a dry run, the member is also moved
- * to the group's `rivals`.
+ * Returns whether `group` is a group of writes and `member` conflicts with it.
+ * A conflicting member that has `may_dry_run` set is also moved to
+ * group->rivals. It waits there for the commit of the group, and is then sent
+ * without its writes to test its conditions.
  */
 static bool defer_if_conflicting(struct member *member, struct group *group)
 {
@@ -378,9 +387,9 @@ static struct hf_time turn_at(const struct batch *batch)
     struct hf_time at = has_reads(batch) ? at_once : commit_at(batch);
     struct hf_time over = newest ? hf_time_add(newest->sent_at, TURN_MAX) : at;
 
-    /* With many writes queued, do not wait for the previous turn. The store
-     * then commits for one half of the clients while this process serves the
-     * other half. */
+    /* If many writes and no reads are queued, do not wait for the answers of
+     * the previous turn. The store can then commit the writes of one half of
+     * the clients while this process prepares those of the other half. */
     if (!has_reads(batch) && has_at_least(&batch->writes, HALF * 3 / 4))
         return at;
     return over.ns > at.ns ? over : at;

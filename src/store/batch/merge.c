@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Combining transactions for group commit. See merge.h. */
+/*
+ * Combining transactions for group commit. See merge.h.
+ *
+ * A transaction consists of branches. Each branch has its own conditions,
+ * `then` actions and `otherwise` actions. The combined transaction has the
+ * branches of all its parts.
+ */
 #include "store/batch/merge.h"
 
 #include <string.h>

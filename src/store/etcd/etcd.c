@@ -3,7 +3,12 @@
  * The functions of store.h for etcd. This file holds requests until the
  * connection can be used, passes each request and each answer to the module
  * that handles it, and runs the background work of those modules. state.h
- * explains the terms.
+ * explains the other terms.
+ *
+ * A handle (struct hf_etcd) is one open instance of the store. A task tracks
+ * one request or one background call. Before a connection is used, a round of
+ * checks makes sure that the cluster has not lost data. If it has, the store is
+ * sealed: it grants and renews nothing until an operator lifts the seal.
  */
 #include "store/etcd/etcd.h"
 
@@ -75,8 +80,9 @@ static bool start_request(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_lease_show(etcd, task);
         return true;
     case HF_STORE_LEASE_PHASE:
-        /* This store ignores the phase that a client reports for its lease (see
-         * store.h). A lease expires only when its TTL has run out. */
+        /* LEASE_PHASE reports whether the client has processes running. This
+         * store ignores that, because its leases expire only by their TTL. It
+         * just reads the current revision for the answer. */
         hf_etcd_peek(etcd, task, HF_PEEK_COMMIT);
         return true;
     case HF_STORE_WATCH:

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The implementation of store.h on an etcd cluster. It is used by the arbiter
- * and by tests. Several arbiters may use one cluster at the same time.
+ * (the lock server) and by tests. A handle is one open instance of this store.
+ * Several arbiters may use one cluster at the same time.
  * docs/internals/etcd-store.md describes how it works.
  *
  * No function blocks, except to read the credentials and to write the state
@@ -39,10 +40,10 @@ struct hf_etcd_options {
     /* Accept versions of etcd that are known to break locks. */
     bool allow_unsafe;
     /*
-     * The name of this machine, or NULL. It is used to recognise that an
-     * arbiter replaces an earlier one (seal/roster.h). That is the case if the
-     * arbiter has a new state file, on the same host and at the same path as
-     * the state file of the earlier arbiter.
+     * The name of this machine, or NULL. The store keeps a list of its arbiters
+     * (seal/roster.h). An arbiter with a new state file counts as the
+     * replacement of a listed arbiter if both have the same `host` and the same
+     * path for their state file.
      */
     const char *host;
 
@@ -106,8 +107,8 @@ const uint8_t *hf_etcd_secret(const struct hf_store *store);
 
 /*
  * Returns whether the handle has met a problem that needs an operator: an etcd
- * member ran an unsafe version, held a different store, had an unreadable store
- * record, or rejected the user or the password.
+ * member ran an unsafe version, held a different store, had an unreadable value
+ * in the key PREFIX/store, or rejected the user or the password.
  */
 bool hf_etcd_is_unusable(const struct hf_store *store);
 

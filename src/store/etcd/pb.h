@@ -3,10 +3,11 @@
  * Helpers for building protobuf messages for etcd and for unpacking its
  * answers. Only for src/store/etcd.
  *
- * Apart from the store record, every key in etcd consists of the store's
- * prefix, an area such as "kv/" or "lease/", and a name. hf_build_begin and
- * hf_build_guarded reserve a buffer. The other hf_build_* functions allocate
- * from that buffer, so they cannot fail; they assert that it is large enough.
+ * The store record is the key PREFIX/store, which identifies the store. All the
+ * store's other keys consist of PREFIX, an area such as "kv/" or "lease/", and
+ * a name. hf_build_begin and hf_build_guarded reserve a buffer. The other
+ * hf_build_* functions allocate from that buffer, so they cannot fail; they
+ * assert that it is large enough.
  */
 #ifndef HF_STORE_ETCD_PB_H
 #define HF_STORE_ETCD_PB_H
@@ -55,9 +56,10 @@ Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
 void hf_task_send_txn(struct hf_etcd *etcd, struct hf_task *task,
                       const Hf__TxnRequest *txn);
 /*
- * Return the answer to the guarded transaction of `task`, or NULL if the call
- * has failed. If the transaction's conditions have failed, nothing was
- * executed; the result is then NULL and the call is marked as HF_RPC_UNSENT.
+ * Return etcd's answer to the transaction of `task`, which was built with
+ * hf_build_guarded, or NULL if the call has failed. If the transaction's
+ * conditions have failed, nothing was executed; the result is then NULL and the
+ * call is marked as HF_RPC_UNSENT.
  */
 const Hf__TxnResponse *hf_task_guarded_answer(struct hf_etcd *etcd,
                                               struct hf_task *task);
@@ -86,8 +88,9 @@ ProtobufCBinaryData hf_build_lease_key(struct hf_build *build, const char *area,
 /* Build a read of one key. The caller may set range_end to read more. */
 Hf__Op *hf_build_range(struct hf_build *build, ProtobufCBinaryData key);
 /*
- * Build a put. Unless `lease` is 0, the key is attached to the etcd lease that
- * backs `lease` (see lease/lease.h).
+ * Build a put. Unless `lease` is 0, the key is attached to an etcd lease.
+ * `lease` is one of our own lease ids, from which the id of that etcd lease is
+ * derived (see lease/lease.h).
  */
 Hf__Op *hf_build_put(struct hf_build *build, ProtobufCBinaryData key,
                      ProtobufCBinaryData value, hf_lease_id lease);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps etcd from filling up; see space.h. When a client renews its lease at
- * another arbiter, that arbiter must put the lease record, and a full etcd
- * accepts no put. So once 80 % of the quota is used, a transaction with a put
- * is refused unless an operator has asked for it. That leaves room for the puts
- * of lease records.
+ * Keeps etcd from filling up; see space.h. When a client switches to another
+ * arbiter (lock server), that arbiter must put a key, the lease record, to
+ * renew the lease. But a full etcd accepts no put. So once 80 % of the quota is
+ * used, a transaction with a put is refused unless an operator has asked for
+ * it. That leaves room for the puts of lease records.
  */
 #include "store/etcd/space.h"
 

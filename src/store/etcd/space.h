@@ -13,7 +13,7 @@
  * when to call this function again.
  */
 struct hf_time hf_etcd_space_tick(struct hf_etcd *etcd);
-/* Handle the answer to an HF_TASK_SPACE, and free the task. */
+/* Handle etcd's answer to the query for its size, and free the task. */
 void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task);
 /*
  * Examine any call that has ended. If it failed for lack of space, note that
@@ -27,9 +27,9 @@ void hf_etcd_space_note_call(struct hf_etcd *etcd, const struct hf_rpc *call);
 bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
 /*
- * Handle the answer to an HF_TASK_GUARD, and free the task. That task checks,
- * before a compaction, that the store record (see state.h) is unchanged. If the
- * record is unchanged, this function starts the compaction.
+ * Before each compaction, a task of the kind HF_TASK_GUARD checks that the key
+ * PREFIX/store, which identifies the store, is unchanged. Handle the answer to
+ * that check: start the compaction if the key is unchanged, and free the task.
  */
 void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task);
 

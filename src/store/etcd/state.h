@@ -4,7 +4,8 @@
  * src/store/etcd. docs/internals/etcd-store.md explains the design.
  *
  * Terms that all these modules use:
- * - handle: one open store. Each arbiter has one for each cluster.
+ * - handle: one open store. Each arbiter (lock server) has one for each
+ *   cluster.
  * - store record: the key PREFIX/store, which holds the identity of the store.
  *   A write to the user's keys or to a lease record is executed only if the
  *   store record is unchanged.
@@ -13,11 +14,15 @@
  * - backing lease: the etcd lease to which the keys of one of our leases are
  *   attached. It only serves to delete those keys together.
  * - timekeeper: the handle that wrote a lease record last. It runs the timer of
- *   that lease.
+ *   that lease. If it dies, another handle adopts the lease: it becomes the
+ *   timekeeper.
  * - fixed-term lease (`is_fixed`): a lease that is never renewed.
  * - round: a series of checks that the cluster has not lost data.
  * - seal: the state after a failed check. Nothing is granted or renewed until
- *   an operator starts a higher epoch.
+ *   an operator starts a higher epoch (the upper part of a fencing token).
+ * - sweep: a periodic scan of all lease records, and sometimes of all keys.
+ * - queue: the keys that are equal up to their first "//", such as those of the
+ *   clients that wait for one lock.
  * - page: one call to etcd that handles a batch of items, such as 100 renewals
  *   or 500 keys.
  */
@@ -113,8 +118,9 @@ struct hf_etcd {
         bool is_busy;
         struct hf_time sent_at;
     } renewals[2];
-    /* A compare in a page of renewals has failed. Until this time, renewals are
-     * confirmed by reads instead. */
+    /* A renewal normally uses a compare to check that its lease record is
+     * unchanged. After such a compare has failed, renewals read the record
+     * instead, until this time. */
     struct hf_time compare_at;
     /* A renewal was slow. Until this time, background work is throttled to
      * relieve etcd. */
@@ -125,8 +131,10 @@ struct hf_etcd {
     uint64_t name;
     /* The timers of all leases, indexed by their `is_fixed`. */
     struct hf_timers timers[2];
-    /* The last lease_version (store.h) that was given out. The value 1 is
-     * reserved for leases that were never disturbed (`disturbs` in store.h). */
+    /* A lease gets a new version when its client must read its keys again
+     * (`lease_version` in store.h). This is the last version that was given
+     * out. Version 1 is reserved for leases for which that was never
+     * necessary. */
     uint64_t versions;
     bool is_turn_of_fixed; /* which of `timers` is served next */
     bool has_timers_in_flight;
@@ -134,8 +142,9 @@ struct hf_etcd {
     /* A call to expire or adopt leases has failed. Until this time the handle
      * sends no heartbeat, so that other handles take over its leases. */
     struct hf_time timers_fail_until;
-    /* The handle is about to close: it hands its leases over, and neither
-     * expires nor adopts any. */
+    /* The handle is about to close: it writes the remaining time of its leases
+     * into their records for the other handles (the hand-over), and neither
+     * expires nor adopts any lease. */
     bool is_leaving;
     unsigned int hand_overs; /* pages of the hand-over that are in flight */
     /* Background revocations in flight that have bypassed `revoke_queues`. */
@@ -154,7 +163,8 @@ struct hf_etcd {
     unsigned int beats; /* heartbeats in flight */
     bool is_granting_heartbeat;
 
-    /* The sorted sample of keys (sample.c). */
+    /* A sorted sample of the keys in etcd, used to shorten range reads
+     * (sample.c). */
     ProtobufCBinaryData *samples;
     size_t sample_count;
 
@@ -176,8 +186,8 @@ struct hf_etcd {
     /* ---- the state of lease.c ---- */
     struct hf_table leases; /* struct hf_etcd_lease by id */
     uint8_t hash_key[16];
-    /* The unused backing leases. Each entry is the id that the next lease on
-     * that backing lease will get. */
+    /* The pool of unused backing leases. Each entry is one of our lease ids:
+     * the id of the next lease that will use that backing lease. */
     hf_lease_id *backings;
     size_t backing_count;
     size_t backing_room;

@@ -2,7 +2,13 @@
 /*
  * Tasks, the unit of work of the etcd store. A task is either a request of the
  * store's user, which may need several calls to etcd, or a call that the store
- * makes for itself. Only for src/store/etcd; state.h explains the terms.
+ * makes for itself. Only for src/store/etcd; state.h explains the other terms.
+ *
+ * The store record is the key PREFIX/store, which identifies the store. A lease
+ * record is the key whose existence keeps one of our leases valid, and a
+ * backing lease is the etcd lease to which the keys of that lease are attached.
+ * A user's transaction consists of branches, each with its own conditions and
+ * actions.
  */
 #ifndef HF_STORE_ETCD_TASK_H
 #define HF_STORE_ETCD_TASK_H
@@ -59,13 +65,15 @@ struct hf_task {
     uint64_t revision;
     hf_lease_id lease;
     uint64_t peer; /* for HF_TASK_PEER: the name of the other handle */
-    /* For a renewal: the member `own_revision` of its lease (lease/lease.h) at
-     * the time when the renewal was queued. */
+    /* For a renewal: the revision at which this handle wrote the lease record,
+     * as known when the renewal was queued. The renewal checks that the record
+     * still has this revision. 0 if the renewal makes no such check. */
     uint64_t own_revision;
-    /* For a renewal: the index of its operation in the shared transaction. For
-     * HF_TASK_LOOKUP: the index of its first change in the feed (feed.h), plus
-     * the number of changes that the feed had dropped when the lookup was
-     * sent. */
+    /* For a renewal: the index of its operation in the transaction that it
+     * shares with other renewals. For HF_TASK_LOOKUP: the position of the first
+     * delete that is looked up, among all changes that the watch has buffered
+     * (watch/feed.h). Changes that were already dropped from the buffer count
+     * too. */
     size_t index;
     bool is_reading; /* The call changes nothing, so it is safe to repeat. */
     bool is_flat;    /* the transaction has no nested transactions */
@@ -75,11 +83,12 @@ struct hf_task {
     /* The branches are nested one level deeper, inside a common transaction. */
     bool is_wrapped;
     /* In an earlier try, a condition of the outermost transaction failed. The
-     * cause may be a shared condition that txn.c had moved out of the branches.
-     * So the next try leaves that condition in the branches. */
+     * cause may be a condition that several branches share, which txn.c had
+     * moved to the outermost transaction to check it only once. So the next try
+     * leaves that condition in the branches. */
     bool has_outer_failed;
-    /* The renewal, or at least one renewal in this page, is confirmed by a
-     * compare rather than by a read. */
+    /* This renewal checks its lease record with a compare rather than with a
+     * read. For a call that combines renewals, at least one of them does. */
     bool is_compared;
     /* One bit for each read whose range hf_etcd_narrow has shortened. */
     uint32_t narrowed;

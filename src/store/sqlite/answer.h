@@ -4,6 +4,10 @@
  * them in lists, complete their answers, and check watches. Also collects the
  * notices for the user. Only for src/store/sqlite. Errors are sticky, as db.h
  * describes.
+ *
+ * In embedded mode many processes share the database, and in owner mode one
+ * server owns it. A sticky error stays in db->error until it is cleared, and
+ * makes later operations do nothing.
  */
 #ifndef HF_STORE_SQLITE_ANSWER_H
 #define HF_STORE_SQLITE_ANSWER_H

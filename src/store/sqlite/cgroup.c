@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cgroup in which the job of a lease runs. See cgroup.h. */
+/*
+ * The cgroup in which a job runs while it holds a lock; see cgroup.h. The path
+ * of the cgroup comes from the session file, the file that describes the job's
+ * lease.
+ */
 #include "store/sqlite/cgroup.h"
 
 #include <errno.h>
@@ -15,8 +19,8 @@
 #define PREFIX "/holdfast-"
 /*
  * How long to wait for killed processes. They exit at once unless they hang in
- * the kernel. The limit is short because the store lock is held meanwhile, so
- * all other processes wait too.
+ * the kernel. The limit is short because this process keeps the database locked
+ * meanwhile, so all other processes wait too.
  */
 #define KILL_LIMIT hf_span_ms(1000)
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cgroup in which the job of a lease runs. An empty cgroup proves that the
- * job is dead, and the cgroup of an expired lease is killed before the keys of
- * that lease are taken over. None of these functions records an error.
+ * The cgroup of a job, that is, of the command that runs while a lease holds a
+ * lock. An empty cgroup proves that the job is dead, and the cgroup of an
+ * expired lease is killed before the keys of that lease are taken over. None of
+ * these functions records an error.
  */
 #ifndef HF_STORE_SQLITE_CGROUP_H
 #define HF_STORE_SQLITE_CGROUP_H
@@ -26,7 +27,8 @@ bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
 
 /*
  * Kill all processes in the cgroup, and wait up to a second until it is empty.
- * `file` is the status of the session file.
+ * `file` is the fstat(2) result for the session file, the file that describes
+ * the lease and from which `path` was read.
  *
  * The cgroup is killed only if it is the one that `job` identifies, has a name
  * of the form that lockrun uses, and belongs to the owner of the session file.

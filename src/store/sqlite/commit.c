@@ -3,6 +3,14 @@
  * The steps of a commit in embedded mode. The process may be killed between any
  * two of them. "The order of a commit" in docs/internals/sqlite-store.md
  * explains why that is safe.
+ *
+ * In embedded mode many processes share the database, and take the store lock
+ * (a pair of flocks) to use it. Several things outside the database must follow
+ * each commit. The commit record is a small file with the last revision. Each
+ * lease has a session file, with its expiry. Its holder keeps a copy of the
+ * lease's keys, the key cache, and writes those keys back if the database loses
+ * them. The holder also has a liveness lock, a kernel lock that shows which
+ * revision it relies on.
  */
 #include "store/sqlite/commit.h"
 
@@ -16,8 +24,8 @@
 /*
  * Announce the changes of the open transaction: in the commit record, in the
  * session files of the affected leases, and to watchers. This must happen
- * before the commit, because holders renew without the store lock and rely on
- * these announcements.
+ * before the commit, because holders renew their leases without reading the
+ * database, and learn of changes to their keys only from these announcements.
  */
 static void announce(struct hf_sqlite *sq)
 {
@@ -99,11 +107,12 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
             own->has_keys |= own->cache.size != 0;
         return false;
     }
-    /* If the commit record cannot be written, the commit still counts. But the
-     * commit record then cannot reveal that somebody restores a copy of the
-     * database from before this commit. That copy would still have the leases
-     * that have just ended. So if the write fails, keep the session files of
-     * those leases, marked as ended, as proof that the leases are over. */
+    /* If the commit record cannot be written, the commit still counts. But if
+     * somebody later restores a copy of the database from before this commit,
+     * the commit record will not reveal that. The copy would still have the
+     * leases that have just ended. So if the write fails, keep the session
+     * files of those leases, marked as ended, as proof that the leases are
+     * over. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

@@ -9,9 +9,11 @@
 #include "store/sqlite/embedded.h"
 
 /*
- * Commit the open transaction. This also updates the commit record, the session
- * files and our key caches, and wakes watchers, because other processes rely on
- * these without taking the store lock. After a failure, db.is_unknown says
+ * Commit the open transaction. Other processes rely on some files without
+ * locking the database, so this also updates those files: the commit record,
+ * which has the last revision, and the session files, which describe the
+ * leases. It also updates our cached copies of our keys, and wakes the
+ * processes that watch the changed keys. After a failure, db.is_unknown says
  * whether the commit may have taken effect.
  */
 bool hf_sqlite_commit(struct hf_sqlite *sq);

@@ -2,9 +2,10 @@
 /*
  * The database of the SQLite store: its schema, its statements and its SQLite
  * transactions. Both modes of the store use it, together with record.h, txn.h
- * and answer.h. The modes (embedded.h, owner.h) add locking, syncing, and a way
- * to tell whether a lease is alive. Only for src/store/sqlite;
- * docs/internals/sqlite-store.md explains the design.
+ * and answer.h. In embedded mode (embedded.h) many processes share the
+ * database, and in owner mode (owner.h) one server owns it. The modes add
+ * locking, syncing, and a way to tell whether a lease is alive. Only for
+ * src/store/sqlite; docs/internals/sqlite-store.md explains the design.
  *
  * Errors are sticky, as in stdio. The first error is kept in `error`. After it,
  * queries return no rows, writes do nothing and the commit fails. So check
@@ -13,6 +14,8 @@
  *
  * A grace period is the time after a loss of data in which no new lock is
  * granted, because jobs that the database has forgotten may still be running.
+ * The epoch is the upper part of a fencing token, and a revision is the lower
+ * part.
  */
 #ifndef HF_STORE_SQLITE_DB_H
 #define HF_STORE_SQLITE_DB_H
@@ -25,9 +28,9 @@
 #include "store/store.h"
 
 /*
- * All revisions are below this limit. Revisions follow the clock, and reach the
- * limit about two years before they would overflow their 48 bits in a fencing
- * token.
+ * All revisions are below this limit. Revisions are derived from the wall clock
+ * (hf_db_clock), and reach the limit about two years before they would overflow
+ * their 48 bits in a fencing token.
  */
 #define HF_DB_REVISION_END ((UINT64_C(1) << 48) - (UINT64_C(1) << 40))
 enum { HF_DB_TTL_MAX_MS = 86400000, HF_DB_EPOCH_MAX = 32767 };
@@ -56,18 +59,20 @@ struct hf_db_meta {
      * none. */
     int64_t grace_until;
     /* The next three members are used only in embedded mode. */
-    /* The grace period ends early once every running holder has written its
-     * keys back. A holder shows that by moving its liveness lock
-     * (liveness_lock.h) to this revision or a later one. If this member is 0,
-     * the grace period does not end early. */
+    /* After a loss of data, each running holder writes its keys to the database
+     * again. It then shows that it has done so, by moving a kernel lock
+     * (liveness_lock.h) to an offset for this revision or a later one. The
+     * grace period ends early when all running holders have done that. If this
+     * member is 0, the grace period does not end early. */
     uint64_t grace_from;
     uint64_t watchers; /* the number of rows in the table `watcher` */
     /* When `watchers` reaches this number, the rows of dead processes are
      * deleted. */
     uint64_t sweep_at;
     /* The last two members are used only in owner mode. */
-    /* A hash of the inode number and birth time of the commit record
-     * (owner_files.c). */
+    /* A hash of the inode number and birth time of the commit record, a file
+     * next to the database (owner_files.c). The hash no longer matches if the
+     * directory was copied. */
     uint64_t file_id;
     int64_t ttl_max_ms; /* the longest TTL that a job may have */
 };

@@ -2,6 +2,9 @@
 /*
  * The functions of store.h in embedded mode. Each request except a watch is
  * executed completely inside `submit`. embedded.h explains the terms.
+ *
+ * In this mode many processes share the database, without a server. A process
+ * holds the store lock, a pair of flocks, while it uses the database.
  */
 #include "store/sqlite/embedded.h"
 
@@ -92,11 +95,12 @@ static void try_request(struct hf_sqlite *sq, struct hf_store_request *request,
 }
 
 /*
- * Execute the request. When a lease expires, a guardian process should kill the
- * job of that lease. If the request needs the keys of an expired lease whose
- * guardian is late, retry for about two seconds, without holding the store lock
- * in between. The limit is a number of tries rather than a deadline, because
- * whatever has stalled the guardian may stall this process too.
+ * Execute the request. A job that holds a lock is watched by a guardian
+ * process, which should kill the job when its lease expires. If the request
+ * needs the keys of an expired lease whose job has not been killed yet, retry
+ * for about two seconds, without holding the store lock in between. The limit
+ * is a number of tries rather than a deadline, because whatever has stalled the
+ * guardian may stall this process too.
  */
 static void try_request_and_wait(struct hf_sqlite *sq,
                                  struct hf_store_request *request, bool is_full)

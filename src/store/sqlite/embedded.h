@@ -17,6 +17,10 @@
  *   it relies on (liveness_lock.h).
  * - to reclaim: to write the keys of a lease back to the database after a loss
  *   of data.
+ * - recovery: the repair of the store after one of its files was lost, damaged
+ *   or replaced, or after a reboot (recover.h).
+ * - epoch: the upper part of a fencing token. It is raised when revisions, the
+ *   lower part, might repeat.
  *
  * Errors are sticky, as db.h describes. Unless a comment says otherwise, a
  * result of false means an error, and the caller must hold the store lock.
@@ -176,7 +180,8 @@ struct hf_sqlite {
     struct hf_sqlite_buffer *journal_buffer;
 
     /* What this handle remembers between requests. */
-    /* The member `recovery` of the commit record, as we last read it. */
+    /* The number of the last recovery that this handle has seen, from the
+     * member `recovery` of the commit record. */
     uint64_t recovery;
     uint64_t
         reclaimed; /* the last recovery after which we reclaimed our keys */

@@ -3,6 +3,10 @@
  * Opening and creating the files of an embedded store, with checks of their
  * owners and modes; see files.h. A file that fails a check is never deleted to
  * get past it.
+ *
+ * In embedded mode many processes share the database, without a server. Each
+ * lease has a session file, and the directory of these files is called the
+ * session directory, or RUN.
  */
 #include "store/sqlite/files.h"
 
@@ -19,9 +23,10 @@
 #include "store/sqlite/store_lock.h"
 
 /*
- * Fail because a file belongs to another user. If our user has named this store
- * explicitly, the other user may be using the store, so the message does not
- * advise removing the file.
+ * Fail because a file belongs to another user. The message normally advises
+ * fixing or removing the file. It does not if the file is the database or its
+ * directory, at a path that our user has chosen, because the other user may be
+ * using that store.
  */
 static bool refuse_owner(struct hf_sqlite *sq, const char *path,
                          const struct stat *about)
@@ -271,8 +276,8 @@ int hf_sqlite_open_file(struct hf_sqlite *sq, int dir, const char *name,
 
 /*
  * Copy the database to the file `name`, and empty the original. Unlike a
- * rename, this keeps the store lock valid, and works in a sticky directory even
- * if another group member owns the file.
+ * rename, this keeps our flock on the database valid, and works in a sticky
+ * directory even if another group member owns the file.
  */
 static bool move_contents(struct hf_sqlite *sq, const char *name)
 {
@@ -330,7 +335,8 @@ void hf_sqlite_quarantine(struct hf_sqlite *sq, const char *why,
                  sq->db.path, what, sq->paths.folder, name);
     sq->has_quarantined = true;
     (void)hf_sqlite_invalidate_journal(sq);
-    /* After a rename our lock is on the quarantined file, so start again. */
+    /* After a rename, our flock is on the file that was moved aside. So close
+     * all files, to be opened and locked again. */
     if (!is_copied)
         hf_sqlite_detach(sq);
 }

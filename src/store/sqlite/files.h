@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Opens and creates the files of an embedded store, and checks their owners and
- * modes. Only hf_sqlite_quarantine needs the store lock. embedded.h explains
- * the terms, and how errors are reported.
+ * modes. Only hf_sqlite_quarantine needs the store lock. embedded.h has more on
+ * the terms, and says how errors are reported.
+ *
+ * PATH is the database file. RUN is the directory for the files that need not
+ * survive a reboot, such as those that describe leases. The store lock is the
+ * pair of flocks that a process holds while it uses the database.
  */
 #ifndef HF_STORE_SQLITE_FILES_H
 #define HF_STORE_SQLITE_FILES_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A key cache is a buffer with the records of one lease, as its holder last saw
- * them. It lets a renewal read its keys without the store lock, and lets the
- * holder restore them after a loss of data. embedded.h explains the terms, and
- * how errors are reported.
+ * them. It lets a renewal read its keys without the store lock (the flocks that
+ * protect the database), and lets the holder restore them after a loss of data.
+ * embedded.h explains the terms, and how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_KEY_CACHE_H
 #define HF_STORE_SQLITE_KEY_CACHE_H
@@ -31,9 +31,11 @@ bool hf_sqlite_cache_find(const struct hf_buf *cache, struct hf_bytes key,
                           struct hf_record *record);
 
 /*
- * Read the keys of our leases in the open transaction, and use them to update
- * the key caches, the copies of those caches in the session files, and our
- * liveness lock. This must happen before the client is told that it has a key.
+ * Read the keys of our leases in the open transaction, and update the key
+ * caches. Also update what other processes use to recover those keys after a
+ * loss of data: the copy of each cache in the lease's session file, and the
+ * kernel lock that shows which revision we rely on (liveness_lock.h). This must
+ * happen before the client is told that it has a key.
  */
 bool hf_sqlite_cache_update(struct hf_sqlite *sq);
 
@@ -41,8 +43,9 @@ bool hf_sqlite_cache_update(struct hf_sqlite *sq);
 bool hf_sqlite_cache_refresh(struct hf_sqlite *sq);
 
 /*
- * If this TXN request has read a key that has no lease, such as the epoch, keep
- * a copy of that key.
+ * If this TXN request has read a key that has no lease, keep a copy of that
+ * key. This is meant for the key with the epoch of the fencing tokens, which is
+ * read after each renewal.
  */
 void hf_sqlite_cache_unleased(struct hf_sqlite *sq,
                               const struct hf_store_request *request);

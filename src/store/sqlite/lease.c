@@ -1,8 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Leases in embedded mode; see lease.h. The keys of a lease are in the
- * database, but its expiry is in its session file. So granting and renewing a
- * lease cost no commit.
+ * Leases in embedded mode, in which many processes share the database; see
+ * lease.h. The keys of a lease are in the database, but its expiry is in a
+ * small file of its own, the session file. So granting and renewing a lease
+ * cost no commit, and usually do not need the store lock, the flocks that
+ * protect the database.
+ *
+ * A recovery is the repair of the store after a loss of data or a reboot. After
+ * a recovery, each process writes the keys of its leases back to the database
+ * from its own copy of them. A grace period may follow, in which no new lock is
+ * granted.
  */
 #include "store/sqlite/lease.h"
 
@@ -85,9 +92,10 @@ int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id)
 
 /*
  * Prepare the store for a grant. Taking the store lock once performs any
- * recovery that is needed. If `ttl_ms` exceeds the longest TTL in the
- * superblock, raise that value. It rises in large steps, because each write of
- * the superblock is synced.
+ * recovery that is needed. The superblock, a small file next to the database,
+ * records an upper bound for all TTLs. If `ttl_ms` exceeds that bound, raise
+ * the bound. It rises in large steps, because each write of the superblock is
+ * synced.
  */
 static bool prepare_grant(struct hf_sqlite *sq, int64_t ttl_ms)
 {
@@ -255,7 +263,9 @@ static void restore_own_lease(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
         return;
     own->may_reclaim = own->has_keys = has_keys;
     if (!hf_sqlite_session_is_intact(sq, own, &session)) {
-        /* Without the file we may have missed announcements of changes. */
+        /* Other processes report changes of our keys in the session file. While
+         * the file was missing we may have missed such a report, so read our
+         * keys again. */
         sq->cached = 0;
         hf_sqlite_session_create(sq, own);
     }
@@ -396,11 +406,11 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
 
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
-        /* If the database has no keys of this lease, write ours back, provided
-         * that they were certainly committed. If the database has keys of this
-         * lease, the recovering process may have restored them from an outdated
-         * session file. Write ours in that case only if a grace period is
-         * running. */
+        /* Decide whether to write our copy of the lease's keys to the database.
+         * If the database has no keys of this lease, write the copy if its keys
+         * were certainly committed (`may_reclaim`). If the database has some,
+         * the recovery may have restored them from an outdated session file. In
+         * that case write the copy only if a grace period is running. */
         if (hf_db_stored_ttl_ms(db, own->id))
             reclaims = db->meta.grace_until > db->now.ns;
         if (reclaims)

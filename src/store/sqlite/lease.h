@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Executes the lease requests of an embedded store, and removes the leases that
- * are over. embedded.h explains the terms, and how errors are reported.
+ * are over. embedded.h has more on the terms, and says how errors are reported.
+ *
+ * The store lock is the pair of flocks that a process holds while it uses the
+ * database. Each lease has a session file, which holds its expiry. A lease is
+ * dead if the kernel shows that none of its processes is left.
  */
 #ifndef HF_STORE_SQLITE_LEASE_H
 #define HF_STORE_SQLITE_LEASE_H
@@ -41,8 +45,9 @@ hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
                                    const struct hf_condition *condition);
 
 /*
- * Write the keys of our own leases back to the database after a recovery, and
- * commit them. A transaction is open again afterwards.
+ * After the store was recovered from a loss of data, write our cached copies of
+ * the keys of our leases to the database, and commit them. A transaction is
+ * open again afterwards.
  */
 bool hf_sqlite_reclaim(struct hf_sqlite *sq);
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Liveness locks; see liveness_lock.h. A handle whose leases have keys holds
- * read locks on two bytes of the store's directory, and on two bytes of its
- * parent. One offset encodes the revision that the handle relies on, and the
- * other its longest TTL. All users and containers see these locks, whatever
+ * Liveness locks let a process that finds an outdated database see that running
+ * jobs rely on newer data; see liveness_lock.h. A handle whose leases have keys
+ * holds read locks on two bytes of the store's directory, and on two bytes of
+ * its parent. One offset encodes the revision that the handle relies on, and
+ * the other its longest TTL. All users and containers see these locks, whatever
  * happens to the files.
  */
 #include "store/sqlite/liveness_lock.h"
@@ -38,7 +39,8 @@ static int open_level(struct hf_sqlite *sq, enum level level)
 
 /*
  * Return the first offset of this store's locks. Several stores may share a
- * directory, so a hash of the store's name selects one of 32768 ranges.
+ * directory, so the offsets are divided into 32768 ranges, and a hash of the
+ * store's name selects one range.
  */
 static uint64_t base_of(const struct hf_sqlite *sq, enum level level)
 {
@@ -166,10 +168,10 @@ struct search {
 /*
  * Handle an error while examining a process. If the process still exists, we
  * cannot rule out that it holds a liveness lock. To be safe, we then assume
- * that it holds the highest one. EACCES is an exception, because most machines
- * have processes that even their own user cannot examine, such as ssh-agent.
- * After EACCES the process is ignored, unless its name contains "lockrun" or
- * cannot be read.
+ * that it holds the lock with the highest offset. EACCES is an exception,
+ * because most machines have processes that even their own user cannot examine,
+ * such as ssh-agent. After EACCES the process is ignored, unless its name
+ * contains "lockrun" or cannot be read.
  */
 static void handle_search_error(struct search *search, int errnum)
 {

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The functions of store.h in owner mode. Leases are timed in memory, and all
- * requests that arrive in one turn of the event loop share one commit.
+ * The functions of store.h in owner mode, in which one server process, the
+ * arbiter, owns the database. Leases are timed in memory, and all requests that
+ * arrive in one turn of the event loop share one commit. After a loss of data
+ * there is a grace period, in which no new lock is granted, because jobs that
+ * the database has forgotten may still be running.
  */
 #include "store/sqlite/owner.h"
 
@@ -108,7 +111,8 @@ static void begin_turn(struct hf_owner *owner, struct hf_time now)
 
 /*
  * Execute one request. Only TXN and LEASE_REVOKE need an open transaction. This
- * mode ignores LEASE_PHASE.
+ * mode ignores LEASE_PHASE, a client's report of which processes it has
+ * running.
  */
 static void execute_request(struct hf_owner *owner,
                             struct hf_store_request *request)

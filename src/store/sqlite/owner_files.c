@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The files of owner mode, and the proof that the database has every commit.
- * See owner_files.h.
+ * The files of the store in owner mode, in which one server process (the
+ * arbiter) owns the database, and the check that the database has every commit.
+ * See owner_files.h. If commits may be missing, the epoch (the upper part of a
+ * fencing token) is raised, and no lock is granted for a grace period.
  *
  * The commit record is an empty file named .NAME.commit-REVISION-EPOCH, which
  * is renamed after each commit. The database stores a hash of that file's inode
@@ -27,8 +29,8 @@
 
 enum {
     /* How far the epoch is raised if the original commit record is lost. A copy
-     * of the database cannot know how many times the epoch was advanced after
-     * the copy was made. */
+     * of the database cannot know how many times the epoch was raised after the
+     * copy was made. */
     EPOCH_MARGIN = 20,
     PAGE_BYTES = 4096,
     SPACE_MIN = 128 * PAGE_BYTES, /* free space kept in the database file */
@@ -146,10 +148,10 @@ static void write_record(struct hf_owner *owner)
 /* ---- commits ---- */
 
 /*
- * The reserved space lets locks be released on a full disk. The first megabyte
- * of the write-ahead log stays allocated, so a commit can reuse that space
- * after a checkpoint. The database file has spare pages, so the checkpoint
- * itself needs no new space.
+ * Reserve disk space, so that locks can still be released when the disk is
+ * full. The first megabyte of the write-ahead log stays allocated, so a commit
+ * can reuse that space after a checkpoint. The database file has spare pages,
+ * so the checkpoint itself needs no new space.
  */
 void hf_owner_reserve(struct hf_owner *owner, bool checkpoint)
 {

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The files of the store in owner mode: opening and recovering them, commits,
- * and the space that is reserved for a full disk. Only for owner.c. Errors are
- * sticky, as db.h describes.
+ * and the space that is reserved for a full disk. In this mode one server
+ * process owns the database. After a loss of data it grants no lock for a grace
+ * period, because jobs that the database has forgotten may still be running.
+ * Only for owner.c. Errors are sticky, as db.h describes.
  */
 #ifndef HF_STORE_SQLITE_OWNER_FILES_H
 #define HF_STORE_SQLITE_OWNER_FILES_H
@@ -17,8 +19,8 @@ bool hf_owner_attach(struct hf_owner *owner,
                      const struct hf_owner_options *options);
 
 /*
- * Commit the open transaction, and update the commit record and owner->status.
- * Returns false after an error.
+ * Commit the open transaction, and update owner->status and the commit record,
+ * a file whose name shows the last revision. Returns false after an error.
  */
 bool hf_owner_commit(struct hf_owner *owner);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The paths of a store, and the checks of its directories and its file system.
- * See path.h.
+ * See path.h. A store is a SQLite database with a few files next to it. Jobs
+ * exclude each other only if they use the same store.
  */
 #include "store/sqlite/path.h"
 

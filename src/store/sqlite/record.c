@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reading and writing records, together with their checksums, queues and
- * history. See record.h.
+ * history. See record.h. A record is a key with its value. A queue consists of
+ * the keys that are equal up to their first "//", such as those of the clients
+ * that wait for one lock. The history is the table of recent changes, from
+ * which watches are answered.
  */
 #include "store/sqlite/record.h"
 
@@ -236,7 +239,10 @@ static void resize_queue(struct hf_db *db, struct hf_bytes queue, int64_t by)
         HF_EXECUTE(db, "DELETE FROM queue WHERE name = ?", HF_BLOB(queue));
 }
 
-/* Remove a deleted or overwritten row from the sums in db->meta. */
+/*
+ * Remove a deleted or overwritten row from the two totals in db->meta: the sum
+ * of all checksums, and the sum of the ids of all leases.
+ */
 static void subtract_from_sums(struct hf_db *db, const struct hf_db_row *old)
 {
     db->meta.digest -= old->checksum;

@@ -1,10 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Recovery in embedded mode; see recover.h. It compares the database, the
- * superblock, the commit record and the liveness locks. From these it finds out
- * whether the database has every commit, and at which revision to continue. If
- * commits may be missing, it restores the keys of running holders and may begin
- * a grace period.
+ * Recovery in embedded mode, in which many processes share the database; see
+ * recover.h. A recovery finds out whether the database has every commit, and at
+ * which revision to continue. If commits may be missing, it restores the keys
+ * of running holders. It may also begin a grace period, in which no new lock is
+ * granted, and raise the epoch, the upper part of a fencing token.
+ *
+ * The database is compared with three other sources. The superblock is a synced
+ * file with a bound that no issued revision exceeds. The commit record is an
+ * unsynced file with the last revision. Liveness locks are kernel locks by
+ * which running holders show which revision they rely on. The keys are restored
+ * from session files: each lease has one, with its expiry and a copy of its
+ * keys.
  */
 #include "store/sqlite/recover.h"
 
@@ -43,8 +50,9 @@ struct plan {
     bool is_current;   /* the database has everything that was committed */
     bool is_this_boot; /* the store was already used since the last boot */
     bool is_first;     /* the store is new: nothing existed before */
-    /* The commit record cannot be relied on for the next revision, so revisions
-     * jump ahead to the clock or to the superblock's bound. */
+    /* The commit record cannot be relied on for the next revision. So revisions
+     * jump ahead, either to the value that the wall clock gives (hf_db_clock)
+     * or to the bound in the superblock. */
     bool jumps;
     bool raises_epoch; /* the epoch must be raised */
     /* The epoch must be raised because the files have a lower epoch than one
@@ -101,8 +109,9 @@ bool hf_sqlite_is_in_order(const struct hf_sqlite *sq)
 
 /*
  * Returns whether everything agrees, except that a process was killed during a
- * commit or the ctime of the database has changed. An interrupted repair does
- * not qualify, because `repair` first sets file_id to 0.
+ * commit or the ctime of the database has changed. The result is false after an
+ * interrupted repair, because the function `repair` first sets file_id in the
+ * commit record to 0.
  */
 static bool was_only_interrupted(const struct hf_sqlite *sq)
 {
@@ -174,10 +183,11 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 
 /*
  * Find the highest revision that a running holder relies on, from the liveness
- * locks. If the store's directory was replaced, the locks on its parent are
- * searched too. A replacement is detected by the inode number. While a holder
- * is running, the new directory cannot get the old number, because the holder's
- * liveness lock keeps the old directory open.
+ * locks. If the store's directory was replaced, or the superblock is unusable,
+ * the locks on the directory's parent are searched too. A replacement is
+ * detected by the inode number. While a holder is running, the new directory
+ * cannot get the old number, because the holder's liveness lock keeps the old
+ * directory open.
  */
 static void find_live(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -238,7 +248,8 @@ static void examine_store(struct hf_sqlite *sq, struct plan *plan)
 }
 
 /*
- * Decide where revisions continue, and whether to raise the epoch.
+ * Decide where revisions continue, and whether to raise the epoch. Revisions
+ * normally follow the wall clock (hf_db_clock), so the two can be compared.
  *
  * The commit record of this boot knows every revision that was issued, whatever
  * happened to the database. If that record is missing, we can rely on the bound
@@ -389,10 +400,10 @@ static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->reclaimed++;
         else
-            /* Mark the file as ended. Otherwise the next recovery would include
-             * this lease in its sum of lease ids. That sum could then differ
-             * from the sum in the commit record, as if a session file were
-             * missing. */
+            /* Mark the file as ended. The next recovery adds up the lease ids
+             * of the session files, and compares that sum with the one in the
+             * commit record (see find_grace_ms). If this file counted, the sums
+             * could differ as if a session file were missing. */
             hf_sqlite_session_end(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
         hf_sqlite_session_end(sq, id);
@@ -494,7 +505,8 @@ static void update_database(struct hf_sqlite *sq, struct plan *plan)
         meta->grace_until = sq->commit.grace_until;
         meta->grace_from = sq->commit.grace_from;
     }
-    /* Close our FIFO. After a recovery every watcher registers again. */
+    /* Close the FIFO through which other processes wake our watches (wake.c).
+     * After a recovery, every watching process registers a FIFO again. */
     hf_sqlite_close_fifo(sq);
     db->issued = db->revision = plan->floor;
     if (!plan->is_first)
@@ -562,10 +574,11 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     struct hf_sqlite_superblock super;
 
     find_floor(sq, plan);
-    /* Changing `recovery` makes every holder take the store lock at its next
-     * renewal, and so notice the repair. No holder can then extend its lease
-     * past the grace period unnoticed. A file_id of 0 matches no database file,
-     * so if this process dies now, the next one repeats the repair. */
+    /* Changing the counter `recovery` in the commit record makes every holder
+     * lock and check the database at its next renewal, and so notice the
+     * repair. No holder can then extend its lease past the grace period
+     * unnoticed. A file_id of 0 matches no database file, so if this process
+     * dies now, the next one repeats the repair. */
     if (plan->commit_ok) {
         sq->commit.recovery++;
         sq->commit.file_id = 0;

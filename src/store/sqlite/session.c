@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reading, examining and writing session files. See session.h. */
+/*
+ * Reading, examining and writing session files; see session.h. Each lease has a
+ * session file, with its expiry, a copy of its keys (the key cache) and a
+ * description of its job, the command that runs under the lease. The phase in
+ * that description says whether the job has started or ended. The processes of
+ * the lease share a flock on the file, so a locked file shows that one of them
+ * is alive.
+ */
 #include "store/sqlite/session.h"
 
 #include <dirent.h>
@@ -428,8 +435,9 @@ static void write_word(struct hf_sqlite *sq, hf_lease_id lease, uint64_t word,
 }
 
 /*
- * Normally the job is already dead. It may still be running if the processes
- * that should have killed it are late, stopped or dead.
+ * When the keys of a lease are taken over, its job is normally dead already.
+ * The job may still be running if the processes that should have killed it are
+ * late, stopped or dead.
  */
 bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found)

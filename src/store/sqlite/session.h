@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Session files. In embedded mode each lease has one, named RUN/s-LEASE. The
- * file contains the client's bytes (see HF_STORE_STATE_BYTES in store.h), a
- * struct hf_sqlite_session, and a copy of the lease's key cache. The processes
- * of the lease share a locked descriptor of the file. So while the file is
- * locked, one of them is alive. embedded.h explains the other terms, and how
- * errors are reported.
+ * Session files. In embedded mode each lease has one, named s-LEASE, in the
+ * store's runtime directory (RUN). The file contains an area for the client's
+ * own use (HF_STORE_STATE_BYTES in store.h), a struct hf_sqlite_session, and a
+ * copy of the key cache, which has the keys of the lease as its holder last saw
+ * them. The processes of the lease share a locked descriptor of the file. So
+ * while the file is locked, one of them is alive. The job is the command that
+ * runs under the lease, and the phase of the lease says whether the job has
+ * started or ended. embedded.h explains the other terms, and how errors are
+ * reported.
  */
 #ifndef HF_STORE_SQLITE_SESSION_H
 #define HF_STORE_SQLITE_SESSION_H
@@ -95,10 +98,10 @@ struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number);
 
 /*
  * Create the session file of `lease`, replacing any existing file. If the lease
- * had a file open, the descriptor keeps its number and the client's bytes are
- * kept. If lease->path is NULL, the new file is a placeholder for the lost file
- * of another process. If that other process is still alive, it later replaces
- * the placeholder with a file of its own.
+ * had a file open, the descriptor keeps its number and the client's area of the
+ * file is kept. If lease->path is NULL, the new file is a placeholder for the
+ * lost file of another process. If that other process is still alive, it later
+ * replaces the placeholder with a file of its own.
  */
 bool hf_sqlite_session_create(struct hf_sqlite *sq,
                               struct hf_sqlite_lease *lease);
@@ -163,8 +166,9 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found);
 /*
  * Mark the session file as ended, for the processes that have it open. This
- * never records an error. Do not delete the file until the commit record shows
- * that the keys of the lease are gone.
+ * never records an error. Do not delete the file until the commit record (the
+ * file with the last committed revision) shows that the keys of the lease are
+ * gone.
  */
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease);
 /*

@@ -2,8 +2,8 @@
 /*
  * The implementation of store.h on SQLite; see docs/internals/sqlite-store.md.
  * It has two modes. In embedded mode, many processes of one kernel use the
- * database directly, without a daemon. In owner mode, one arbiter owns the
- * database and serves all clients.
+ * database directly, without a daemon. In owner mode, one arbiter (the lock
+ * server) owns the database and serves all clients.
  */
 #ifndef HF_STORE_SQLITE_SQLITE_H
 #define HF_STORE_SQLITE_SQLITE_H
@@ -89,11 +89,12 @@ enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
                                   int *fd, struct hf_error *error);
 
 /*
- * The last two functions work on an open session file, the `state_fd` of a
- * granted lease. Any process of this kernel may call them, and they use neither
- * the store lock nor the database. Both return 0 or -errno. -EBADMSG means that
- * the file is damaged. -ESTALE means that the file was deleted without being
- * marked as ended, so that it proves nothing.
+ * In embedded mode each lease has a session file, and LEASE_GRANT returns its
+ * descriptor as `state_fd`. The last two functions work on that descriptor. Any
+ * process of this kernel may call them, and they neither lock nor read the
+ * database. Both return 0 or -errno. -EBADMSG means that the file is damaged.
+ * -ESTALE means that the file was deleted without being marked as ended, so
+ * that it proves nothing.
  *
  * hf_sqlite_lease_has_ended sets *has_ended if the lease was revoked or
  * removed, or if the lease has expired and another process has since asked for
@@ -102,9 +103,9 @@ enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
 int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd,
                               bool *has_ended);
 /*
- * Write a new phase of the lease on behalf of the process that granted it. That
- * process must not write a phase at the same time. The recorded cgroup is not
- * changed.
+ * Record a new phase of the lease, which says whether its job has started or
+ * ended, on behalf of the process that granted the lease. That process must not
+ * write a phase at the same time. The recorded cgroup is not changed.
  */
 int hf_sqlite_job_phase(struct hf_sys *sys, int state_fd,
                         enum hf_lease_phase phase);

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The store lock is a flock on the database, followed by a flock on the commit
- * record; see store_lock.h. The flock on the database alone would not be
- * enough. Somebody may replace the database while a process still writes the
+ * The store lock lets one process at a time use the database; see store_lock.h.
+ * It is a flock on the database, followed by a flock on the commit record, a
+ * small file with the last revision. The flock on the database alone would not
+ * be enough. Somebody may replace the database while a process still writes the
  * old file. Two processes would then write the commit record, and the slower
  * one would overwrite the newer contents. Each process that takes the store
- * lock checks the store.
+ * lock checks the store for lost data.
+ *
+ * A store has two more parts besides the database, which is at PATH. The
+ * superblock, PATH.mark, keeps revisions rising across reboots. The session
+ * directory has the commit record, and a file for each lease.
  */
 #include "store/sqlite/store_lock.h"
 
@@ -388,7 +393,8 @@ bool hf_sqlite_lock(struct hf_sqlite *sq)
         if (db->is_damaged)
             hf_db_clear_error(db);
     }
-    /* the request itself has certainly not been executed */
+    /* A commit of the repair may have had an unknown outcome, but the caller's
+     * request has certainly not been executed. */
     db->is_unknown = false;
     return hf_db_fail(db, HF_ERR_UNAVAILABLE, "%s could not be repaired",
                       db->path);

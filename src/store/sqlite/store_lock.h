@@ -2,8 +2,12 @@
 /*
  * Opens the files of an embedded store, and takes and releases the store lock,
  * which lets only one process at a time write the database. None of these
- * functions requires the caller to hold that lock. embedded.h explains the
- * terms, and how errors are reported.
+ * functions requires the caller to hold that lock. embedded.h has more on the
+ * terms, and says how errors are reported.
+ *
+ * Two small files reveal whether the database (at PATH) has lost commits: the
+ * superblock and the commit record. The process that finds a loss recovers the
+ * store, and counts that recovery in the commit record.
  */
 #ifndef HF_STORE_SQLITE_STORE_LOCK_H
 #define HF_STORE_SQLITE_STORE_LOCK_H
@@ -53,8 +57,9 @@ bool hf_sqlite_is_same_recovery(struct hf_sqlite *sq);
 
 /*
  * Like hf_sqlite_is_same_recovery, but also check that the database and the
- * superblock were not replaced, and that we have written our keys back since
- * the last recovery. If so, a renewal does not need the store lock.
+ * superblock have not been replaced, and that this handle has written its keys
+ * back to the database since the last recovery. If the result is false, a
+ * renewal must take the store lock.
  */
 bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq);
 

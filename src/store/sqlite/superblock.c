@@ -2,6 +2,12 @@
 /*
  * Reading and writing the superblock and the commit record; see superblock.h.
  * recover.c decides what to do if they disagree.
+ *
+ * Both are small files that reveal whether the database has lost commits. The
+ * superblock is synced to disk. It has the epoch (the upper part of a fencing
+ * token) and the bound, a number that no issued revision exceeds. The commit
+ * record has the last revision, and is not synced. Revisions are derived from
+ * the wall clock (hf_db_clock), so they can be compared with times.
  */
 #include "store/sqlite/superblock.h"
 
@@ -65,11 +71,11 @@ bool hf_sqlite_read_superblock(struct hf_sqlite *sq)
 }
 
 /*
- * Overwrite the copy of the superblock that is not current. Unlike a rename,
- * this needs no free space, and it works in a sticky directory, where a group
- * member may not replace another member's file. If a power cut tears the write,
- * the old copy is still valid, and no revision has been issued that depends on
- * the new copy.
+ * The file has two copies of the superblock. Overwrite the one that is not
+ * current. Unlike a rename, this needs no free space, and it works in a sticky
+ * directory, where a group member may not replace another member's file. If a
+ * power cut tears the write, the old copy is still valid, and no revision has
+ * been issued that depends on the new copy.
  */
 static int write_copy(struct hf_sys *sys, int fd,
                       struct hf_sqlite_superblock *super)
@@ -118,8 +124,8 @@ bool hf_sqlite_write_superblock(struct hf_sqlite *sq,
  * The bound is normally an hour ahead of the clock, so that the superblock has
  * to be written only once an hour. If revisions have already run about that far
  * ahead of the clock, the bound is only a minute ahead of `next`. A recovery
- * may jump to the bound, so a larger margin would let many recoveries in a row
- * use up the revisions.
+ * from lost data may continue with revisions at the bound, so a larger margin
+ * would let many recoveries in a row use up the revisions.
  */
 uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
 {

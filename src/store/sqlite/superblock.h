@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads and writes the superblock and the commit record. Reading them does not
- * need the store lock. embedded.h explains the terms, and how errors are
- * reported.
+ * need the store lock. embedded.h has more on the terms, and says how errors
+ * are reported.
+ *
+ * Both are small files that reveal whether the database has lost commits. The
+ * superblock is synced to disk. It has the epoch (the upper part of a fencing
+ * token) and the bound, a number that no issued revision exceeds. The commit
+ * record has the last revision, and is not synced.
  */
 #ifndef HF_STORE_SQLITE_SUPERBLOCK_H
 #define HF_STORE_SQLITE_SUPERBLOCK_H

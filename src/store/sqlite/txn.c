@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Executes a transaction of store.h on the database; see txn.h. The conditions,
- * the checks of puts and the reads of all branches come first, and then the
- * writes.
+ * Executes a transaction of store.h on the database; see txn.h. A transaction
+ * consists of branches, each with its own conditions and actions. The
+ * conditions, the checks of puts and the reads of all branches come first, and
+ * then the writes.
  */
 #include "store/sqlite/txn.h"
 
@@ -54,12 +55,12 @@ static bool condition_holds(struct hf_db *db,
 }
 
 /*
- * Returns whether a grace period forbids this put. After a loss of data, a
- * holder that the store no longer knows of may still be running. So a put that
- * creates a key, or moves a key to another lease, is forbidden unless
- * mode->admits allows it. A transaction that starts an epoch is always allowed,
- * because it grants no lock. It writes the record of the epoch, without which
- * no lease can be renewed.
+ * After a loss of data, a holder that the store no longer knows of may still be
+ * running, so no lock is granted for a grace period. Returns whether that
+ * forbids this put. A put that creates a key, or moves a key to another lease,
+ * is forbidden unless mode->admits allows it. A transaction that sets a new
+ * epoch (the upper part of fencing tokens) is always allowed. It grants no
+ * lock, and no lease can be renewed until it has stored the epoch.
  */
 static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)
 {

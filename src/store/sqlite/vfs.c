@@ -4,7 +4,8 @@
  * database and the journal through descriptors that we have opened and checked,
  * so nobody can substitute another file. When SQLite deletes the journal to end
  * a transaction, this VFS only invalidates the journal's header and keeps the
- * file.
+ * file. Our processes exclude each other with the store lock, a pair of flocks,
+ * rather than with the locks of SQLite.
  */
 #include "store/sqlite/vfs.h"
 
@@ -179,9 +180,9 @@ static int file_truncate(sqlite3_file *base, sqlite3_int64 size)
 }
 
 /*
- * Never call fsync. A power cut may lose or tear the database, but the locks
- * stay safe: no lease survives a reboot, and the superblock keeps revisions
- * rising.
+ * Never call fsync. A power cut may lose or tear the database, but no lock can
+ * be granted twice because of that. No lease survives a reboot, and a separate,
+ * synced file (the superblock) keeps revisions rising.
  */
 static int file_sync(sqlite3_file *base, int flags)
 {
@@ -360,8 +361,9 @@ static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync)
 
 /*
  * Tell SQLite whether a file exists. The journal is reported as existing only
- * while it is hot (journal.h), and every other file is reported as missing. So
- * SQLite ignores any write-ahead log next to the database.
+ * while it has a valid header, which marks an unfinished transaction, and every
+ * other file is reported as missing. So SQLite ignores any write-ahead log next
+ * to the database.
  */
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Waking the processes that watch keys; see wake.h. A handle with watches has a
- * FIFO, RUN/w-NUMBER, and a row in the table `watcher` for each watched prefix.
- * A process that changes a key writes a byte to the FIFOs of the matching rows.
- * In case a wake-up is lost, each watcher also polls about once a second.
+ * Waking the processes that watch keys; see wake.h. A process with watches has
+ * a FIFO, named w-NUMBER, in the store's runtime directory, and a row in the
+ * table `watcher` for each watched prefix. A process that changes a key writes
+ * a byte to the FIFOs of the matching rows. In case a wake-up is lost, each
+ * watcher also polls about once a second.
  */
 #include "store/sqlite/wake.h"
 
@@ -129,15 +130,17 @@ static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
 }
 
 /*
- * Watchers are woken before the commit. They then wait for the store lock, so
- * they see the commit even if this process is killed right after it.
+ * Watchers are woken before the commit. They then wait for the lock on the
+ * database, which this process still holds, so they see the commit even if this
+ * process is killed right after it.
  */
 void hf_sqlite_wake(struct hf_sqlite *sq)
 {
     struct hf_db_row first;
 
-    /* If we hold no keys and have no watches any more, delete our registrations
-     * in this commit. That saves a commit when the handle is closed. */
+    /* If we hold no keys and have no watches any more, delete our rows of the
+     * table `watcher` in this commit. That saves a commit when the handle is
+     * closed. */
     if (!sq->liveness && !sq->db.watches.first)
         delete_own_rows(sq);
     for (const struct hf_db_change *change = sq->db.changes;

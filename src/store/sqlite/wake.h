@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Wakes the processes that watch keys of an embedded store, and checks this
- * handle's own watches. Only hf_sqlite_wake requires the caller to hold the
- * store lock. embedded.h explains the terms, and how errors are reported.
+ * handle's own watches. A watching process creates a FIFO, through which it is
+ * woken, and registers the FIFO in the table `watcher`. Only hf_sqlite_wake
+ * requires the caller to hold the store lock, the flocks that protect the
+ * database. embedded.h explains the terms, and how errors are reported.
  */
 #ifndef HF_STORE_SQLITE_WAKE_H
 #define HF_STORE_SQLITE_WAKE_H
@@ -10,9 +12,10 @@
 #include "store/sqlite/embedded.h"
 
 /*
- * Wake the processes that watch a key which the open transaction changes. If a
- * key is deleted from a queue, also wake those that watch the oldest remaining
- * key of that queue.
+ * Wake the processes that watch a key which the open transaction changes. Keys
+ * that are equal up to their first "//" form a queue. If a key is deleted from
+ * a queue, also wake the processes that watch the oldest remaining key of that
+ * queue.
  */
 void hf_sqlite_wake(struct hf_sqlite *sq);
 

@@ -98,6 +98,7 @@ class Acquisition:
         self._task: asyncio.Task[Hold] | None = None
         self._is_cancelled = False
         self._other_clusters: set[Lease] = set()
+        # The grant id is a random id by which the arbiters recognize copies of one request.
         # Each attempt has a new grant id, and may use another lease.
         self._grant_id = ""
         self._lease: Lease | None = None
@@ -173,7 +174,8 @@ class Acquisition:
             return await self._verify(answer, first_sent_at)
         except BaseException as error:
             is_refused = isinstance(error, HoldfastError) and error.status and answer is None
-            # A further cancellation must not interrupt the withdrawal, or the key may stay taken.
+            # A further cancellation must not keep us from withdrawing the request, or the
+            # key may stay taken.
             await asyncio.shield(self._give_up(request.has_strays or not is_refused))
             raise
 

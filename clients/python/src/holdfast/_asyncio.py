@@ -96,9 +96,9 @@ class AsyncLock(BaseLock):
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         task = asyncio.current_task()
         assert task
-        # The fence signal, which means that the lock is lost, may have cancelled this task.
-        # Undo that cancellation. If other code has cancelled the task too, CancelledError
-        # must propagate instead of LockLost.
+        # This client may have cancelled the task because the lock was lost. Undo that
+        # cancellation. If other code has cancelled the task too, CancelledError must
+        # propagate instead of LockLost.
         is_only_fence = self._has_cancelled and task.uncancel() == 0
         if self._hold is None or self._core.is_inherited:
             return
@@ -108,8 +108,9 @@ class AsyncLock(BaseLock):
             if not error or (is_only_fence and isinstance(error, asyncio.CancelledError)):
                 raise
         except HoldfastError as failure:
-            # An error of the release must not hide an error of the block. And if no arbiter
-            # answers, the work was still done under the lock, and the key will become free later.
+            # Ignore an error of the release if the "async with" block has raised its own.
+            # Also ignore it if it only says that no arbiter answered: the work was still
+            # done under the lock, and the key will become free later.
             if not error and not isinstance(failure, Unavailable):
                 raise
 

@@ -94,8 +94,9 @@ class Lock(BaseLock):
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if self._hold is None or self._core.is_inherited:
             return
-        # An error of the release must not hide an error of the block. And if no arbiter answers,
-        # the work was still done under the lock, and the key will become free later.
+        # Ignore an error of the release if the "with" block has raised its own. Also ignore
+        # it if it only says that no arbiter answered: the work was still done under the
+        # lock, and the key will become free later.
         with suppress(HoldfastError if error else Unavailable):
             self.release(1 if error else 0)
 

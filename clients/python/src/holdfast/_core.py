@@ -52,9 +52,10 @@ class Core:
         path = config_path(config)
         self.transport = Transport(addresses(store, path), path)
         self.secret = secrets.token_hex(16)  # keeps other processes from using our sessions
-        # A class can have a duplicate window: a time after each grant in which other
-        # callers are refused, so that a job runs on only one host. This id lets the arbiter
-        # recognize our own further requests, which it does not refuse.
+        # A class (a named set of rules for locks) can have a duplicate window: a time after
+        # each grant in which the same job is refused on other hosts, so that it runs on
+        # only one. This id lets the arbiter recognize our own further requests, which the
+        # window does not block.
         self.owner_id = secrets.token_hex(16)
         self._classes: dict[str, Answer] = {}
         self._tasks: set[asyncio.Task[Any]] = set()

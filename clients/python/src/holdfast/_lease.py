@@ -168,7 +168,7 @@ class Lease:
         self._sent_at = sent_at  # when the last successful request was sent (S3)
         # If the grant took so long that the lease is already due for renewal, a renewal
         # must confirm the grant before work starts (S5). No work is running yet, so the
-        # fence signal is put off until this time, to let that renewal finish.
+        # lock is not declared lost before this time, which lets that renewal finish.
         self.verify_by = now() + TIME_LIMIT if self.is_old else 0
         self._grace = min(self.ttl / 4, 10)
         self._bytes = _HOLD_BYTES + len(key)

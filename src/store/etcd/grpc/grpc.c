@@ -22,8 +22,9 @@ enum { RETRY_MS = 100 };
 #define CALL_LIMIT hf_span_ms(30000)
 #define CONNECT_LIMIT hf_span_ms(10000)
 /*
- * Shorter limits for the extra connections of hf_grpc_beside. They carry no
- * client request, so no request fails when these limits expire.
+ * Shorter limits for the extra connections that hf_grpc_beside opens to test or
+ * compare members. Those connections carry no client request, so no request
+ * fails when these limits expire.
  */
 #define SIDE_CALL_LIMIT hf_span_ms(4000)
 #define SIDE_CONNECT_LIMIT hf_span_ms(2000)

@@ -17,19 +17,20 @@
  * least this long, even if another member answers. */
 #define PATIENCE hf_span_ms(2000)
 /*
- * After a slow call, we wait longer than PATIENCE. The extra time is the
- * duration of the slowest recent call, up to SLOWEST_MAX. A call counts as
- * recent for SLOWEST_FOR.
+ * If recent calls were slow, we stay with a silent member for longer than
+ * PATIENCE. The extra time is the duration of the slowest recent call, up to
+ * SLOWEST_MAX. A call counts as recent for SLOWEST_FOR.
  */
 #define SLOWEST_FOR hf_span_ms(10000)
 #define SLOWEST_MAX hf_span_ms(6000)
 /*
  * A member lags while its probes take at least LAGGING_PROBE. After it has
  * lagged for LAGGING_LIMIT, we switch to a member whose probe takes at most
- * QUICKER_PERCENT of the time of the lagging member's probe. The percentage is
- * above 50 for the case that the leader is far from its followers. The leader
- * then needs one slow round trip for an answer, and a follower needs two, so we
- * switch from a follower to the leader.
+ * QUICKER_PERCENT of the time of the lagging member's probe.
+ *
+ * The percentage is above 50 so that we switch from a follower to the leader if
+ * the network between them is slow. The leader needs one slow round trip for an
+ * answer, and a follower needs two, so the leader takes about half the time.
  */
 enum { QUICKER_PERCENT = 60 };
 #define LAGGING_PROBE hf_span_ms(1000)
@@ -58,8 +59,8 @@ static uint64_t term_of(const struct hf_rpc *call)
  * Returns whether the answer to `call` shows that the member has a quorum. Only
  * reads and writes of keys can show that. A member that is cut off from the
  * others still answers other calls, such as a request for its status. A member
- * that rejects such a call as unauthenticated or invalid is assumed to have a
- * quorum.
+ * that rejects a read or write as unauthenticated or invalid is assumed to have
+ * a quorum.
  */
 static bool shows_progress(const struct hf_rpc *call)
 {

@@ -2,7 +2,8 @@
 /*
  * The state of a gRPC handle, and the internal functions that grpc.c offers to
  * grpc_failover.c. grpc.c runs one connection, and grpc_failover.c chooses the
- * member.
+ * etcd member. To test members it sends probes (linearizable reads) through
+ * side handles, which are extra handles that each connect to one fixed address.
  */
 #ifndef HF_STORE_ETCD_GRPC_STATE_H
 #define HF_STORE_ETCD_GRPC_STATE_H
@@ -24,7 +25,8 @@ enum grpc_state {
 
 /*
  * The search for a working member. While the current member does not answer or
- * is very slow, each address is probed on a side handle (hf_grpc_beside).
+ * is very slow, each address is probed with a read. Each probe uses a side
+ * handle, a separate gRPC handle with its own connection (hf_grpc_beside).
  */
 struct search {
     struct hf_grpc *sides[HF_ENDPOINTS_MAX];

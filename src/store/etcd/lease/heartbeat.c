@@ -9,6 +9,10 @@
  * of that lease. The other handles ask etcd for the remaining TTL, which shows
  * when the last keep-alive arrived. etcd's leader answers both calls from
  * memory, so neither costs a commit.
+ *
+ * A handle is one open instance of the store, usually one per arbiter (lock
+ * server). The other handles on the same etcd cluster are called peers. To
+ * adopt a lease is to become its timekeeper.
  */
 #include "store/etcd/lease/heartbeat.h"
 
@@ -35,8 +39,8 @@ enum {
 };
 
 /*
- * The id of a heartbeat lease is even, so it cannot collide with the id of a
- * backing lease, which is odd.
+ * The id of a heartbeat lease is even, so it cannot collide with the odd ids of
+ * the etcd leases to which keys are attached (backing leases; see lease.h).
  */
 int64_t hf_etcd_heartbeat_id(uint64_t name)
 {

@@ -5,6 +5,11 @@
  * attached. It has a TTL of a day and is kept alive, so etcd's clock never ends
  * one of our leases. timekeeper.c decides when a lease is over. Backing leases
  * are granted in advance, and are reused when they are certainly empty.
+ *
+ * A handle is one open instance of the store, usually one per arbiter (lock
+ * server). A lease that has keys also has a lease record, the etcd key
+ * PREFIX/lease/ID, and is valid while that record exists. The handle that wrote
+ * the record last is the timekeeper, which runs the timer of the lease.
  */
 #include "store/etcd/lease/lease.h"
 
@@ -30,14 +35,16 @@ enum {
      * revokes a lease, and each handle then reads the deleted keys. Their cost
      * is measured in keys. */
     REVOKE_COST = 32, /* the cost of a revocation besides its keys */
-    /* Each of the two queues in etcd->revoke_queues sends no further revocation
-     * while the total cost of its revocations in flight is at least this. */
+    /* The limit for the total cost of the revocations in flight, for each of
+     * the two queues in etcd->revoke_queues. A queue that has reached the limit
+     * sends no further revocation. */
     REVOKING_MAX = 500,
     /* The number of keys to assume for a lease whose keys cannot be counted
      * yet, because the cache of keys (watch/cache.h) is still being filled. */
     KEYS_UNKNOWN = 100,
     /* A lease with at most this many keys counts as small. When it expires, its
-     * revocation normally bypasses the queues. */
+     * revocation is normally sent at once, without waiting in
+     * etcd->revoke_queues. */
     KEYS_FEW = 16
 };
 
@@ -175,9 +182,9 @@ void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records)
 /*
  * Send keep-alives for the backing leases that have no lease record. Also start
  * a sweep (the scan of all lease records; see sweep.h), which sends keep-alives
- * for the other backing leases. Both steps can miss a backing lease whose
- * record is being deleted at this moment. That does no harm: this function runs
- * every hour, and the TTL is 24 hours.
+ * for the other backing leases. Both steps can miss a backing lease if its
+ * lease record is being deleted at this moment. That does no harm: this
+ * function runs every hour, and the TTL is 24 hours.
  */
 static void keep_all_alive(struct hf_etcd *etcd)
 {
@@ -270,12 +277,13 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 }
 
 /*
- * The key ended/ID proves that the lease has expired and its record is deleted
- * (lease rule 4 in etcd-store.md). The backing lease of an expired lease is
- * never reused, so any handle may revoke it. Normally the timekeeper does so at
- * once, which also deletes ended/ID. In case the timekeeper has died, this
- * handle checks again within about a second. If ended/ID still exists then,
- * this handle revokes the backing lease.
+ * A handle that expires a lease deletes the lease record and creates the key
+ * ended/ID in one transaction (unless etcd is full, which allows only the
+ * delete). Normally the same handle then revokes the backing lease at once,
+ * which also deletes ended/ID. But that handle may die first. So this handle
+ * checks again within about a second, and revokes the backing lease itself if
+ * ended/ID still exists. Any handle may do that, because the backing lease of
+ * an expired lease is never reused.
  */
 void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
 {

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The table of the leases that a handle knows, and the granting and revoking of
- * leases. Only for src/store/etcd; state.h explains the terms.
+ * leases. Only for src/store/etcd; state.h explains the other terms.
  *
  * The keys of each lease are attached to a long-lived etcd lease, its backing
  * lease, so that one revocation deletes them all. A backing lease that is known
  * to be empty is reused for another lease.
+ *
+ * A lease that has keys also has a lease record, the etcd key PREFIX/lease/ID,
+ * and is valid while that record exists. Several handles (open instances of the
+ * store) share one cluster. The handle that wrote the record last is the
+ * timekeeper, which runs the timer of the lease.
  */
 #ifndef HF_STORE_ETCD_LEASE_LEASE_H
 #define HF_STORE_ETCD_LEASE_LEASE_H
@@ -14,9 +19,9 @@
 #include "store/etcd/task.h"
 
 /*
- * How many keys are remembered for each lease. A job that uses one lock has two
- * keys: the record of its session, and either the record that it holds the lock
- * or its entry in the lock's queue.
+ * How many keys are remembered for each lease. Two are enough for a client that
+ * uses one lock. One key describes the client's session. The other key says
+ * either that the client holds the lock or that it waits for the lock.
  */
 enum { HF_ETCD_KEYS_KNOWN = 2 };
 
@@ -71,9 +76,9 @@ struct hf_etcd_lease {
     /* The backing lease may have keys that this handle does not know of. */
     bool forbids_reuse;
     unsigned int in_flight; /* how many transactions in flight use the lease */
-    /* The hashes of the keys on the lease. Unused entries are 0. They tell
-     * whether a transaction deletes the last keys, so that the backing lease
-     * can be reused. */
+    /* The hashes of the keys on the lease, with 0 in unused entries. The hashes
+     * tell whether a transaction deletes the last keys, so that the backing
+     * lease can be reused. */
     uint64_t keys[HF_ETCD_KEYS_KNOWN];
 };
 
@@ -129,8 +134,9 @@ void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone);
 /* Send keep-alives for the backing leases of these lease records. */
 void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records);
 /*
- * These four handle the answers to HF_TASK_BACKING, HF_TASK_KEEP, HF_TASK_END
- * and HF_TASK_REVOKE. Each takes ownership of the task.
+ * These four handle etcd's answers to, in this order: the grant of a backing
+ * lease, keep-alives for backing leases, the deletion of a lease record, and
+ * the revocation of a backing lease. Each takes ownership of the task.
  */
 void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task);

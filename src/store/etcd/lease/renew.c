@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Renewing and showing leases; see renew.h. If this handle is the timekeeper of
- * the lease, a renewal restarts the timer and then only checks that the lease
- * record is unchanged. Otherwise the renewal writes the lease record, which
- * makes this handle the timekeeper. Requests that arrive together share one
- * transaction, called a page. The numbered rules are in
+ * The requests LEASE_RENEW, which renews a lease, and LEASE_SHOW, which asks
+ * how long a lease still lasts; see renew.h.
+ *
+ * A lease with keys is valid while its lease record, the etcd key
+ * PREFIX/lease/ID, exists. The handle (open instance of the store) that wrote
+ * the record last is the timekeeper, which runs the timer of the lease. If this
+ * handle is the timekeeper, a renewal restarts the timer and then only checks
+ * that the lease record is unchanged. Otherwise the renewal writes the lease
+ * record, which makes this handle the timekeeper. Requests that arrive together
+ * share one transaction, called a page. The numbered rules are in
  * docs/internals/etcd-store.md.
  */
 #include "store/etcd/lease/renew.h"
@@ -100,9 +105,9 @@ static void answer_show(struct hf_etcd *etcd, struct hf_task *task,
 }
 
 /*
- * The answer is the time until all renewable leases would have expired. Another
- * handle may just have renewed any of them, so report the longest TTL, plus 1 %
- * for clock drift.
+ * Answer with an upper bound for the time that any renewable lease has left.
+ * Another handle may just have renewed any lease, so the bound is the longest
+ * TTL, plus 1 % for clock drift.
  */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -112,8 +117,8 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 }
 
 /*
- * Make a request for HF_LEASE_ALL wait until a sweep (sweep.h) has read all
- * lease records.
+ * Make a LEASE_SHOW request about all leases (HF_LEASE_ALL) wait until a sweep,
+ * the periodic scan of etcd in sweep.c, has read all lease records.
  *
  * A request with `may_lag` accepts an outdated answer. If the handle already
  * knows the leases, the request is answered at once. Otherwise the running
@@ -224,8 +229,8 @@ static bool send_page(struct hf_etcd *etcd, int which)
             hf_etcd_lease_find(etcd, member->lease);
 
         queue->count--;
-        /* Check again, because the store may have been sealed while the request
-         * was queued. */
+        /* Check again that the request may be sent. While it was queued, the
+         * store may have found a loss of data and stopped all renewals. */
         if (!member->request || !etcd->is_ready ||
             !hf_task_is_expected(etcd, member) || (which == WRITES && !lease)) {
             hf_task_retry(etcd, member);
@@ -239,10 +244,11 @@ static bool send_page(struct hf_etcd *etcd, int which)
         hf_task_free(task);
         return true;
     }
-    /* Read the key that the `guard` condition (store.h) of the renewals names.
-     * The read is added even if there is no such condition, because the
-     * transaction must contain at least one read. If it had only compares, the
-     * etcd member would evaluate them on its local data, which may be stale. */
+    /* A renewal can ask whether some other key is unchanged (`guard` in
+     * store.h), so read that key. Add the read even if no renewal asks, because
+     * the transaction must contain at least one read. If it had only compares,
+     * the etcd member would evaluate them on its local data, which may be
+     * stale. */
     if (which == READS)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
@@ -355,9 +361,9 @@ static void handle_record_written(struct hf_etcd *etcd, struct hf_task *member)
 
     if (lease && !hf_etcd_is_private(lease)) {
         hf_etcd_lease_written(etcd, lease, member);
-        /* The write gave the lease a new version. A caller that sees a new
-         * version reads its keys again anyway, so its `guard` condition
-         * (store.h) need not be checked here. */
+        /* The write gave the lease a new version, which tells the caller to
+         * read its keys again. A failed `guard` condition (store.h) would tell
+         * the caller the same, so that condition need not be checked here. */
         if (member->request && lease->own_revision == member->revision)
             member->request->lease_version = lease->version;
     }
@@ -397,9 +403,10 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
         else if (range || child)
             handle_missing_record(etcd, member);
         else if (task->call.end != HF_RPC_ANSWERED)
-            /* Repeat the request, even if it writes the lease record. If etcd
-             * executes the first write late, that write only makes the lease
-             * last longer, which is always safe. */
+            /* etcd has not answered, so repeat the request, even if it writes
+             * the lease record. If etcd still executes the unanswered write
+             * later, that write only makes the lease last longer, which is
+             * always safe. */
             hf_task_retry(etcd, member);
         else
             hf_task_fail(etcd, member, &task->call);

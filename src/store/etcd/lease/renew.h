@@ -11,14 +11,16 @@
 
 /*
  * Answer a LEASE_RENEW request at once, or queue it. Returns false if it has to
- * wait for a transaction that is creating or deleting the lease record.
+ * wait for a transaction that is creating or deleting the lease record, the
+ * etcd key that represents the lease.
  */
 bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task);
 /* Answer a LEASE_SHOW request at once, or queue it. */
 void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Answer a LEASE_SHOW request for HF_LEASE_ALL from the leases that the handle
- * knows now.
+ * Answer a LEASE_SHOW request that asks how long any lease may still last
+ * (HF_LEASE_ALL). The answer is based on the leases that are known now, without
+ * a call to etcd.
  */
 void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task);
 /*
@@ -27,8 +29,9 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task);
  */
 struct hf_time hf_etcd_renew_tick(struct hf_etcd *etcd);
 /*
- * Handle the answer to an HF_TASK_RENEW for each request in it, and free the
- * task.
+ * `task` is a call to etcd that combined several LEASE_RENEW or LEASE_SHOW
+ * requests, and it has ended. Answer or retry each of those requests, and free
+ * `task`.
  */
 void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task);
 

@@ -8,6 +8,10 @@
  *
  * All pages are read at one revision. Otherwise the keys of a lease that was
  * created between two pages would seem to have no lease record.
+ *
+ * A lease record is the etcd key PREFIX/lease/ID, whose existence keeps one of
+ * our leases valid. A backing lease is the etcd lease to which the keys of that
+ * lease are attached. A page is the batch of keys that one call reads.
  */
 #include "store/etcd/lease/sweep.h"
 

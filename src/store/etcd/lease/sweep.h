@@ -2,7 +2,12 @@
 /*
  * The sweep is a periodic scan of etcd. It finds leases that the watch has
  * missed, and keys that a dead arbiter has left behind. Only for
- * src/store/etcd; state.h explains the terms.
+ * src/store/etcd; state.h explains the other terms.
+ *
+ * A lease record is the etcd key whose existence keeps one of our leases valid.
+ * A backing lease is the etcd lease to which the keys of that lease are
+ * attached. The sweep revokes a backing lease that has keys but no lease
+ * record.
  */
 #ifndef HF_STORE_ETCD_LEASE_SWEEP_H
 #define HF_STORE_ETCD_LEASE_SWEEP_H
@@ -39,8 +44,9 @@ struct hf_etcd_sweep {
     /* This sweep also sends keep-alives for the backing leases. */
     bool keeps_alive;
     bool fills_cache;
-    /* Requests for HF_LEASE_ALL. Those in `waiting` need the next sweep, and
-     * those in `served` are answered by the running sweep. */
+    /* LEASE_SHOW requests about all leases (HF_LEASE_ALL), which a sweep
+     * answers after it has read all lease records. Those in `waiting` need the
+     * next sweep, and those in `served` are answered by the running sweep. */
     struct hf_task_list waiting;
     struct hf_task_list served;
 };
@@ -57,7 +63,7 @@ void hf_etcd_sweep_abort(struct hf_etcd *etcd);
  * this function again.
  */
 struct hf_time hf_etcd_sweep_tick(struct hf_etcd *etcd);
-/* Handle the answer to an HF_TASK_SWEEP, and free the task. */
+/* Process one page that the sweep has read from etcd, and free the task. */
 void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 #endif

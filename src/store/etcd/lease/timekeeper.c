@@ -10,6 +10,11 @@
  * The comments below refer to the numbered rules in
  * docs/internals/etcd-store.md. If any of rules 1 to 5 is left out, two clients
  * can hold the same key.
+ *
+ * A handle is one open instance of the store, usually one per arbiter (lock
+ * server). The lease record is the etcd key PREFIX/lease/ID, and a lease with
+ * keys is valid while its record exists. The keys are attached to a separate
+ * etcd lease, the backing lease, which is revoked to delete them.
  */
 #include "store/etcd/lease/timekeeper.h"
 
@@ -216,7 +221,7 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
             hf_time_add(end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms),
                         lease->is_own ? hf_span_ms(0) : FIXED_STAGGER));
     else
-        /* Check again later. If no living peer is the timekeeper by then, this
+        /* Check again later. If there is no living timekeeper by then, this
          * handle adopts the lease. */
         check_later(etcd, lease);
     return lease;

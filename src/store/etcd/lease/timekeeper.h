@@ -3,6 +3,10 @@
  * Decides which handle ends a lease, and when. The handle that wrote the lease
  * record last is the timekeeper of the lease: it runs the timer, and expires
  * the lease. Only for src/store/etcd; state.h explains the other terms.
+ *
+ * A handle is one open instance of the store, and the lease record is the etcd
+ * key PREFIX/lease/ID. A handle adopts a lease when it takes over from a dead
+ * timekeeper. A fixed-term lease is one that is never renewed.
  */
 #ifndef HF_STORE_ETCD_LEASE_TIMEKEEPER_H
 #define HF_STORE_ETCD_LEASE_TIMEKEEPER_H
@@ -40,10 +44,10 @@ void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
                                          const Hf__KeyValue *kv);
 /*
- * Note that the lease had no record at `revision`. This handle then forgets the
- * lease, unless it knows a newer record, or is just creating or deleting the
- * record. The handle also keeps a lease that it has granted and that has no
- * keys, because such a lease needs no record.
+ * Note that the lease had no record at `revision`, and forget the lease. It is
+ * kept in three cases: this handle knows a newer record; this handle is just
+ * creating or deleting the record; or this handle has granted the lease and the
+ * lease has no keys, so that it needs no record.
  */
 void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
                           uint64_t revision);
@@ -62,7 +66,10 @@ struct hf_time hf_etcd_timers_tick(struct hf_etcd *etcd);
  * writes fail or hang.
  */
 bool hf_etcd_timers_are_stuck(const struct hf_etcd *etcd);
-/* Handle the answer to an HF_TASK_TIMERS, and free the task. */
+/*
+ * Handle etcd's answer to a transaction that expires or adopts leases, and free
+ * the task.
+ */
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /*
@@ -72,7 +79,10 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
  * hf_store_traits. `context` is the handle.
  */
 bool hf_etcd_hand_over(void *context);
-/* Handle the answer to an HF_TASK_HAND_OVER, and free the task. */
+/*
+ * Handle etcd's answer to a write that hf_etcd_hand_over has sent, and free the
+ * task.
+ */
 void hf_etcd_hand_over_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 #endif

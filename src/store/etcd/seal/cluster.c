@@ -1,10 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Rounds of checks; see cluster.h. This file makes the calls of a round, and
- * seal.c evaluates their answers. Requests must wait for a round to pass in
- * three cases: the connection is new, a Raft election has taken place, or the
- * store record has changed. The periodic rounds run alongside the requests. See
- * docs/internals/etcd-seal.md.
+ * A round is a series of calls that checks whether the etcd cluster has lost
+ * data, for example by a rollback to an older snapshot; see cluster.h. This
+ * file makes the calls, and seal.c evaluates their answers. Requests must wait
+ * for a round to pass in three cases: the connection is new, a Raft election
+ * has taken place, or the store record has changed. The periodic rounds run
+ * alongside the requests. See docs/internals/etcd-seal.md.
+ *
+ * The store record is the key PREFIX/store, which identifies the store. Each
+ * handle (open instance of the store) remembers its last put, normally in a
+ * local state file. A handle with such a file also rewrites a key of its own
+ * from time to time, the canary key, whose revision would fall in a rollback.
+ * If a check fails, the store is sealed: it grants and renews nothing until an
+ * operator intervenes.
  */
 #include "store/etcd/seal/cluster.h"
 
@@ -45,8 +53,9 @@
  */
 #define CANARY_EVERY hf_span_ms(60000)
 /*
- * How long requests wait for the comparison of the members. There must be a
- * limit, because a member may be frozen.
+ * How long requests wait while the data of the etcd members is compared
+ * (compare_members.c). There must be a limit, because a member may hang and
+ * never answer.
  */
 #define AGREE_LIMIT hf_span_ms(300)
 
@@ -208,9 +217,10 @@ void hf_etcd_require_round(struct hf_etcd *etcd)
 
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd)
 {
-    /* A full etcd accepts no put, so the store record cannot be written. That
-     * write is not needed then, because a full etcd also refuses the puts of
-     * the transactions that are still in flight. */
+    /* Rewriting the store record would make the transactions that are still in
+     * flight fail. A full etcd accepts no put, so that is not possible. It is
+     * not needed either, because a full etcd also refuses the puts of those
+     * transactions. */
     if (etcd->has_alarm)
         return;
     etcd->round.needs_barrier = true;
@@ -504,10 +514,11 @@ static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
     if (call->end != HF_RPC_ANSWERED)
         abort_round(etcd, "it does not answer");
     else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)
-        /* etcd has compacted the revision of our last put, or has not reached
-         * that revision, so the put cannot be checked. In the first case the
-         * check of the canary key reveals a rollback, and in the second case
-         * the check of the revision does (check_memory in seal.c). */
+        /* The read of our last put has failed, so skip that check. Other checks
+         * (check_memory in seal.c) still reveal a rollback. If etcd has
+         * compacted the revision of the put, the check of the canary key does.
+         * If etcd has not reached that revision, the check of etcd's current
+         * revision does. */
         ask_txn(etcd, HF_STEP_LAST);
     else if (step == HF_STEP_CANARY && call->status != HF_RPC_OK)
         /* The put of the canary key has failed, perhaps because etcd is full.

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Rounds of checks. A round is a series of calls that finds out which cluster
- * the handle is connected to, and whether that cluster has lost data. Only for
- * src/store/etcd; state.h explains the other terms.
+ * the handle (the open store) is connected to, and whether that cluster has
+ * lost data. If it has, the store is sealed: it grants and renews nothing until
+ * an operator intervenes. Only for src/store/etcd; state.h explains the other
+ * terms.
  *
- * The *canary* is the key heartbeat/NAME, with which a handle detects a
- * rollback. A handle that has a state file writes its canary about once a
- * minute, provided that it has made other puts in the meantime.
+ * The store record is the key PREFIX/store, which identifies the store. The
+ * canary is the key heartbeat/NAME, with which a handle detects that the
+ * cluster was rolled back to older data. A handle that has a local state file
+ * writes its canary about once a minute, provided that it has made other puts
+ * in the meantime.
  */
 #ifndef HF_STORE_ETCD_SEAL_CLUSTER_H
 #define HF_STORE_ETCD_SEAL_CLUSTER_H
@@ -40,8 +44,9 @@ struct hf_etcd_round {
      * recently answered one of the transactions of a round. */
     struct hf_time quorum_until;
     bool needs_login;
-    /* The next round must write the store record again, so that transactions
-     * that are still in flight fail; see hf_etcd_bar_late_writes. */
+    /* The next round must write the store record again. Transactions that are
+     * still in flight then fail, because they require that record to be
+     * unchanged; see hf_etcd_bar_late_writes. */
     bool needs_barrier;
     /* The error that requests get because an alarm of etcd has stopped the last
      * round, and the time until which that error applies. The code is HF_ERR_OK

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state file, and what the handle remembers in it. See last_seen.h. */
+/*
+ * The state file is a local file in which a handle (an open store) remembers
+ * what it has seen of the etcd cluster, so that it can detect a loss of data.
+ * See last_seen.h. After such a loss the store is sealed: it grants nothing
+ * until an operator starts a higher epoch. The epoch is the upper part of every
+ * fencing token.
+ */
 #include "store/etcd/seal/last_seen.h"
 
 #include <errno.h>
@@ -178,10 +184,10 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 }
 
 /*
- * The longest TTL and the largest number of arbiters are tracked per minute.
- * Replace the two values for the state file with the maxima of the minute that
- * has just ended, so that older peaks are forgotten. Then begin the next
- * minute.
+ * The longest TTL and the largest number of arbiters (lock servers on this
+ * cluster) are tracked per minute. In the data for the state file, replace both
+ * values with the maxima of the minute that has just ended, so that older peaks
+ * are forgotten. Then begin the next minute.
  */
 static void begin_minute(struct hf_etcd *etcd)
 {

@@ -3,7 +3,12 @@
  * What a handle remembers about its cluster, in memory and in a local state
  * file. That file is not on the cluster's disks, so restoring the cluster does
  * not roll it back. seal.c detects lost data by comparing the cluster with
- * these values. Only for src/store/etcd; state.h explains the terms.
+ * these values. Only for src/store/etcd; state.h explains the other terms.
+ *
+ * A handle is the open store of one arbiter (lock server). After a loss of data
+ * the store is sealed: it grants nothing until an operator starts a higher
+ * epoch, the upper part of every fencing token. The roster is the list, kept in
+ * etcd, of the arbiters that have used the current epoch.
  */
 #ifndef HF_STORE_ETCD_SEAL_LAST_SEEN_H
 #define HF_STORE_ETCD_SEAL_LAST_SEEN_H
@@ -27,8 +32,8 @@ struct hf_etcd_commit {
 /* The content of the state file. */
 struct hf_etcd_memory {
     uint32_t version;
-    /* A random number that identifies this state file. It is the NAME in the
-     * key heartbeat/NAME, and in the roster. */
+    /* A random number that identifies this state file. It names this arbiter in
+     * the roster, and in its key heartbeat/NAME. */
     uint64_t name;
     /* The identity of the store. Its epoch_min is 0 if no store is known
      * yet. */
@@ -38,7 +43,8 @@ struct hf_etcd_memory {
     bool is_unused;
     uint32_t open_epoch; /* the last epoch that was seen without a seal */
     uint64_t revision;   /* the newest revision that was seen */
-    /* the revision at which our canary key was written */
+    /* The revision at which we last wrote our canary key, a key that exists
+     * only to reveal a rollback (cluster.h). */
     uint64_t canary;
     struct hf_etcd_commit commit; /* our newest acknowledged put */
     int64_t ttl_ms; /* the longest TTL in use in the last minute or two */
@@ -53,7 +59,7 @@ struct hf_etcd_memory {
     /* The text of the check that failed, if this handle has sealed the store
      * but has not yet written the seal to the cluster. Otherwise "". While this
      * text is set, identity.epoch_min is the raised value that the seal will
-     * write. */
+     * write, or 0 if this handle knows no epoch yet. */
     char failed[HF_ETCD_FAILED_SIZE];
 };
 
@@ -125,7 +131,7 @@ void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /*
  * Remember that the roster of the unsealed store has `count` arbiters. A higher
  * count takes effect at once, but a lower count only after a minute or two. The
- * reason is that each advance of the epoch empties the roster, so the count is
+ * reason is that each new epoch starts with an empty roster, so the count is
  * too low for a while. Other arbiters may rejoin the roster and grant leases
  * before this arbiter reads the roster again.
  */

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The list of the arbiters that have used the current epoch. See roster.h. */
+/*
+ * The roster lists the arbiters (lock servers) that may have granted leases. If
+ * etcd loses data, the store is sealed and grants nothing. Each arbiter then
+ * reports the longest TTL that it remembers, which shows how long the lost
+ * leases may last. See roster.h.
+ */
 #include "store/etcd/seal/roster.h"
 
 #include <sys/param.h>
@@ -35,10 +40,10 @@ bool hf_roster_report(struct hf_roster *roster, uint64_t name,
 {
     struct hf_roster_entry *entry;
 
-    /* Join with a `place` of 0, so that no earlier arbiter is marked as
-     * replaced. That mark says that etcd has all leases of the earlier arbiter,
-     * so that its report is not needed. But the store is sealed now, and etcd
-     * may have lost some of those leases. */
+    /* Join with a `place` of 0, so that no other entry gets the flag
+     * `is_replaced`. That flag excuses an arbiter from reporting, on the
+     * grounds that etcd has all its leases. But the store is sealed now, so
+     * etcd may have lost some of those leases. */
     (void)hf_roster_join(roster, name, 0);
     entry = find(roster, name);
     if (!entry || entry->has_reported)

@@ -1,10 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The store record, and the checks on what cluster.c has read; see seal.h. If
- * the cluster has lost data, its revisions may repeat, and so could fencing
- * tokens. In that case epoch_min is raised above every known epoch, first in
- * the state file and then in the store record. That seals the store until an
- * operator advances the epoch.
+ * Decides from what cluster.c has read whether the etcd cluster has lost data;
+ * see seal.h. The checks compare the cluster with two sources. One is the store
+ * record, the etcd key PREFIX/store. The other is the local state file, in
+ * which this handle (the open store of one arbiter, or lock server) remembers
+ * what it has seen.
+ *
+ * A fencing token consists of an epoch and a revision. If the cluster has lost
+ * data, its revisions may repeat, and so could tokens. In that case epoch_min,
+ * the lowest epoch that may be used, is raised above every known epoch, first
+ * in the state file and then in the store record. That seals the store: it
+ * grants and renews nothing until an operator starts a higher epoch. The store
+ * record also has the roster, the list of the arbiters that have used the
+ * current epoch.
  */
 #include "store/etcd/seal/seal.h"
 
@@ -349,8 +357,8 @@ static void plan_seal(struct hf_etcd *etcd)
 
 /*
  * Forget all leases, cached keys and watches, because they may not be true for
- * the data that the cluster has now. For example, a backing lease that was
- * empty may be gone, or may have its old keys again.
+ * the data that the cluster has now. For example, an empty etcd lease that we
+ * have kept for reuse may be gone, or may have its old keys again.
  */
 static void forget_data(struct hf_etcd *etcd)
 {
@@ -425,10 +433,11 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
-        /* An unused store has no epoch yet, so open_epoch stays 0. If the store
-         * is sealed later, this arbiter then cannot tell the operator which
-         * epoch was last in use, and sign_roster does not mark it as having
-         * reported. */
+        /* open_epoch is the last epoch that this handle saw without a seal. A
+         * store that was never used has no epoch yet, so open_epoch stays 0. If
+         * the store is sealed later, this arbiter then has no epoch to show to
+         * the operator, and does not count as having reported its longest TTL
+         * (see sign_roster). */
         uint32_t epoch = record->is_unused ? 0 : record->identity.epoch_min;
 
         is_new |= memory->open_epoch != epoch;
@@ -440,8 +449,8 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
         if (is_new || !etcd->checks.failed[0])
             etcd->checks.sealed_at = etcd->now;
         etcd->checks.unheard = hf_roster_unheard(&etcd->round.roster);
-        /* Add 1 %, because the clocks of the holders may run slower than
-         * ours. */
+        /* Clients may rely on lost leases for the longest TTL after the seal.
+         * Add 1 %, because their clocks may run slower than ours. */
         etcd->lost_leases_end = hf_time_add(etcd->checks.sealed_at,
                                             hf_span_ms(ttl_ms + ttl_ms / 100));
     }

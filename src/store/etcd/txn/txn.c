@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Translates a transaction of store.h into a transaction of etcd. state.h
- * explains the terms.
+ * Translates a transaction of store.h into a transaction of etcd. A transaction
+ * of store.h consists of branches, each with its own conditions, `then` actions
+ * and `otherwise` actions. The store record is the key PREFIX/store, which
+ * identifies the store. A lease record is the key whose existence keeps one of
+ * our leases valid, and a backing lease is the etcd lease to which the keys of
+ * that lease are attached. A handle is one open instance of the store.
  *
  * In etcd, an operation of a transaction can itself be a transaction, called a
  * child here. The conditions of all children see the state before the outermost
@@ -21,10 +25,11 @@
  * etcd then rejects the whole transaction, which is what store.h requires for a
  * missing lease.
  *
- * Every grant of a lock has the condition that the epoch is unchanged. So
- * several branches often begin with the same condition. One shared condition
- * is moved to the outermost transaction and checked only once. If it fails
- * there, nothing is executed, and the next try leaves it in the branches.
+ * Every grant of a lock has the condition that the epoch (the upper part of the
+ * fencing token) is unchanged. So several branches often begin with the same
+ * condition. One shared condition is moved to the outermost transaction and
+ * checked only once. If it fails there, nothing is executed, and the next try
+ * leaves it in the branches.
  *
  * etcd commits every transaction that has children, even if it only reads. So a
  * transaction that only reads is sent without children if its form allows that
@@ -47,10 +52,11 @@
 #include "store/etcd/watch/sample.h"
 
 /*
- * How many more keys a list asks for than the user wants. SLACK is the most
- * keys that one of our transactions can add to a queue, and SLACK_WIDE is for
- * the second try. read_list in txn_read.c explains why the extra keys are
- * needed.
+ * A LIST action reads the oldest keys with a prefix. It asks etcd for extra
+ * keys, because etcd returns keys of the same age in no particular order (see
+ * read_list in txn_read.c). The first try asks for SLACK extra keys, which is
+ * the most that one of our transactions can add to the queue of a lock. The
+ * second try asks for SLACK_WIDE.
  */
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
 /*
@@ -216,9 +222,10 @@ static void add_reads(struct plan *plan, Hf__Op **ops, size_t *count,
 
 /*
  * Build the value that is stored for a put. A key on a lease gets an extra last
- * line with the low 16 bits of the lease id in hex. etcd stores only the
- * backing lease, and these bits say which reuse of the backing lease the key
- * belongs to.
+ * line with the low 16 bits of the lease id in hex. Several of our leases use
+ * the same backing lease, one after another, and etcd stores only the id of the
+ * backing lease with a key. These bits say which of our leases the key belongs
+ * to.
  */
 static ProtobufCBinaryData value_of(struct plan *plan,
                                     const struct hf_action *action)
@@ -319,12 +326,12 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
 }
 
 /*
- * A lease is disturbed when a transaction changes its keys in a way that its
- * client must learn of (rule 6 in etcd-store.md). Build the operation that
- * reports this to the timekeeper of the lease. The operation puts the lease
- * record again, unchanged, so that the timekeeper finds a new revision. The put
- * is skipped if this handle is still the timekeeper, because this handle knows
- * of the change anyway.
+ * The transaction changes the keys of a lease in a way that the lease's client
+ * must learn of (rule 6 in etcd-store.md). Build the operation that reports
+ * this to the lease's timekeeper, the handle that wrote the lease record last.
+ * The operation puts the lease record again, unchanged, so that the timekeeper
+ * finds a new revision. The put is skipped if this handle is still the
+ * timekeeper, because this handle knows of the change anyway.
  */
 static Hf__Op *touch_lease_record(struct hf_build *build,
                                   const struct hf_etcd_use *use)
@@ -336,11 +343,11 @@ static Hf__Op *touch_lease_record(struct hf_build *build,
     put->put->ignore_value = put->put->ignore_lease = true;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_GREATER, use->own_revision);
-    /* Leave the put out if etcd is full. A full etcd executes only transactions
-     * without puts, and releases of locks must still work then. Leaving it out
-     * does no harm: the only transaction that disturbs a lease and has no put
-     * of its own is a release requested under the holder's own identity, so the
-     * holder misses nothing important. */
+    /* Leave the put out if etcd is full. A full etcd refuses every transaction
+     * that has a put, and releases of locks must still work then. The lease's
+     * client is then not told of the change, but that does no harm. The only
+     * transactions that get here without a put of their own are releases under
+     * the identity of that client. */
     if (!build->etcd->has_alarm)
         txn->success[txn->n_success++] = put;
     return hf_build_txn_op(build, txn);
@@ -365,9 +372,10 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
  * another handle has put a key on the lease, so the delete has the condition
  * that there is no marker under more/ (see require_lease_record). Normally that
  * condition needs a child of its own. But store.h allows a branch with
- * `is_weak` to fail although its own conditions hold. So for such a branch,
- * unless its reads and writes are split, the condition is added to the branch
- * itself (`parent`). That saves etcd two nested transactions.
+ * `is_weak` to fail although its own conditions hold. So for such a branch the
+ * condition is added to the branch itself (`parent`), unless the reads and the
+ * writes of the branch are in separate children. That saves etcd two nested
+ * transactions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

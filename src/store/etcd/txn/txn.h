@@ -10,13 +10,15 @@
 
 /*
  * Send the transaction of the task's request. Returns false if the request has
- * to wait, because another transaction is creating or deleting the record of a
- * lease that it uses, or because memory ran out.
+ * to wait. That happens if memory ran out, or if the request uses a lease whose
+ * lease record (the etcd key that represents the lease) is being created or
+ * deleted by another transaction.
  */
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Send a peek for the task: a call that only reads the store record and the
- * current revision. `peek` says what then happens to the request.
+ * Send a peek for the task: a call that only reads the current revision and the
+ * key PREFIX/store, which identifies the store. `peek` says what then happens
+ * to the request.
  */
 void hf_etcd_peek(struct hf_etcd *etcd, struct hf_task *task,
                   enum hf_task_peek peek);

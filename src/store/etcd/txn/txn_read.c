@@ -2,6 +2,10 @@
 /*
  * Reads etcd's answer to a transaction; see txn_read.h. txn.c describes the
  * form of the transaction.
+ *
+ * A request consists of branches, each with its own conditions and actions. The
+ * store record is the key PREFIX/store, and etcd executes a write only if that
+ * key is unchanged. The epoch is the upper part of every fencing token.
  */
 #include "store/etcd/txn/txn_read.h"
 
@@ -292,8 +296,8 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
         return;
     etcd->identity.epoch_min = request->epoch;
     etcd->identity_revision = (uint64_t)answer->header->revision;
-    /* Force a round of checks, which saves the new epoch in the state file
-     * before any request uses it. */
+    /* Force a new check of the cluster (seal/cluster.c), which saves the new
+     * epoch in the local state file before any request uses it. */
     hf_etcd_require_round(etcd);
 }
 
@@ -368,9 +372,10 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
         return;
     }
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_NOT_FOUND) {
-        /* A lease record or a backing lease is missing. etcd does not say
-         * which, so none of the backing leases in this transaction may be
-         * reused. */
+        /* A put named a lease that no longer exists: either our record of the
+         * lease is missing, or the etcd lease to which its keys are attached.
+         * etcd does not say which lease it was, so none of the etcd leases in
+         * this transaction may be reused. */
         for (size_t i = 0; i < task->use_count; i++) {
             struct hf_etcd_lease *lease =
                 hf_etcd_lease_find(etcd, task->uses[i].lease);

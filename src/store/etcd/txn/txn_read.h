@@ -10,13 +10,14 @@
 #include "store/etcd/task.h"
 
 /*
- * Handle the end of the call of an HF_TASK_TXN: answer the request, or start it
- * again.
+ * The call to etcd for a user's transaction has ended. Answer the user's
+ * request, or start it again.
  */
 void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task);
 /*
- * Return the part of `answer` that belongs to a branch. If the reads and writes
- * of the branch were sent separately, `is_last` selects the writes.
+ * Return the part of `answer` that belongs to one branch of the request (struct
+ * hf_branch in store.h). If the reads and writes of the branch were sent
+ * separately, `is_last` selects the writes.
  */
 const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
                                          const Hf__TxnResponse *answer,
@@ -37,7 +38,8 @@ const Hf__TxnResponse *hf_etcd_txn_at(const Hf__TxnResponse *answer,
 bool hf_etcd_has_deleted(const Hf__TxnResponse *answer, size_t index);
 /*
  * Return the key that the last operation of the transaction has read, or NULL.
- * Most transactions read the store record there.
+ * Most transactions read the key PREFIX/store there, which identifies the
+ * store.
  */
 const Hf__KeyValue *hf_etcd_last_read(const Hf__TxnResponse *answer);
 /*

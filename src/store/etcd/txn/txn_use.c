@@ -5,6 +5,12 @@
  * branch has `is_last` (store.h) and removes the last keys of the lease, that
  * branch also deletes the record. So a whole lease costs only two commits, and
  * its backing lease is then empty and can be reused.
+ *
+ * The lease record is the etcd key whose existence keeps one of our leases
+ * valid. The backing lease is the etcd lease to which the keys of that lease
+ * are attached. A transaction consists of branches, each with its own
+ * conditions. A branch has two sides, the actions `then` and the actions
+ * `otherwise`.
  */
 #include "store/etcd/txn/txn_use.h"
 
@@ -84,8 +90,11 @@ static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
              use->is_otherwise == side->is_otherwise))
             return true;
         if (use->branch != side->branch) {
-            /* etcd does not allow two branches to put the same key, so the
-             * outermost transaction creates the lease record. */
+            /* Two branches of this transaction put keys on a lease that has no
+             * lease record yet. They cannot both create the record, because
+             * etcd rejects a transaction that puts one key twice. So neither
+             * does, and the etcd transaction that encloses all branches creates
+             * the record instead. */
             use->branch = HF_USE_BY_MANY;
             for (size_t j = i + 1; j < task->use_count; j++) {
                 if (task->uses[j].lease == id)
@@ -191,8 +200,9 @@ bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task)
         for (size_t j = 0; j < side.count; j++) {
             if (side.actions[j].kind == HF_DO_PUT && side.actions[j].lease &&
                 !use_for_put(etcd, task, &side, side.actions[j].lease)) {
-                /* These uses have not begun, so hf_etcd_uses_end must not see
-                 * them. */
+                /* The transaction is not sent now, so forget the entries in
+                 * task->uses. Otherwise hf_etcd_uses_end would undo bookkeeping
+                 * that hf_etcd_uses_begin has not done. */
                 task->use_count = 0;
                 return false;
             }
@@ -322,8 +332,10 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
 
         if (!lease)
             continue;
-        /* A transaction with an unknown outcome may still be executed later, so
-         * it stays in the count `disturbed` for ever. */
+        /* lease->disturbed counts the unfinished transactions that change the
+         * lease's keys in a way that its client must learn of. A transaction
+         * with an unknown outcome may still be executed later, so it stays in
+         * that count for ever. */
         if (use->own_revision && lease->disturbed && !is_unknown) {
             lease->disturbed--;
             lease->version = ++etcd->versions;
@@ -337,8 +349,8 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
             end_use(etcd, task, answer, use, lease);
         if (is_unknown && use->kind != HF_USE_PUT) {
             lease->is_record_unknown = true;
-            /* Have the sweep (lease/sweep.h) read the lease records now, to
-             * find out whether this record exists. */
+            /* Start the periodic scan of all lease records (lease/sweep.h) now,
+             * to find out whether this record exists. */
             etcd->sweep.leases_at = etcd->now;
         }
         /* If the transaction would create the lease record and its outcome is

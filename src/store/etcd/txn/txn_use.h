@@ -2,7 +2,11 @@
 /*
  * Tracks what a transaction does to the leases that this handle knows: which
  * lease records it creates or deletes, and which keys it attaches. Only for
- * src/store/etcd; state.h explains the terms.
+ * src/store/etcd; state.h explains the other terms.
+ *
+ * A lease record is the etcd key whose existence keeps one of our leases valid.
+ * A transaction consists of branches, each with its own conditions, `then`
+ * actions and `otherwise` actions.
  */
 #ifndef HF_STORE_ETCD_TXN_TXN_USE_H
 #define HF_STORE_ETCD_TXN_TXN_USE_H
@@ -31,8 +35,9 @@ struct hf_etcd_use {
         HF_USE_EXPIRE,
         HF_USE_ADOPT
     } kind;
-    /* For CLOSE and DISTURB: the `own_revision` of the lease when the
-     * transaction was sent. */
+    /* For CLOSE and DISTURB: the revision at which this handle wrote the lease
+     * record, as known when the transaction was sent. 0 if this handle was not
+     * running the timer of the lease. */
     uint64_t own_revision;
     /* For CLOSE: the index of the operation that deletes the lease record. */
     size_t index;
@@ -44,7 +49,7 @@ struct hf_etcd_use {
  * one of its leases, or because memory ran out.
  */
 bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task);
-/* Note in the leases that the transaction is in flight. */
+/* Mark each lease in task->uses as used by a transaction in flight. */
 void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_task *task);
 /*
  * Update the leases after the transaction has ended. `answer` is etcd's answer

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The cache; see cache.h. The live feed, which is the watch on all keys of the
- * store (watch.c), tells this handle which keys are on leases and which leases
- * exist. etcd has had many bugs that lose watch events, so this knowledge is
- * not trusted. It influences which requests are tried, and when, but the result
- * of a request depends only on the conditions of its transaction. In addition,
- * sweep.c reads everything again periodically.
+ * A cache of which keys exist and which leases they are on; see cache.h. The
+ * live feed, which is the watch on all keys of the store (watch.c), tells this
+ * handle which keys are on leases and which leases exist. etcd has had many
+ * bugs that lose watch events, so this knowledge is not trusted. It influences
+ * which requests are tried, and when, but the result of a request depends only
+ * on the conditions of its transaction. In addition, sweep.c reads everything
+ * again periodically.
  */
 #include "store/etcd/watch/cache.h"
 

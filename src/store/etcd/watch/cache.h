@@ -15,8 +15,8 @@
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
 /*
  * Two estimates from the cache. hf_etcd_count_seen tells whether `key` exists
- * on a lease or, if `key` names a queue, how many keys the queue has.
- * hf_etcd_count_keys tells how many keys are on `lease`. These are the
+ * on a lease or, if `key` ends with "//", how many keys on leases begin with
+ * `key`. hf_etcd_count_keys tells how many keys are on `lease`. These are the
  * functions `count_seen` and `count_keys` of struct hf_store_traits.
  */
 uint64_t hf_etcd_count_seen(const void *etcd, struct hf_bytes key);
@@ -34,8 +34,8 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
  */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
 /*
- * Apply an event of the live feed (watch.c) to the cache and to the table of
- * leases.
+ * Apply an event from the watch on all keys of the store (watch.c) to the cache
+ * and to the table of leases.
  */
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event);
 /*

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The buffer of a feed; see feed.h. store.h requires a delete to be reported
- * with the record that it removed. etcd can send that record (prev_kv), but it
- * then reads the former value for every change of every key. So the record is
- * taken from the last put of the key, if the feed still has that put. Otherwise
- * the record is read from etcd, at the revision before the delete.
+ * A feed is one watch on etcd with a buffer of its latest changes. This file
+ * keeps the buffer; see feed.h. store.h requires a delete to be reported with
+ * the record (key, value and revisions) that it removed. etcd can send that
+ * record (prev_kv), but it then reads the former value for every change of
+ * every key. So the record is taken from the last put of the key, if the feed
+ * still has that put. Otherwise the record is read from etcd, at the revision
+ * before the delete. Such a read is called a lookup.
  */
 #include "store/etcd/watch/feed.h"
 

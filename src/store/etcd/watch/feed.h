@@ -3,7 +3,9 @@
  * A feed is one watch on etcd together with a buffer of the latest changes that
  * the watch has reported. watch.c opens feeds and answers WATCH requests from
  * them. This module keeps the changes. etcd reports only the key of a delete,
- * so this module also finds the record that was deleted.
+ * so this module also finds the record (value and revisions) that was deleted.
+ * If necessary it reads the record from etcd at an earlier revision, which is
+ * called a lookup.
  */
 #ifndef HF_STORE_ETCD_FEED_H
 #define HF_STORE_ETCD_FEED_H

@@ -8,6 +8,10 @@
  * feed is never paused and never has a long backlog to read: after an
  * interruption, a new live feed begins near the newest revision. A request that
  * begins further back gets a separate feed, until that feed has caught up.
+ *
+ * Two kinds of internal key matter here. The store record, PREFIX/store,
+ * identifies the store. A lease record, PREFIX/lease/ID, is deleted when one of
+ * our leases ends.
  */
 #include "store/etcd/watch/watch.h"
 
@@ -539,11 +543,11 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     } else if (!answer->created) {
         take_events(etcd, feed, answer);
     } else if (revision) {
-        /* The watch has been created. If a progress notification was requested
-         * before that, the notification may still arrive, but says nothing
-         * about this watch. In that case, accept only notifications with a
-         * higher revision than this answer has. Otherwise accept the revision
-         * of this answer too. */
+        /* The watch has been created. A progress notification that we requested
+         * earlier may still arrive, but says nothing about this watch. So if we
+         * made such a request before opening this watch, accept only
+         * notifications above `revision`. Otherwise accept a notification at
+         * `revision` too. */
         feed->reported_from =
             revision + (feeds->asked_id && feed->id >= feeds->asked_id);
     }
@@ -587,11 +591,13 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Create a feed for the changes above the revision `after`, without opening its
- * watch. is_by_lease needs the deletions of lease records from before `after`
- * too. They are already known up to the revision `known`, or are not needed if
- * `known` is UINT64_MAX. So if `known` is below `after`, the feed begins at
- * `known`, but at most LOOK_BACK revisions before `after`. Returns NULL if
- * memory ran out.
+ * watch. Returns NULL if memory ran out.
+ *
+ * The feed may begin earlier than `after`, because is_by_lease needs to know of
+ * earlier deletions of lease records. `known` is the revision up to which those
+ * deletions are already known, or UINT64_MAX if they are not needed. If `known`
+ * is below `after`, the feed begins at `known`, but at most LOOK_BACK revisions
+ * before `after`.
  */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
                                 uint64_t known)
@@ -634,18 +640,18 @@ static bool start_live(struct hf_etcd *etcd)
     if (!feeds || feeds->live || !hf_time_reached(feeds->live_at, etcd->now))
         return feeds != NULL;
     feeds->live_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
-    /* Look back to where the previous live feed stopped, because a lease may
-     * have ended in the gap. Starting early also keeps the watch from beginning
-     * at a revision that etcd has not reached. While such a watch exists, etcd
-     * sends no progress notification on the whole stream. */
+    /* Begin at the revision where the previous live feed stopped, because a
+     * lease may have ended since then. Starting early also keeps the watch from
+     * beginning at a revision that etcd has not reached. While such a watch
+     * exists, etcd sends no progress notification on the whole stream. */
     feeds->live = feed_new(etcd, etcd->revision,
                            feeds->first ? feeds->previous_live_end : 0);
     if (!feeds->live)
         return true;
     feed_start(etcd, feeds->live);
     hf_etcd_cache_reset(etcd);
-    /* Have the sweep (lease/sweep.h) read all keys now, to fill the cache with
-     * the keys that existed before this feed. */
+    /* Start the periodic scan of all keys (lease/sweep.h) now, to fill the
+     * cache with the keys that existed before this feed. */
     etcd->sweep.keys_at = etcd->now;
     return true;
 }

@@ -17,7 +17,10 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task);
  * its task.
  */
 void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* Handle the answer to an HF_TASK_LOOKUP (see feed.h), and free the task. */
+/*
+ * Handle etcd's answer to a read of the former values of deleted keys (see
+ * feed.h), and free the task.
+ */
 void hf_etcd_lookup_answer(struct hf_etcd *etcd, struct hf_task *task);
 /*
  * Reopen the stream and its watches if they have ended, and close idle watches.
@@ -34,7 +37,10 @@ bool hf_etcd_watch_is_behind(const struct hf_etcd *etcd);
  * have lost data, because the changes that were reported may no longer be true.
  */
 void hf_etcd_watch_refuse_all(struct hf_etcd *etcd);
-/* Free all feeds and their waiting tasks when the handle is closed. */
+/*
+ * Free all watches, their buffered changes and their waiting requests. Called
+ * when the store is closed.
+ */
 void hf_etcd_watch_free(struct hf_etcd *etcd);
 
 #endif
