@@ -80,10 +80,12 @@ static bool is_on_this_host(const struct hf_hold_info *info)
 
 /*
  * Appends the holder's host. A host that has a certificate from `lockctl host
- * enroll` is shown with the name in that certificate. But a client that
- * connects through the Unix socket of the arbiter (the lock server) can report
- * any host name, and could pose as another host. So we put "the arbiter's
- * machine" before the host name of such a client, unless the client runs on our
+ * enroll` is shown with the name in that certificate.
+ *
+ * A holder that connects through the Unix socket of the arbiter (the lock
+ * server) runs on the arbiter's machine. Its host name is only what it reports
+ * itself, so it could pose as another host. To show where it really runs, we
+ * put "the arbiter's machine" before that name, unless the holder runs on our
  * own host (`is_local`).
  */
 static void add_host(const struct hf_holder *who, bool is_local,

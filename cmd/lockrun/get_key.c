@@ -128,10 +128,11 @@ static int fail_or_run_unlocked(struct run *run, bool *may_run)
     int status;
 
     /*
-     * A freeze by an operator, or a quota that is used up, prevents only new
-     * holds. But we need no new hold if we run inside the job that already
-     * holds the key. In that case nested_end either runs our command under that
-     * job's hold, or reports the nesting as an error.
+     * The store has refused a new hold if an operator has frozen the key or a
+     * quota is used up. Existing holds are not affected, and we may be running
+     * inside the job of another lockrun that has such a hold on our key. If so,
+     * nested_end either runs our command under that hold (as with
+     * --nested=join), or reports the nesting as an error.
      */
     if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
         nested_look_up(run, &outer))
@@ -154,11 +155,12 @@ static int busy_status(const struct lockrun_options *options)
 }
 
 /*
- * If the holder's lockrun was killed, its guardian process (job/guardian.h) is
- * ending the job, and the key will be free in a moment. Wait for that, rather
- * than report a holder that is gone before anybody reads the message. Returns
- * true if the holder is now dead, so that the caller should ask for the key
- * again.
+ * Called when the key was refused. If the holder's lockrun has just been
+ * killed, its guardian process (job/guardian.h) is ending the job, and the key
+ * may be free in a moment. A refusal would then name a holder that is gone
+ * before anybody reads the message. So in that case we wait for up to
+ * DYING_WAIT. Returns true if the store has confirmed that the holder is dead,
+ * so that the caller should ask for the key again.
  */
 static bool wait_for_dying_holder(struct run *run)
 {

@@ -39,12 +39,15 @@
 #define RETRY_AFTER hf_span_ms(20)
 #define RETRY_STUCK_AFTER hf_span_ms(1000)
 /*
- * A signal that may have been sent to the job as well is held back for
- * HELD_FOR. We then check whether the guardian or the sentinel (an idle helper
- * in our process group) received the same signal within the last
- * SAME_SIGNAL_WITHIN. If so, the sender signalled the whole job or our process
- * group, and the signal is not forwarded to the processes that already got it
- * that way.
+ * A signal to lockrun may have been sent to the job as well, and the job must
+ * not get it twice. So we wait for HELD_FOR before we forward the signal, and
+ * then ask our two helper processes whether they received it too, at most
+ * SAME_SIGNAL_WITHIN ago.
+ *
+ * If the guardian did, we assume that the sender signalled every process, and
+ * forward nothing. If only the sentinel (an idle process in our process group)
+ * did, the sender signalled that group, and we do not forward the signal to
+ * members of the group.
  */
 #define HELD_FOR hf_span_ms(50)
 #define SAME_SIGNAL_WITHIN hf_span_ms(1000)
@@ -133,10 +136,12 @@ static void forward_continue(struct job *job, struct hf_time now)
         return;
     }
     /*
-     * Whoever resumed lockrun has usually resumed the command as well. If the
-     * command was resumed and then stopped by a second ^Z, it must stay
-     * stopped. So wait a moment, and resume the command only if the guardian
-     * has reported no change since lockrun stopped.
+     * lockrun had stopped itself because the command was stopped. Whoever has
+     * now resumed lockrun has usually resumed the command as well, and a second
+     * ^Z may even have stopped the command again. Forwarding SIGCONT would undo
+     * that second stop. So we wait for RESUME_AFTER, and continue_stopped then
+     * resumes the job only if the command's state has not changed since lockrun
+     * stopped.
      */
     job->has_stopped_self = false;
     job->resume_at = hf_time_add(now, RESUME_AFTER);
@@ -152,9 +157,11 @@ static void continue_stopped(struct job *job)
 }
 
 /*
- * Remembers a job control stop signal, from ^Z or kill(1). Some programs catch
- * such a signal and then stop themselves with SIGSTOP. Remembering the caught
- * signal lets us recognise the later SIGSTOP as job control.
+ * If `number` is a stop signal of job control, as from ^Z, remembers that
+ * lockrun has received it. Some programs catch such a signal and then stop
+ * themselves with SIGSTOP. If SIGSTOP stops the command within STOPS_WITHIN, we
+ * therefore treat that as job control, and lockrun stops too. The same applies
+ * if SIGSTOP has stopped the command already.
  */
 static void note_stop(struct job *job, int number, struct hf_time now)
 {
@@ -296,16 +303,18 @@ void job_signal(struct job *job, const struct arrived *arrived,
         held->arrived.sender == arrived->sender)
         return;
     /*
-     * To keep signals in order, we normally forward all held signals now,
-     * before the new one. But we cannot tell yet whether the job got them
-     * directly too, so it may get them twice. Therefore we keep holding them in
-     * two cases.
+     * Earlier signals may still be held back. The job should get signals in the
+     * order in which they came, so we normally release the held ones now,
+     * before their time is up. However, the guardian and the sentinel may not
+     * have received them yet, and we may then forward a signal that the job
+     * also gets directly.
      *
-     * First, the new signal is SIGCONT, which a service manager sends right
-     * after its SIGTERM.
-     *
-     * Second, the new signal is of a kind that we hold back, and no signal with
-     * the same number is held yet.
+     * So we keep holding the earlier signals in two cases. First, the new
+     * signal is SIGCONT. A service manager sends SIGCONT right after its
+     * SIGTERM, which would otherwise always be released early. Second, the new
+     * signal is itself of a kind that we hold back, and its entry in job->held
+     * is free. It then waits behind the others, unless it came from the
+     * terminal.
      */
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
         release_held_until(job, HF_TIME_NEVER);
@@ -364,10 +373,14 @@ static void command_changed(struct job *job, const struct tree_change *change,
 
 /*
  * Called when the command has exited but other processes of the job are
- * running. If a signal has told lockrun to end, signals those processes now.
- * The signal was meant for the whole job, but lockrun has forwarded it only to
- * the command. The other processes get the forwarded signal if the command died
- * of it, and SIGTERM otherwise.
+ * running. While the command ran, we forwarded signals only to the command,
+ * even those that were meant to end the whole job. So we now signal the other
+ * processes in two cases. If the command died of the last forwarded signal,
+ * they get that signal. If it exited in another way after SIGTERM or SIGINT
+ * (see `was_told_to_end`), they get SIGTERM.
+ *
+ * No signal is sent with --leftover=leave, or if the job is already being
+ * ended.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
@@ -552,9 +565,12 @@ int job_hangup_fd(const struct job *job)
 
 /*
  * If only daemons have outlived the command, stops waiting for them. The key is
- * then released while the daemons keep running. We do keep waiting if a signal
- * has told lockrun to end. The reason is that a worker that has called
- * setsid(2) looks like a daemon, but must exit before the key is released.
+ * then released while the daemons keep running.
+ *
+ * This exception for daemons does not apply if begin_leftovers has passed a
+ * signal on to the remaining processes. A worker that has called setsid(2) can
+ * look like a daemon, and it may still be shutting down in response to that
+ * signal. It must exit before the key is released.
  */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {

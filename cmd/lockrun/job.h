@@ -124,9 +124,11 @@ struct job {
     /* lockrun has stopped itself, and has not yet handled the SIGCONT that
      * resumes it. */
     bool has_stopped_self;
-    /* The guardian's last report about the command (guardian.seen) when lockrun
-     * stopped itself. A different value later means that the command's state
-     * has changed since. */
+    /*
+     * The value of guardian.seen, the guardian's latest report about the
+     * command, at the time when lockrun stopped itself. If guardian.seen
+     * differs from this later, the command's state has changed in the meantime.
+     */
     uint64_t change_at_stop;
     /* When to resume the job, if it is still stopped after lockrun was
      * resumed. */

@@ -80,10 +80,12 @@ static int finish(const struct say *say_, struct hf_buf *out,
 
 /*
  * Applies the defaults from the configuration file. If the file is invalid, no
- * defaults are applied, and the error is reported in one of two places. If
- * --store or HOLDFAST_STORE names the store, we print a warning here. Otherwise
- * hf_open needs the file to find the store, and fails later. We do not warn
- * about an unreadable file, because it may be meant for root alone.
+ * defaults are applied.
+ *
+ * We warn about an invalid file only if --store or HOLDFAST_STORE names the
+ * store. Otherwise hf_open needs the same file to find the store, and reports
+ * the error later. We never warn about a file that we may not read, because it
+ * may be meant for root alone.
  */
 static void read_defaults(struct hf_sys *sys, const struct say *say_,
                           struct lockrun_options *options,

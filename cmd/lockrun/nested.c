@@ -89,12 +89,15 @@ static bool is_pid_owned_by_holder(const struct hf_hold_info *info)
 }
 
 /*
- * Whether the pid in the holder's record really is that of a lockrun. Somebody
- * with a copy of this host's certificate can claim any pid. So for a holder
- * that is identified by a certificate, we require something that a remote
- * attacker cannot arrange: either our LOCK_SESSION names the holder's session,
- * or the process with that pid has the same name as ours. For any other holder,
- * the result is true.
+ * Whether the process that the holder's record names is plausibly a lockrun.
+ * The holder reports its pid itself. So somebody on another machine, with a
+ * copy of this host's certificate, could pose as our outer lockrun by reporting
+ * the pid of one of our ancestors.
+ *
+ * For a holder that connects over the network, we therefore require one of two
+ * things that cannot be arranged from another machine. Either our LOCK_SESSION
+ * names the holder's session, or the process with that pid has the same process
+ * name as we have. For any other holder, the result is true.
  */
 static bool is_lockrun(const struct hf_hold_info *info)
 {
@@ -244,10 +247,13 @@ enum hf_err nested_check(const struct lockrun_options *options, const char *key,
                          struct hf_error *error)
 {
     bool is_enough = outer->kind == HF_HOLD || options->mode == HF_SHARED;
-    /* Two shared locks may nest even without --nested=join. Normally the inner
-     * request is simply granted. If a queued exclusive request blocks the inner
-     * request, we join the outer hold instead, so that the command runs no
-     * matter who else is waiting. */
+    /*
+     * A shared request inside a shared hold needs no --nested=join. Normally
+     * the store simply grants it. But if an exclusive request is queued, ours
+     * would have to wait behind that one. The exclusive request waits for the
+     * outer job, and the outer job waits for us. To avoid this deadlock, we
+     * join the outer hold.
+     */
     bool both_share = outer->kind == HF_SHARE && options->mode == HF_SHARED;
 
     if (!is_inside_job(outer))

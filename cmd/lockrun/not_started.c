@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records how often a job is expected to run, and that its command could not be
- * started; see not_started.h. */
+/*
+ * Writes two independent kinds of record to the store; see not_started.h. One
+ * says how often a job is expected to run (--expect-every). The other says that
+ * the command of a run could not be executed.
+ */
 #include "cmd/lockrun/not_started.h"
 
 #include <stdio.h>
@@ -35,8 +38,11 @@ static enum hf_err send_record(struct run *run, struct hf_request *request,
              run->options->class_name);
     memcpy(request->key, run->slots.count ? run->slots.key : run->key,
            sizeof(request->key));
-    /* With --slots, each run holds one of the keys KEY/slot-N, and is listed
-     * under that key instead of KEY. So file this record under KEY/slot-1. */
+    /*
+     * With --slots, the runs of a job are listed under the keys that they hold,
+     * KEY/slot-N, and never under KEY itself. This record must be listed with
+     * those runs, so it gets the key KEY/slot-1.
+     */
     if (limits_slots(run->options, &run->rules)) {
         size_t size = strlen(request->key);
 

@@ -25,11 +25,15 @@ static bool is_permanent_failure(const char *cause)
                      !strcmp(cause, hf_err_name(HF_ERR_DENIED)));
 }
 
-/* Whether a signal to lockrun ended the run, so that the job must not be
- * restarted. SIGTERM and SIGINT always count. Any other signal that lockrun got
- * while the job ran counts only if the command died of it, because a service
- * may survive a signal such as SIGHUP. A signal that was sent only to the job
- * does not count. */
+/*
+ * Whether a signal to lockrun ended the run, so that the job must not be
+ * restarted. A signal that was sent only to the job does not count.
+ *
+ * While the job runs, SIGTERM and SIGINT to lockrun always count. Another
+ * signal counts only if the command died of it, because a service may handle a
+ * signal such as SIGHUP and keep running. Before and after the job, any signal
+ * counts that would end an ordinary program.
+ */
 static bool was_ended_by_signal(const struct run *run)
 {
     return run->was_told_to_end || run->late_signal ||

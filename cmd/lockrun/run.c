@@ -389,10 +389,12 @@ _Noreturn void run_command(struct hf_sys *sys,
             exit_run(&run, status);
         signals = run.signals;
         program_clear(&run.program);
-        /* Whether our monotonic clock counts the time in which the machine is
-         * suspended depends on the store, and was set when we opened the store.
-         * Reset the clock to its default, because the next run may open a
-         * different store. */
+        /*
+         * Opening the store has configured our monotonic clock: depending on
+         * the store, the clock does or does not count the time in which the
+         * machine is suspended. The next run may open a different store, so
+         * reset the clock to its default.
+         */
         hf_sys_init_real(sys);
     }
 }

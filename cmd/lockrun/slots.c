@@ -252,10 +252,12 @@ static void wait_for_slot(struct run *run, const struct hf_hold_info *holder)
 }
 
 /*
- * Whether we must join the queue for a slot, by requesting the turn, although a
- * slot is free. We must queue if another job holds the turn or waits for it, so
- * that we do not overtake that job. We must also queue if a request of ours has
- * failed, or if we cannot read the queue.
+ * Called when a slot looks free. Returns whether we must first request the
+ * turn, that is, join the queue for a slot. If we already hold the turn, we
+ * need not. Otherwise we must queue if another job holds the turn or waits for
+ * it, so that we do not overtake that job, and also if we cannot find out
+ * whether there is such a job. We must queue as well after a request of ours
+ * has failed (see `was_refused` in slots.h).
  */
 static bool must_queue(struct run *run)
 {
@@ -303,9 +305,14 @@ find_slot_of_this_host(const struct slots *slots, const struct hf_request *list)
 
 /*
  * Returns the number of a slot that looks free and that we have not tried yet,
- * or 0. `own` is this host's existing hold on a slot, or NULL. If there is such
- * a hold, only its slot qualifies, and only once the hold has expired. Taking
- * that slot ends the old hold, so the host never has two slots.
+ * or 0.
+ *
+ * With --one-per-host, `own` is the record of a slot that another job of this
+ * host has taken; otherwise, or if there is no such slot, `own` is NULL. If
+ * `own` is set, we may request only that same slot, and only once its hold
+ * looks expired. If we took a different slot, the other job could still renew
+ * its lease, and the host would have two slots. Taking the same slot ends the
+ * old hold.
  */
 static unsigned find_free_slot(const struct slots *slots,
                                const struct hf_request *list,
@@ -331,10 +338,11 @@ static void choose_next_request(struct run *run, const struct hf_request *list)
     unsigned slot = find_free_slot(slots, list, own);
 
     /*
-     * With --one-per-host, another job of this host may keep us from taking a
-     * slot. In that case give up our place at the head of the queue that all
-     * hosts share (TURN_OF_ALL), so that we do not block the jobs of other
-     * hosts that are queued behind us.
+     * With --one-per-host, we cannot take any slot while we lack the turn of
+     * this host, or while another job of this host has a slot. If we kept the
+     * turn that all hosts share (TURN_OF_ALL) during that time, the jobs of
+     * other hosts would be stuck behind us even if slots were free. So release
+     * that turn, if we hold it.
      */
     if (needs_turn_of_host(slots) || (own && !slot))
         end_turn(run, &slots->turns[TURN_OF_ALL]);
@@ -426,11 +434,14 @@ int slots_granted(struct run *run, bool *is_held)
      * We got a slot. Normally we keep it, but with --one-per-host we must
      * release it in two cases.
      *
-     * First, we have lost the turn of this host, and so are no longer first
-     * among its jobs. Another job of this host may then have taken a slot too.
+     * First, we have lost the turn of this host while our request was under
+     * way. Another job of this host may then have got the turn, and taken a
+     * slot too.
      *
-     * Second, the slot's number exceeds our own --slots. That can happen if we
-     * requested the slot that an earlier job of this host had.
+     * Second, the slot's number exceeds our own --slots. When our time to wait
+     * is over, we request the slot that another job of this host holds, and
+     * expect a refusal that names the holder. That job may have run with a
+     * larger --slots, and may have released the slot just before our request.
      */
     renew_turns(run);
     *is_held =

@@ -55,9 +55,12 @@ struct slots {
     /* If the requested key is busy, the run gives up with this reason. If this
      * is NULL, the run requests another key instead. */
     const char *why_busy;
-    /* A request of ours has failed. From now on we request the turn before a
-     * slot, even if a slot is free. That way only the holder of the turn
-     * retries, and the other jobs wait in the queue. */
+    /*
+     * A request of ours has failed with an error, as during an outage. From now
+     * on we request a slot only while we hold the turn, even if a slot is free.
+     * Only one job holds the turn at a time, so the waiting jobs do not all
+     * repeat their requests for a slot.
+     */
     bool was_refused;
     /* The slots that we have requested since the last pause, indexed by
      * number. */

@@ -93,12 +93,14 @@ static struct guardian_limits limits_of(const struct run *run)
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
     /*
-     * The guardian ends the job at the deadlines that we return. Return none if
-     * the job runs without a lock. Also return none if the lock servers are
-     * unreachable and the rules of the lock's class let the job continue
-     * without its lock (unlocked.h). In that case we must not wait until the
-     * lease is actually lost, because by then the guardian might have ended the
-     * job.
+     * The guardian ends the job at the deadlines that we return. A job that
+     * runs without a lock has no deadlines.
+     *
+     * A job also has none while renewals fail because the lock servers are
+     * unreachable, if its class lets it continue without the lock in that
+     * situation (unlocked.h). We lift the deadlines as soon as the renewals
+     * fail. If we waited until the lease is lost, the guardian might already
+     * have ended the job.
      */
     if (run->is_unlocked || unlocked_may_continue(run))
         return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
@@ -434,9 +436,10 @@ static void supervise_job(struct run *run)
         report_guardian_action(run);
     }
     /*
-     * If the job is gone and the deadline has passed, lockrun may have been
-     * stalled. Another holder may then have taken the key and killed the job.
-     * In that case we must exit with the status for a lost lease. So let the
+     * If the job is gone and the deadline has passed, the job may not have
+     * ended by itself. lockrun may have been stalled, while another holder took
+     * the key and killed the job. lockrun must then exit with the status for a
+     * lost lease, and not with that of the command. To find out, let the
      * session ask the store whether we still hold the key.
      */
     run_read_clocks(run);
@@ -444,8 +447,11 @@ static void supervise_job(struct run *run)
         hf_time_reached(hf_deadline_kill_at(hf_session_deadline(run->session)),
                         run->now))
         handle_session_events(run);
-    /* If the guardian ended the job before our first check, the loop above has
-     * not run. So report the guardian's action here. */
+    /*
+     * The loop reports when the guardian has ended the job. But if the job was
+     * already gone before the loop, the loop's body never ran, so check for
+     * that here too.
+     */
     if (!hf_session_is_lost(run->session))
         report_guardian_action(run);
 }

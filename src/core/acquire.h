@@ -110,9 +110,10 @@ void hf_acquire_unless_withdrawn(struct hf_op *op);
 
 /*
  * For a shared request, add the condition that our share does not exist yet.
- * Every grant needs this condition: a copy of the request may have got the
- * share already, and putting the share again would detach it from the lease of
- * a running job.
+ * Every transaction in which we try to get the share needs this condition.
+ * Another copy of the request may have got the share already, in another
+ * session, and its job may be running. Putting the share again would move it
+ * from that job's lease to ours.
  */
 void hf_acquire_unless_share_exists(struct hf_op *op);
 

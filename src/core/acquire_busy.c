@@ -49,9 +49,9 @@ void hf_acquire_report_blocker(struct hf_op *op,
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
         who = &seen->waits->records[0];
-    /* A waiter that leaves a long queue does not read that queue. So do not
-     * overwrite the position and the number of waiters that an earlier read has
-     * put into its answer. */
+    /* Report our position and the number of waiters, unless we are just leaving
+     * a long queue. hf_wait_leave does not read such a queue, so the answer
+     * then keeps the numbers from an earlier read. */
     if (op->state != HF_ACQUIRE_LEAVE || seen->waits->record_count ||
         !seen->waits->count) {
         request->out.acquire.blockers.waiting = seen->waits->count;

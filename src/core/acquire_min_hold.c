@@ -27,10 +27,12 @@ static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
 /*
  * Return whether this duplicate window blocks us. A duplicate window is a
  * weaker kind of minimum hold, which keeps other hosts from repeating the same
- * job. It can block only an exclusive request from a client other than its
- * owner, the client that created it. If such a request does not wait, it is
- * always blocked. If it waits, it is blocked only if its grant would get a
- * minimum hold, whose record would overwrite the window.
+ * job.
+ *
+ * A window never blocks a shared request, or the client that created the
+ * window. It blocks any other request that does not wait. A request that may
+ * wait is blocked only if its grant would come with a minimum hold, because the
+ * record of that minimum hold would overwrite the window.
  */
 static bool is_blocked_by(const struct hf_op *op,
                           const struct hf_holder *window)

@@ -11,11 +11,13 @@
 #include "core/acquire.h"
 
 /*
- * Part of hf_acquire_get_reads: set seen->is_duplicate, which says that another
- * client has just run the same job. The minimum hold that was read may be a
- * duplicate window, a weaker kind that blocks only some requests. If it is a
- * window that does not block us, remove it from `seen` and remember its
- * revision.
+ * Part of hf_acquire_get_reads: examine the minimum hold that was read. Sets
+ * seen->is_duplicate if it shows that another client has just run the same job.
+ *
+ * The minimum hold may be a duplicate window, a weaker kind that blocks only
+ * some requests. If it is a window that does not block us, set seen->min_hold
+ * to NULL, so that the window does not count as a blocker. The window's
+ * revision is saved, because our grant will require the window to be unchanged.
  */
 void hf_acquire_check_window(struct hf_op *op, struct hf_acquire_seen *seen);
 

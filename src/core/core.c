@@ -495,10 +495,11 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
 }
 
 /*
- * The store has not answered in time: cancel the request. The store uses the
- * request's memory until it has seen the cancellation, and the operation's
- * handler may reuse that memory. So the handler gets the outcome UNKNOWN only
- * in a later step.
+ * The store has not answered in time: cancel the request. The operation's
+ * handler must be told that the outcome is UNKNOWN, but not yet. The handler
+ * might reuse the request's memory, which the store still uses until it gets
+ * the cancellation at the end of this step. So set a timer that is due at once,
+ * and let report_timeout call the handler in a later step.
  */
 static void cancel_late_request(struct hf_op *op)
 {

@@ -58,10 +58,14 @@ const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
 struct hf_holder_cache *hf_memo_holders(struct hf_core *core);
 
 /*
- * Return a hash of the session, the holds that the renewal lists, and the
- * lease's `version`. As long as the store reports the same version, the holds
- * on the lease are still there (see lease_version in store/store.h). Returns 0,
- * which is never cached, if `version` is 0.
+ * Return the hash under which a successful renewal is cached. It covers the
+ * session, the holds that the renewal lists, and the lease's `version`
+ * (lease_version in store/store.h). The store changes the version when the
+ * lease loses a hold. So if a later renewal has the same hash, its holds still
+ * exist and need not be read.
+ *
+ * A `version` of 0 promises nothing. The result is then 0, which is never
+ * cached.
  */
 uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
                         const struct hf_renew_in *renew, uint64_t version);

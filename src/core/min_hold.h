@@ -43,8 +43,9 @@ bool hf_min_hold_is_duplicate(const struct hf_op *op,
 
 /*
  * Return whether `session`, whose job has not started, may end the minimum hold
- * `who`. That is allowed if the minimum hold came with this session's grant and
- * has not replaced the duplicate window of an earlier run.
+ * `who`. The minimum hold must have come with this session's grant. Also, it
+ * must not have overwritten the duplicate window of an earlier run, because
+ * ending it would then let other hosts repeat that earlier run.
  */
 bool hf_min_hold_is_unused(const struct hf_holder *who, const char *session);
 

@@ -99,8 +99,9 @@ struct hf_acquire {
     struct hf_session_ref session;
     struct hf_admission quota;
     bool prepared;
-    /* The last try (the transaction that puts our hold if the key is free) was
-     * sent without the reads that would explain a failure. */
+    /* A try (the transaction that puts our hold if the key is free) normally
+     * reads the key's records if it fails, to show what blocks us. This is set
+     * if the last try was sent without those reads. */
     bool skips_reads;
     bool has_tried;
     bool waits;   /* The key was not free, and the client wants to wait. */
@@ -111,11 +112,14 @@ struct hf_acquire {
     uint8_t grant[HF_GRANT_ID_SIZE];
     enum hf_mode mode;
     /* The revision of the epoch record, and the identity of the store, that the
-     * last write was conditional on. While the outcome of that write is
-     * unknown, nothing is written under another epoch. */
+     * last write was conditional on. If the outcome of that write is unknown
+     * and either value has changed since, the operation answers LOST and does
+     * not try again; see handle_settlement. */
     uint64_t epoch_revision;
     struct hf_store_identity identity;
-    /* The revision of the newest epoch record that has caused a retry. */
+    /* We retry whenever we find that the epoch record has changed. This is the
+     * newest revision of that record that we have found in this way; see
+     * hf_acquire_handle_stale. */
     uint64_t epoch_seen;
     /* The revision at which our row in the queue was last changed; 0 if we have
      * no row. */
@@ -142,7 +146,8 @@ struct hf_acquire {
     bool is_far_back; /* More rows are ahead of ours than fit into `ahead`. */
     bool saw_free;    /* The last read found nothing that blocks us. */
     bool only_reads;  /* The last poll only reads, so it cannot take the key. */
-    /* The last poll failed, so sleep without a watch until the next poll. */
+    /* The store could not carry out our last request. So the waiter sleeps
+     * until its next poll without watching its row. */
     bool skips_watch;
     /* Seconds that are added between polls because the queue is long. */
     uint8_t extra_poll_s;
@@ -173,8 +178,8 @@ struct hf_release {
     struct hf_session_ref session;
     bool last;
     /* The hold was found in the cache of grants (core/memo.h), and was not read
-     * from the store. The transaction that deletes the hold then omits the
-     * reads that would explain a failure. */
+     * from the store. The transaction that deletes the hold then reads nothing
+     * if its conditions fail. A separate read finds out why they failed. */
     bool skips_reads;
     /* A read has shown that the hold belongs to the client. */
     bool is_verified;
@@ -505,7 +510,8 @@ void hf_op_fail_with(struct hf_op *op, const struct hf_error *error);
 /*
  * Guess from the store's cache whether a record exists at this path, or below
  * it if the path is a prefix. Returns true if the store has no cache. The guess
- * may be wrong, so use it only to choose the cheaper request.
+ * may be wrong. So use it only to save work, for example to decide whether to
+ * read a key before trying to write it.
  */
 bool hf_op_may_exist(const struct hf_op *op, const char *path);
 

@@ -275,11 +275,13 @@ static bool looks_free(const struct hf_op *op)
 }
 
 /*
- * Return whether a grant must also put the session record. It must on a store
- * that cannot report on all its leases at once (shows_all_leases is false),
- * because an operator's advance of the epoch waits until the leases have ended,
- * and on such a store it finds them through the session records. On other
- * stores, a session gets a record only when it waits for a key, or when it must
+ * Return whether a grant must also put the session record. The reason to put it
+ * is that an advance of the epoch has to find all leases, in order to wait
+ * until they have ended. SQLite cannot report on all its leases at once
+ * (shows_all_leases is false), so there the advance finds them through the
+ * session records.
+ *
+ * On etcd a session gets a record only when it waits for a key, or when it must
  * find out whether a write was committed.
  */
 static bool grant_puts_session(const struct hf_op *op)
@@ -456,10 +458,13 @@ static const char *why_granted(const struct hf_op *op)
 
 /*
  * Return whether the current policy still allows the client to have the key
- * that it has just got. Only an arbiter checks this, and only for a client that
- * has waited: a release passes the key to a waiter without such a check. If the
- * policy no longer allows the grant, the request fails with `unsettled` set (it
- * may have taken effect), which makes the arbiter release the key.
+ * that it has just got. The policy may have changed while the client waited,
+ * and a release passes the key to a waiter without checking the policy. So an
+ * arbiter checks it here, for a client that has waited.
+ *
+ * If the policy now forbids the grant, the request fails although its hold
+ * exists. The request's flag `unsettled` then tells the arbiter to release the
+ * key.
  */
 static bool is_still_allowed(struct hf_op *op)
 {
@@ -531,10 +536,10 @@ bool hf_acquire_handle_stale(struct hf_op *op,
 
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
-        /* The epoch record is rewritten whenever an operator freezes keys (bans
-         * their grants), so the record may change many times in a row. Such
-         * changes are not failures of the store. So reset the count of retries
-         * whenever the record is newer than the last one seen. */
+        /* Every freeze (an operator's ban on grants) rewrites the epoch record.
+         * A series of freezes could thus use up our retries and fail the
+         * request, although the store works. To prevent that, reset the count
+         * of retries whenever the record is newer than the last one seen. */
         if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
             op->u.acquire.epoch_seen = seen->epoch->changed;
             op->u.acquire.retries = 0;
@@ -636,11 +641,13 @@ bool hf_acquire_handle_refusal(struct hf_op *op,
 
 /*
  * Take over the session in which an earlier copy of the request got the key.
+ *
  * The arbiter that opened that session may be about to close it, because it
- * could not deliver the grant. Before closing, that arbiter puts the record
- * abandoned/SESSION (op_session.c). We put adopted/SESSION. Each of the two
- * puts requires the other record to be absent, so that arbiter never closes a
- * session that we have given to the client.
+ * could not deliver the grant. It must not do so once we have given the session
+ * to the client, whose job would then run without its hold. So each side first
+ * claims the session with a record. We put adopted/SESSION, and the other
+ * arbiter puts abandoned/SESSION (op_session.c). Each put requires the other
+ * record to be absent, so only one side succeeds.
  */
 static void adopt(struct hf_op *op, const struct hf_record *hold,
                   const char *session)
@@ -757,8 +764,9 @@ static void handle_try(struct hf_op *op)
         return;
     if (op->state == HF_ACQUIRE_TRY &&
         acquire->epoch_revision != op->core->seal.revision) {
-        /* The try failed because it compared an older epoch record. The key may
-         * well be free, so try again. */
+        /* The core has read a newer epoch record since this try was sent. So
+         * the try may have failed only because it required the old record. The
+         * key may well be free, so try again. */
         hf_acquire_next_step(op);
         return;
     }
@@ -794,8 +802,9 @@ static void handle_try(struct hf_op *op)
 }
 
 /*
- * The lease for the minimum hold is ready. Send the grant that
- * hf_acquire_need_lease has postponed, without reading again.
+ * We were about to try for the key, but first had to get a lease for our
+ * minimum hold (hf_acquire_need_lease). That lease is ready now, so continue:
+ * send the try without reading the key again, or poll if we are in the queue.
  */
 static void try_with_lease(struct hf_op *op)
 {
@@ -923,10 +932,13 @@ static void handle_settlement(struct hf_op *op)
         return;
     }
     if (!is_same_epoch_as_sent(op, &seen)) {
-        /* The epoch record or the store's identity has changed meanwhile. Do
-         * not try again in this session: the first try may have been committed,
-         * and our grant id could then appear in two epochs. Answer LOST
-         * instead. Any hold that we may have got ends with the session. */
+        /*
+         * The epoch record or the store's identity has changed since we sent
+         * the write whose outcome was unknown. That write may have granted us
+         * the key in the old epoch. Trying again could then grant the same
+         * request a second time, in a new epoch. So answer LOST, as if the
+         * session had ended. Any hold that we have got ends with the session.
+         */
         hf_seal_forget(op->core);
         hf_acquire_lost(op);
         return;
@@ -936,8 +948,9 @@ static void handle_settlement(struct hf_op *op)
         hf_acquire_granted(op, revision);
         return;
     }
-    /* If this operation has never tried to join the queue, a row with our grant
-     * id belongs to another copy of the request. */
+    /* The read may have found a row with our grant id. If this operation has
+     * never tried to join the queue, another copy of the request has put that
+     * row, so ignore it. */
     if (!acquire->waiter)
         seen.wait = NULL;
     acquire->wait_revision = seen.wait ? seen.wait->changed : 0;

@@ -2,11 +2,14 @@
 /*
  * END_MIN_HOLD: end a minimum hold early. A minimum hold is a record that keeps
  * a key taken for some time after its grant, even if the key is released
- * (core/min_hold.h). The request names either a token or a session. With a
- * token, the sender must be the client that got the grant. With a session, that
- * session must be the one that got the grant. Clients name the session if their
- * job has not started; the core does not check whether the job has started.
- * Anybody else needs a force-release (op_force.c).
+ * (core/min_hold.h).
+ *
+ * Only the client that got the grant may end the minimum hold in this way;
+ * anybody else needs a force-release (op_force.c). The request identifies the
+ * grant either by its token or by its session. With a token, the core checks
+ * that the sender is the owner recorded in the minimum hold. With a session,
+ * the sender must own that session. Clients name the session if their job has
+ * not started, but the core does not check whether it has.
  *
  * Each minimum hold has a lease of its own. So revoking the lease of the record
  * that was read removes exactly that record, and never a later minimum hold.

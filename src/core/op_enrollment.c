@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The records of join tokens and of enrolled hosts. A host enrolls by
- * presenting a join token, and gets a client certificate in return. Each
- * operation reads the records of the token and of the host, and decides what to
- * change. Its write takes effect only if those two records and the epoch record
- * are still unchanged. So two arbiters cannot spend one use of a token twice,
- * or give one name to two public keys. If the store already has the requested
- * change, the operation writes nothing, so it can be repeated after an unknown
- * outcome. The arbiter does all cryptography before and after this operation;
- * see docs/internals/enrollment.md.
+ * presenting a join token, and gets a client certificate in return. The arbiter
+ * does all cryptography outside the core; see docs/internals/enrollment.md.
+ *
+ * Each operation reads the records of the token and of the host, and decides
+ * what to change. Its write takes effect only if those two records and the
+ * epoch record are still unchanged. So two arbiters cannot spend one use of a
+ * token twice, or give one name to two public keys.
+ *
+ * If the store already has the requested change, the operation writes nothing.
+ * So it is safe to repeat after an unknown outcome.
  */
 #include <stdio.h>
 #include <stdlib.h>

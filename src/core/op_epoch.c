@@ -154,10 +154,13 @@ static bool choose_next_epoch(struct hf_op *op)
 }
 
 /*
- * Return how much longer holders may rely on leases that the store has lost.
- * After such a loss, each arbiter reports the longest TTL that it remembers. If
- * some arbiter has not reported yet, assume the longest TTL that any lock class
- * allows or has allowed.
+ * If the store has lost data, jobs may still be running under leases that the
+ * store no longer knows. Return how much longer such a lease can last.
+ *
+ * The store estimates this from reports of the arbiters, each of which reports
+ * the longest TTL that it remembers. If some arbiter has not reported yet, the
+ * estimate may be too short. So then also allow for the longest TTL that any
+ * lock class permits or has permitted.
  */
 static int64_t lost_leases_ms(const struct hf_core *core)
 {
@@ -334,10 +337,11 @@ static void advance(struct hf_op *op)
 
 /*
  * Advance if all leases have ended, or if the operator has asked not to wait.
- * Otherwise check again within a second. The end of the wait is computed anew
- * each time, because an arbiter that becomes reachable again may report how
- * long the leases that the store has lost can last (see lost_leases_ms). That
- * report can lengthen or shorten the wait.
+ * Otherwise check again within a second.
+ *
+ * The wait also covers leases that the store has lost, and the estimate for
+ * those (lost_leases_ms) can rise or fall when another arbiter reports its
+ * longest TTL. So the end of the wait is computed anew at each check.
  */
 static void wait_or_advance(struct hf_op *op)
 {
@@ -373,9 +377,10 @@ static void was_read(struct hf_op *op)
     op->u.epoch.identity = op->txn.send.store.identity;
     if (op->u.epoch.is_ours)
         /*
-         * This operation has sealed the store, and so has changed the epoch
-         * record. Expect the revision of that write, not the revision that the
-         * operator was shown.
+         * An advance normally requires that the epoch record still has the
+         * revision that the operator was shown. But this operation has
+         * rewritten the record itself, to seal the store. So require the
+         * revision of that write instead.
          */
         seen = op->u.epoch.revision;
     if (!describe_epoch(op) || !choose_next_epoch(op))

@@ -60,9 +60,9 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
                  (int)(record->key.size - skip), record->key.data + skip);
     }
     /* The alias stands for the job's key without revealing that key. It is a
-     * keyed hash of the record's path, and uses the same secret as the hashes
-     * in session ids and grant ids. That is safe: those hashes are never
-     * computed from a path, so an alias cannot reveal them. */
+     * keyed hash of the record's path. Session ids and grant ids contain hashes
+     * with the same secret, but an alias does not help to forge those, because
+     * their input is never a path. */
     job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
                             record->key.size);
     due->age_ms =
@@ -169,10 +169,11 @@ static bool runs_job(const struct hf_op *op)
  * cases: hf_policy_may_retire_any is true, the sender runs the job, or the key
  * is below local/IDENTITY/, where IDENTITY is the sender's own identity.
  *
- * The last of the three tests is indirect. With the dummy name "nobody",
- * hf_key_is_of_other is true for a key below the local/IDENTITY/ of any
- * identity. That identity must be the sender's, because hf_policy_allows_forget
- * has already refused the keys of all other identities.
+ * The code for the third case only tests whether the key is below the
+ * local/IDENTITY/ of any identity. (That is what hf_key_is_of_other returns for
+ * the dummy name "nobody".) This is enough, because hf_policy_allows_forget has
+ * already refused the request if the key belongs to an identity other than the
+ * sender's.
  */
 static bool may_forget(const struct hf_op *op)
 {

@@ -294,9 +294,10 @@ static void ask(struct hf_op *op)
 
 /*
  * Return how much longer the force request can be approved, judging by its age
- * on the wall clock. The request also ends when its lease expires, which limits
- * the time even if the clock is wrong. But the lease alone could last too long,
- * because its TTL starts again when an arbiter restarts.
+ * on the wall clock. The request's record is also on a lease, which ends it
+ * even if the clock is wrong. The lease alone would not be enough: its TTL
+ * starts again when an arbiter restarts, so the request could stay open too
+ * long.
  */
 static int64_t remaining_ms(const struct hf_op *op,
                             const struct hf_force *force)

@@ -6,10 +6,11 @@
  *
  * A change of that list also rewrites the epoch record, which stores the upper
  * part of the fencing tokens. Every grant is conditional on the epoch record,
- * so a grant that was decided before the freeze cannot commit after it. The
- * change itself is conditional on the epoch record too. So the change can be
- * repeated after an unknown outcome: of the first write and its repetition, at
- * most one commits.
+ * so a grant that was decided before the freeze cannot commit after it.
+ *
+ * The change is itself conditional on the epoch record being unchanged. That
+ * makes it safe to repeat after an unknown outcome: whichever write commits
+ * first rewrites the epoch record, and so fails the other's condition.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -154,9 +155,10 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
         return HF_ERR_NOMEM;
     }
     for (size_t i = 0; i < freezes->count; i++) {
-        /* Replace or lift the freeze of the requested prefix even if it seems
-         * to have ended, because our clock may be ahead of other arbiters'
-         * clocks. */
+        /* Keep the freezes of other prefixes, unless they have ended. A freeze
+         * of the requested prefix is replaced or lifted even if it seems to
+         * have ended. Our clock may be ahead, so other arbiters may still
+         * enforce that freeze. */
         if (strcmp(freezes->list[i].prefix, request->key) != 0) {
             if (freezes->list[i].until_wall_ms > now_ms(op))
                 all[count++] = freezes->list[i];

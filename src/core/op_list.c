@@ -42,8 +42,11 @@ static void add_page(struct hf_op *op, const char *prefix)
 {
     char *after = op->u.listing.after[op->txn.branch.then_count];
     const struct hf_list_in *in = &op->request->in.list;
-    /* While we skip over keys that the client may not see, read the largest
-     * pages possible, whatever limit the client has set. */
+    /*
+     * If the previous page had only keys that the client may not see, our
+     * cursor has moved past the client's. Then read the largest pages possible,
+     * whatever limit the client has set, to get past the hidden keys quickly.
+     */
     bool skips = strcmp(op->u.listing.cursor, in->after) != 0;
 
     snprintf(after, HF_PATH_SIZE, "%.*s%s",
@@ -111,11 +114,11 @@ static void list_refused(struct hf_op *op)
         char cursor[HF_CURSOR_SIZE];
 
         /*
-         * Build the record's page cursor (api/page.h). Each count of refused
-         * requests is returned as a record of the kind "waiter", and a waiter's
-         * cursor has "//" after the key. The suffix is needed because it
-         * affects the order: "a-b//" sorts before "a//", although "a-b" sorts
-         * after "a".
+         * Build the record's page cursor (api/page.h), to test whether the
+         * record comes after the client's cursor. A count of refusals is
+         * returned as a record of the kind "waiter", so its cursor is the key
+         * followed by "//". Comparing the bare key would give another order:
+         * "a-b" sorts after "a", but "a-b//" sorts before "a//".
          */
         snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
         if (hf_policy_shows(op, out->infos[i].key) &&
@@ -251,8 +254,10 @@ static bool finish_page(struct hf_op *op)
     const struct hf_list_in *in = &op->request->in.list;
     struct hf_records *out = &op->request->out.records;
 
-    /* Each kind of record was read with its own limit. The page is complete
-     * only up to the lowest key at which one of these reads stopped. */
+    /* Holds, waiters and the other kinds of record were read separately, and
+     * each read may have stopped at its limit. Beyond the key at which a read
+     * stopped, records of that kind are missing. So end the page at the lowest
+     * such key. */
     out->next[0] = '\0';
     for (size_t i = 0; i < list_count(op); i++) {
         char last[HF_PATH_SIZE];

@@ -121,10 +121,11 @@ static void was_read(struct hf_op *op)
     struct hf_error error;
 
     /*
-     * If the epoch record has changed, make the core read that record and the
-     * shard map again. The core might otherwise not notice that a move of keys
-     * between clusters is over: it refuses requests according to its cached
-     * map, and a refused request never reads the store.
+     * If the epoch record has changed, the shard map may have changed too, so
+     * make the core read both again. The core might not notice in any other
+     * way. While keys move between clusters, it refuses requests for them by
+     * its cached map, without asking the store. It could thus go on refusing
+     * them after the move has ended.
      */
     if (!hf_seal_agrees(op->core, epoch))
         hf_seal_forget(op->core);

@@ -2,13 +2,15 @@
 /*
  * RELEASE: release the hold that has this token. The hold's last-change
  * revision must equal the revision in the token, so an old token releases
- * nothing. If nobody waits, one transaction deletes the hold. If somebody
- * waits, the release of an exclusive hold is normally a hand-off: the same
- * transaction puts the hold of the next waiter. After the release of the last
- * share (shared hold), a second transaction makes the hand-off. A hand-off
+ * nothing. If nobody waits, one transaction deletes the hold.
+ *
+ * If somebody waits, the release of an exclusive hold is normally a hand-off:
+ * the same transaction puts the hold of the next waiter. After the release of
+ * the last share (shared hold), a second transaction makes the hand-off.
+ *
+ * A hand-off must not give the key to a waiter whose lease has ended. So it
  * requires the waiter's row (its record in the queue) to be unchanged. The row
- * is attached to the waiter's lease, so an unchanged row proves that the lease
- * still exists.
+ * is attached to that lease, and would have been deleted with it.
  *
  * If the client says how its job ended, the transaction also puts that result,
  * as the key's last-run record (core/last_run.h). If the store has no room for
@@ -169,14 +171,16 @@ static bool sweep(struct hf_op *op)
  * Read the hold before releasing it. A release begins with this read in two
  * cases.
  *
- * First, if the current epoch (the upper part of fencing tokens) is unknown or
- * is not the token's. A revision identifies a grant only within one epoch, and
- * a local store can raise its epoch and keep the holds. So the epoch in the
- * hold's record must be compared with the token's.
+ * The first case is that the current epoch (the upper part of fencing tokens)
+ * is unknown, or is not the token's. The token may still be valid, because a
+ * local store can raise its epoch and keep the holds. But a matching revision
+ * then does not prove that the token belongs to this hold, since revisions can
+ * repeat in different epochs. So the epoch in the hold's record must be
+ * compared with the token's.
  *
- * Second, in an arbiter, unless use_cached_hold succeeds. Other clients of an
- * arbiter can know the token, so the record must show that the hold belongs to
- * this client.
+ * The second case is a release in an arbiter, unless use_cached_hold succeeds.
+ * Other clients of an arbiter can know the token, so the record must show that
+ * the hold belongs to this client.
  */
 static void read_hold(struct hf_op *op)
 {
@@ -196,14 +200,14 @@ static void read_hold(struct hf_op *op)
 }
 
 /*
- * Add the session's bookkeeping to the release transaction. Tell the store that
- * the lease is losing a hold, so that the next renewal of the lease does not
- * use a cached answer. If this is the session's last hold, also delete the
- * session record, unless some write of the session had an unknown outcome
- * (was_unsure). That write may still be on its way to the store, and may be
- * conditional on the session record being absent. Deleting the record could
- * then let the write commit late. So such a session keeps its record until its
- * lease ends.
+ * Add two things to the release transaction. First, tell the store that the
+ * lease is losing a hold, so that the next renewal reads the session's holds
+ * again. Second, if this is the session's last hold, delete the session record.
+ *
+ * The record is kept, until its lease ends, if an earlier write of the session
+ * had an unknown outcome (was_unsure). That write may still be on its way to
+ * the store, with the condition that the session record is absent. The record
+ * is what makes the write fail, so deleting it could let the write commit late.
  */
 static void update_session(struct hf_op *op)
 {
@@ -398,9 +402,11 @@ static void not_held(struct hf_op *op)
 }
 
 /*
- * A delete or a hand-off has failed its conditions, or the read of the hold has
- * shown that somebody waits. Decide from the reads whether the hold is gone, is
- * handed off, or is deleted despite the waiters.
+ * Decide how to continue when the hold could not simply be deleted: a delete or
+ * a hand-off has failed its conditions, or the read of the hold has shown that
+ * somebody waits. If the hold is gone, answer the client. Otherwise hand the
+ * key to the next waiter if that is possible, and else delete the hold even
+ * though clients wait.
  */
 static void handle_conflict(struct hf_op *op)
 {
@@ -473,11 +479,11 @@ static void handle_read(struct hf_op *op)
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
         /*
-         * Tell the caller which lease the hold was on, by setting the request's
-         * session.lease. Do so if the request names no session or, in an
-         * arbiter, if this is not the session's last hold. In the other cases
-         * the caller may close the named session next, and needs that session's
-         * own lease in session.lease to do so.
+         * Report the lease of the hold to the caller, in the request's
+         * session.lease. This overwrites the lease of the session that the
+         * request names, which the caller needs if it closes that session next.
+         * So report the lease only if the request names no session or, in an
+         * arbiter, if this is not the session's last hold.
          */
         if (op->request && (!release->session.id[0] ||
                             (op->core->options.in_arbiter && !release->last)))
@@ -523,14 +529,13 @@ static void handle_deleted(struct hf_op *op)
  * because the store may have had no room for that record. Returns false if the
  * request had no such record. Otherwise the result depends on the outcome.
  *
- * For UNKNOWN, return true if the error is NOSPACE. On SQLite (keeps_epoch),
- * return true for every error. There an unknown outcome usually means that
- * writing to the disk has failed, although it has other causes too, such as a
- * database file that was replaced.
+ * If the outcome is UNKNOWN, return true for the error NOSPACE. On SQLite
+ * (keeps_epoch) return true for every error, because there an unknown outcome
+ * usually means that writing to the disk has failed.
  *
- * For FAILED, return true for every error except UNAVAILABLE. For UNAVAILABLE,
- * return true only if the store takes no new records for a while (remaining_ms
- * is set).
+ * If the outcome is FAILED, return true unless the store is simply unavailable.
+ * The error UNAVAILABLE with remaining_ms set does not count as that: it means
+ * that the store takes no new records for a while, so return true for it.
  */
 static bool has_no_room_for_result(const struct hf_op *op,
                                    const struct hf_store_request *store)
@@ -544,10 +549,11 @@ static bool has_no_room_for_result(const struct hf_op *op,
 }
 
 /*
- * Release without the last-run record. If the job has failed, a plain release
- * would hide that from the history. So if this is the session's last hold,
- * revoke the lease instead: the history then shows a run whose holder died,
- * which counts as a failure too.
+ * The store has no room for the last-run record, so free the key without
+ * writing the job's result. For a job that has failed, the history would then
+ * show an ordinary release, and hide the failure. So if the job has failed and
+ * this is the session's last hold, revoke the lease instead. The history then
+ * shows a run whose holder died, which counts as a failure too.
  */
 static void release_without_result(struct hf_op *op)
 {

@@ -13,9 +13,10 @@
  * same result as before. The read is then skipped.
  *
  * If the read shows that operators have revoked the session, the renewal is
- * refused. The core remembers the lease of such a session. At the next renewal
- * of that lease, the read comes before the keepalive. Otherwise a client that
- * keeps asking would keep the lease alive.
+ * refused. But the keepalive has already extended the lease, so a client that
+ * keeps asking could keep the lease alive for ever. To prevent that, the core
+ * remembers the lease. Later renewals of it read first, and send no keepalive
+ * if the session is still revoked.
  */
 #include <string.h>
 
@@ -235,10 +236,12 @@ static void handle_read(struct hf_op *op)
         const struct hf_record *hold = record_of_hold(op, i);
         struct hf_error error;
 
-        /* If the hold is attached to another lease, report it as not held. The
-         * end of such a hold would not change the version of our lease. So if
-         * we reported it as held, later renewals could skip the read and miss
-         * its end. */
+        /*
+         * Report a hold that is attached to another lease as not held. Later
+         * renewals skip this read as long as the version of our own lease is
+         * unchanged. The end of a hold on another lease would not change that
+         * version, so they would go on reporting the hold after it has ended.
+         */
         if (hold && op->core->options.in_arbiter &&
             hold->lease != request->session.lease)
             hold = NULL;
@@ -257,11 +260,11 @@ static void handle_read(struct hf_op *op)
         return;
     }
     hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
-    /* The epoch record may have been rewritten without a change of the epoch.
-     * If so, drop the cached record, whose revision is now outdated. Each
-     * keepalive compares the stored record with the cached revision. With an
-     * outdated revision that comparison would keep failing, and each renewal
-     * would need a read. */
+    /* A freeze, for example, rewrites the epoch record without changing the
+     * epoch. That does not fail this renewal, but the core must read the record
+     * again. A renewal can skip its read only if the record still has the
+     * revision that the core has cached. So with an outdated revision, no
+     * renewal could skip it. */
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     renewed(op);
@@ -321,8 +324,9 @@ static void refuse_revoked(struct hf_op *op)
 }
 
 /*
- * The revocation that the core remembered is not in the store: it has ended
- * with its lease, or the store was replaced. Renew in the normal way.
+ * The core remembered this lease as revoked, but the read has found no record
+ * of a revocation. That record has ended with the lease, or the store was
+ * replaced. Forget the lease, and renew in the normal way.
  */
 static void forget_revoked(struct hf_op *op)
 {

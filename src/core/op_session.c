@@ -162,11 +162,14 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
 }
 
 /*
- * Return whether to keep trying to put abandoned/SESSION and close the session
- * during an outage. A grant that is still on its way to the store may commit
- * when the store is back. This arbiter has not told the client about the
- * session, so the client cannot close it. If we gave up, the key might stay
- * taken until the lease expires.
+ * We are closing a session whose grant could not be delivered, and the store
+ * has not confirmed our request. Return whether to try again, which we do
+ * during an outage, up to a time limit.
+ *
+ * The session may hold the key, or a delayed grant may still commit when the
+ * store is back. The client cannot close the session, because this arbiter has
+ * never told the client about it. So if we gave up, the key might stay taken
+ * until the lease expires.
  */
 static bool must_try_again(const struct hf_op *op,
                            const struct hf_store_request *store)
@@ -192,10 +195,11 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
                       send->store.outcome == HF_OUTCOME_COMMITTED;
 
     /*
-     * Set `was_adopted`, which says that another arbiter may have taken the
-     * session over, unless our record abandoned/SESSION was certainly written.
-     * This applies even if the lease is gone now: another arbiter may have
-     * adopted the session earlier, and the job may have run.
+     * Tell the caller in `was_adopted` whether another arbiter may have taken
+     * the session over. Only a successful put of abandoned/SESSION rules that
+     * out, so every other outcome sets the flag. That includes a lease that is
+     * already gone: the session may have been adopted, and its job may have run
+     * and ended.
      */
     if (op->request && op->state == CLOSE_ABANDON)
         op->request->out.close.was_adopted =

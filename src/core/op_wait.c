@@ -92,11 +92,11 @@ static void adapt_poll_rate(struct hf_op *op,
 }
 
 /*
- * Return whether the transaction that puts our row into the queue omits the
- * read of the queue. It does on a store where a failed transaction costs a
- * commit (etcd); the waiter then reads the queue later. The transactions of
- * many joining waiters can thus be merged into one commit, since none of them
- * reads what the others write.
+ * Return whether to put our row into the queue without reading the queue in the
+ * same transaction. This is done on etcd, where the store merges transactions
+ * into one commit only if none of them reads what another writes. Without the
+ * read, many waiters can join in one commit. Each of them reads the queue
+ * later, if it needs to.
  */
 static bool joins_without_reading(const struct hf_op *op)
 {
@@ -417,12 +417,15 @@ static const char *row_ahead(struct hf_op *op, size_t place)
 }
 
 /*
- * Build the poll of a waiter that is too far back to take the key. It reads the
- * queue. It also has a condition on each row at the head of the queue, because
- * that makes the SQLite store remove the rows whose owners are dead. The store
- * does that only in a transaction that writes, so the poll includes a delete of
- * the first row. The delete changes nothing, because it runs only if that row
- * is already absent.
+ * Build the poll of a waiter that is too far back to take the key. The poll
+ * reads the queue, and makes the SQLite store remove dead waiters from its
+ * head.
+ *
+ * The store removes the row of a dead waiter when it tests a condition on that
+ * row. So the poll has a condition on each of the first rows. But the store
+ * removes rows only in a transaction that writes, so the poll also includes a
+ * dummy write: it deletes the first row, on condition that this row is already
+ * absent.
  */
 static void poll_from_far_back(struct hf_op *op)
 {
@@ -513,10 +516,10 @@ static void continue_after_poll(struct hf_op *op,
     again = seen->wait->changed != acquire->wait_revision;
     acquire->wait_revision = seen->wait->changed;
     acquire->wait_created = seen->wait->created;
-    /* `moved` means that all rows that we knew to be ahead of ours are gone. If
-     * the owners of those rows were killed, the owners of the next rows may be
-     * dead too, so poll again immediately. This loop ends, because no row is
-     * ever added ahead of ours. */
+    /* `moved` means that all the rows that this poll tested are gone. It tested
+     * only the first few rows ahead of ours. If their waiters were killed, the
+     * next waiters may be dead too, so poll again immediately to remove those.
+     * This loop ends, because no row is ever added ahead of ours. */
     moved =
         !acquire->only_reads && op->txn.branch.held && acquire->ahead_count > 0;
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen->waits);
@@ -574,9 +577,10 @@ void hf_wait_leave(struct hf_op *op)
     hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
     hf_acquire_add_reads(op, HF_THEN);
     hf_acquire_add_reads(op, HF_OTHERWISE);
-    /* In a long queue, replace the read of the queue with a cheap count of our
-     * own row. Waiters that do not read the queue can leave it together in one
-     * group commit. */
+    /* If the queue is long, do not read it. The store merges transactions into
+     * one commit only if none of them reads what another writes, so without
+     * that read many waiters can leave in one commit. A cheap count of our own
+     * row takes the place of the read. */
     if (hf_acquire_is_crowded(op)) {
         op->txn.then[op->txn.branch.then_count - 1] =
             op->txn.otherwise[op->txn.branch.otherwise_count - 1] =

@@ -56,9 +56,13 @@ struct seen {
 
 /*
  * These constants limit the time that watchers spend on decoding; see
- * take_turn. Each change adds NS_PER_CHANGE to a backlog, which shrinks as time
- * passes. NS_PER_CHANGE is about three times what it takes to decode and send a
- * change. A watcher need not wait while the backlog is below NS_AT_ONCE.
+ * take_turn. The core does not measure that time. It charges NS_PER_CHANGE for
+ * each change that a watcher decodes, and makes further watchers wait until the
+ * charged time has passed. They need not wait if less than NS_AT_ONCE of it is
+ * left.
+ *
+ * NS_PER_CHANGE is about three times what it really takes to decode and send a
+ * change, so the watchers get about a third of the time.
  */
 enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 
@@ -66,11 +70,11 @@ enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 struct step {
     const struct seen *seen;
     size_t count;
-    /* The step contains a result, an abandonment or a force-release. Only in
-     * that case is the step searched for these records, once for each event.
-     * This saves much time when an operator raises the epoch: that step deletes
-     * all holds and waiters, and so has very many changes, but none of these
-     * records. */
+    /* The step contains a result, an abandonment or a force-release. Each event
+     * searches its whole step for such records, which takes quadratic time, so
+     * the search is skipped if this is false. That matters when an operator
+     * raises the epoch: that step deletes all holds and waiters, but has none
+     * of these records. */
     bool has_details;
     bool advances_epoch;
 };
@@ -168,8 +172,9 @@ static bool is_window(const struct seen *seen)
 }
 
 /*
- * Return whether this result belongs to a holder whose record was overwritten
- * by the next holder's. In that case no delete reports the end of the old hold.
+ * Return whether the job with this result has handed its key directly to an
+ * exclusive waiter. Such a hand-off overwrites the record of the hold, so the
+ * step has no delete that would report the end of the old hold.
  */
 static bool is_handed_on(const struct step *step, const struct seen *of)
 {
@@ -348,10 +353,11 @@ static void fill_event(const struct hf_request *request,
     if (seen->is_last_run)
         event->info.who.epoch = hf_token_epoch(seen->info.token);
     /*
-     * Add the job's result to the event, except to a HANDED_OVER event if the
-     * request has set `not_started`. Despite its name, that option also makes a
-     * hand-off report the previous holder's result in a separate RELEASED
-     * event, so the result would appear twice.
+     * Add the job's result to the event, unless it would then appear twice.
+     * That can happen at a hand-off. If the request has the option
+     * `not_started`, which adds all the events that an audit trail needs, the
+     * previous holder's result is reported in a RELEASED event of its own. The
+     * HANDED_OVER event then omits it.
      */
     if (kind != HF_EVENT_HANDED_OVER || !request->in.watch.not_started)
         add_result(step, event);
@@ -566,9 +572,10 @@ static void handle_changes(struct hf_op *op)
 }
 
 /*
- * Add the estimated decoding time of these changes to *busy_until. Returns
- * whether the backlog, not counting these changes, is small enough that they
- * may be decoded now.
+ * *busy_until is the time until which earlier decoding has been charged; see
+ * NS_PER_CHANGE. Move it ahead by the charge for this watcher's changes.
+ * Returns true if the watcher may decode now, that is, if the old value was
+ * less than NS_AT_ONCE in the future.
  */
 static bool reserve_time(const struct hf_op *op, struct hf_time *busy_until)
 {
@@ -599,11 +606,13 @@ static void take_turn(struct hf_op *op)
 
 /*
  * Decode the changes of a watcher whose turn has come, or postpone that once
- * more. On a busy machine the turns of many watchers can be overdue at once,
- * and they would all decode in one burst. To prevent that, a second backlog,
- * `decoding_until`, counts only the decoding that has really begun here. If
- * that backlog is too large, the watcher sleeps until the time
- * `decoding_until`.
+ * more.
+ *
+ * take_turn gives the watchers wake-up times that are spread out. But if a busy
+ * machine delays the arbiter, many of those times pass together, and the
+ * watchers would all decode in one burst. So each watcher is charged a second
+ * time when it really decodes, on `decoding_until`. If that time is already too
+ * far in the future, the watcher sleeps until then.
  */
 static void turn_has_come(struct hf_op *op)
 {

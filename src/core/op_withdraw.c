@@ -7,11 +7,13 @@
  * So this operation puts the record withdrawn/GRANT, on a lease that is never
  * renewed. GRANT is the grant id, which all copies of the ACQUIRE share. In an
  * arbiter, an ACQUIRE can take a free key or join the queue only while
- * withdrawn/GRANT is absent. The operation also deletes any record that a copy
- * has put into the key's queue. If a copy has got the key, the operation
- * deletes that hold, unless the client says that it uses the grant. With the
- * hold it normally deletes the minimum hold, the record that would keep the key
- * taken for some time after a release.
+ * withdrawn/GRANT is absent.
+ *
+ * A copy may also have arrived already. If it has joined the key's queue, the
+ * operation deletes its record there. If it has got the key, the operation
+ * deletes the hold, unless the client says that it uses that grant. Together
+ * with the hold it normally deletes the grant's minimum hold, which would
+ * otherwise keep the key taken for some time.
  */
 #include <string.h>
 
@@ -77,10 +79,9 @@ static void release_stray_hold(struct hf_op *op)
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     /* As long as the hold exists, the key's minimum hold is the one that came
-     * with this grant, so it is safe to delete. But keep the minimum hold if it
-     * has replaced the duplicate window of an earlier run. That window kept
-     * other hosts from repeating the earlier run, and the minimum hold now has
-     * to do so. */
+     * with this grant, so it is safe to delete. But keep it if it has
+     * overwritten the duplicate window of an earlier run. Deleting it would
+     * then let other hosts repeat that earlier run. */
     if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = RELEASE;

@@ -142,9 +142,10 @@ void hf_policy_make_grant_id(const struct hf_op *op,
     for (int half = 0; half < 2; half++) {
         uint64_t made;
 
-        /* The first byte of the input gives each half of the grant id its own
-         * hash. That byte also makes the input differ from the input for any
-         * session id. */
+        /* The grant id consists of two hashes of the same data. A different
+         * first byte makes the two differ. Neither byte is a digit of a session
+         * id, whose hash uses the same secret, so the two kinds of hash never
+         * have the same input. */
         text[0] = half ? 'H' : 'G';
         made = hf_siphash(op->core->options.session_key_at, text,
                           1 + HF_GRANT_ID_SIZE + size);
@@ -770,10 +771,11 @@ static bool allows_cluster(struct hf_op *op)
 }
 
 /*
- * Return whether the class has changed in a way that the request does not
- * reflect: the client used older rules to choose its key, or the class now
- * demands a longer minimum hold (the time for which the key stays taken after a
- * grant) than the request's record has.
+ * Return whether the request was prepared under rules of the class that have
+ * changed since. There are two such cases. The client chose its key by a
+ * version of the class that is no longer current (`digest` differs). Or the
+ * class now demands a longer minimum hold (the time for which the key stays
+ * taken after a grant) than the one that was computed for the request.
  */
 static bool is_outdated(const struct hf_op *op, const struct hf_class *class)
 {

@@ -24,10 +24,11 @@ void hf_policy_make_session_id(const struct hf_op *op, hf_lease_id lease,
                                int64_t ttl_ms, char id[HF_SESSION_ID_SIZE]);
 
 /*
- * Derive the grant id for the records of an ACQUIRE from the id that the client
- * has `asked` for. An arbiter hashes it together with the client's identity.
- * Grant ids are public and are part of paths, so a client must not be able to
- * choose the id of another client.
+ * Compute `grant`, the grant id for the records of an ACQUIRE, from the id
+ * `asked` that the client has sent. Outside an arbiter the two are the same. An
+ * arbiter hashes `asked` together with the client's identity. Otherwise a
+ * client could send another client's grant id, which is public, and get the
+ * same paths in the store as that client.
  */
 void hf_policy_make_grant_id(const struct hf_op *op,
                              const uint8_t asked[HF_GRANT_ID_SIZE],

@@ -165,10 +165,10 @@ bool hf_quota_begin(struct hf_op *op, const struct hf_class *class)
 }
 
 /*
- * If the quota has admitted a write of this operation, record that the store
- * has answered that write (space->answered). The core then no longer adds the
- * write to the results of later counts, because those results already include
- * it if it was committed.
+ * Call this when the write that the quota has admitted for this operation is
+ * over. Does nothing if there is no such write. While a write is in progress,
+ * the core adds it to the store's count of the namespace, because the count may
+ * miss it. Counts that are requested from now on need no such correction.
  */
 static void end_pending_write(struct hf_admission *quota)
 {

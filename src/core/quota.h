@@ -42,13 +42,14 @@ struct hf_space {
     uint64_t answered[2];
     /* `counted` is the result of the store's last count, and `counted_at` is
      * when it arrived. `in_count` is the value that `answered` had when the
-     * count was sent, that is, the number of admitted writes that the count
-     * certainly reflects. */
+     * core asked for that count. Those writes were finished by then, so the
+     * count reflects them. It may miss the other admitted writes. */
     uint64_t counted[2];
     uint64_t in_count[2];
     struct hf_time counted_at;
-    /* The state of the rate limit: each admitted request moves this time ahead
-     * by 1 s / rate. */
+    /* The state of the rate limit. Each admitted request moves this time ahead
+     * by 1 s / rate. A request is refused if it would move this time more than
+     * a second into the future. */
     struct hf_time paid_until;
     uint64_t refused;
     char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE];

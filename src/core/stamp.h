@@ -2,9 +2,14 @@
 /*
  * The policy stamp is a part of a cluster's epoch record (see core/seal.h). The
  * stamp names the newest policy (the set of lock classes) and the classes that
- * this policy changes. Every grant is conditional on the epoch record, so an
- * arbiter that still has older rules for a class notices the stamp, and grants
- * nothing in that class. See docs/internals/policy.md.
+ * this policy changes.
+ *
+ * The stamp keeps an arbiter that has not yet loaded the newest policy from
+ * granting by outdated rules. Every grant requires the epoch record to be
+ * unchanged. So once a stamp is written, the arbiter's next grant fails, and
+ * the arbiter reads the record and finds the stamp. It then grants nothing in
+ * the changed classes until it has the new policy. See
+ * docs/internals/policy.md.
  */
 #ifndef HF_CORE_STAMP_H
 #define HF_CORE_STAMP_H
@@ -38,8 +43,10 @@ bool hf_stamp_outdates(const struct hf_stamp *stamp, int64_t at_ms,
                        const char *class_name);
 
 /*
- * Return the stamp to write if the store has `stored` and a policy change wants
- * to write `wanted`.
+ * Return the stamp that a policy change must write. `wanted` describes that
+ * change alone, and `stored` is the stamp that is in the store now. The result
+ * is `wanted`, unless `stored` names a policy newer than the one that the
+ * change replaces. In that case the result covers both stamps.
  */
 struct hf_stamp hf_stamp_merge(const struct hf_stamp *stored,
                                const struct hf_stamp *wanted);

@@ -504,7 +504,7 @@ SET search_path = pg_catalog, pg_temp
 AS $right$
 DECLARE
     -- current_user would be wrong: under SECURITY DEFINER it is the owner of
-    -- the marks.
+    -- the table holdfast.mark, not the caller.
     caller CONSTANT name :=
         coalesce(nullif(current_setting('role'), 'none'), session_user);
 BEGIN

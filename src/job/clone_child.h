@@ -4,12 +4,15 @@
  * calls such a process a "clone child": it sends no SIGCHLD when it exits, and
  * only a wait with __WCLONE or __WALL reports it.
  *
- * Two helpers are clone children: the signal sentinel (job/signal_sentinel.h)
- * and the collector of the job's output (cmd/lockrun/output.h). The guardian,
- * which is the helper between lockrun and the command, is an ordinary child. If
- * the guardian is killed, the job's processes become children of lockrun.
- * ECHILD from waitid(2) then proves that all of them have exited, even while
- * the two helpers still run. That proof needs no /proc.
+ * lockrun needs this if the guardian, its helper process that is the command's
+ * parent, is killed. The job's processes then become children of lockrun, and
+ * lockrun knows that they have all exited when waitid(2) fails with ECHILD. An
+ * ordinary helper process that is still running would prevent that ECHILD, and
+ * lockrun would need /proc to tell the helper from the job.
+ *
+ * So the signal sentinel (job/signal_sentinel.h) and the collector of the job's
+ * output (cmd/lockrun/output.h) are clone children. The guardian itself is an
+ * ordinary child.
  */
 #ifndef HF_JOB_CLONE_CHILD_H
 #define HF_JOB_CLONE_CHILD_H

@@ -126,8 +126,12 @@ static bool is_copy_of_output(const struct daemons *daemons, pid_t thread,
         return strcmp(name, output) == 0;
     }
     for (int own = STDOUT_FILENO; own <= STDERR_FILENO; own++) {
-        /* A daemon may have opened the job's log file by itself; kcmp(2) then
-         * returns a positive number. If kcmp fails, we assume a duplicate. */
+        /*
+         * The same name does not prove a duplicate, because a daemon may have
+         * opened the job's log file by itself. kcmp(2) returns 0 for a
+         * duplicate, and a positive number for a file that was opened
+         * separately. If kcmp fails, we assume a duplicate.
+         */
         if (read_file_name(getpid(), own, output) &&
             strcmp(name, output) == 0 &&
             syscall(SYS_kcmp, getpid(), thread, KCMP_FILE, own, fd) <= 0)
@@ -164,10 +168,13 @@ static bool thread_has_saved_output(const struct daemons *daemons, pid_t thread)
 }
 
 /*
- * Whether the process is running and has closed the job's output. We ask each
- * thread, because /proc/PID/fd is empty once the first thread has exited. An
- * exiting thread shows no descriptors either, so at least one thread must still
- * be running after we have examined it.
+ * Whether the process is running and has closed the job's output. We look at
+ * the descriptors of each thread, because /proc/PID/fd is empty once the first
+ * thread has exited.
+ *
+ * A thread that is exiting shows no descriptors either, and so would appear to
+ * have closed the output. To rule that out, we check after reading a thread's
+ * descriptors whether the thread is still running. At least one thread must be.
  *
  * If /proc does not reveal the descriptors, as for a process of another user,
  * they count as closed. Such a process is treated as a daemon as soon as it has
@@ -241,13 +248,14 @@ bool daemons_all_detached(struct tree *tree)
 
 /*
  * If each process in `pids` is a daemon or a zombie, returns the number of
- * daemons. Otherwise returns 0. Zombies are allowed because a daemon need not
- * reap its children.
+ * daemons. Otherwise returns 0, which makes lockrun keep waiting. Zombies are
+ * allowed because a daemon need not reap its children.
  *
- * A process that is still exiting makes the result 0; lockrun waits for that
- * exit, and can then remove the job's cgroup. A process that has already been
- * reaped also makes the result 0, because it may have left a child that is
- * missing from `pids`.
+ * The result is also 0 if a process is in the middle of exiting. If lockrun
+ * waits for that exit, the job's cgroup may become empty and can then be
+ * removed. And the result is 0 if a process has exited and been reaped since it
+ * was listed, because it may first have forked a child that is missing from
+ * `pids`.
  */
 static size_t count_daemons(const struct daemons *daemons,
                             const struct pids *pids)
@@ -270,10 +278,11 @@ static size_t count_daemons(const struct daemons *daemons,
  * `known`, and adds them. Returns true if any running process of the job is not
  * a daemon, or if the job cannot be listed.
  *
- * This scan is needed because following the lists of children in /proc can miss
- * a process in two ways. /proc may hide its parent. Or the process may be
- * orphaned while we read, and move from a list that we have not read yet to one
- * that we have already read: that of our subreaper, the guardian (guardian.h).
+ * `known` was built by reading the lists of children in /proc from the top
+ * down, which can miss a process in two ways. First, /proc may hide its parent,
+ * whose list we then cannot read. Second, its parent may exit before we reach
+ * the parent's list. The process then becomes a child of the guardian
+ * (guardian.h), whose list we have already read.
  */
 static bool scan_finds_worker(const struct daemons *daemons, struct tree *tree,
                               struct pids *known)
@@ -304,14 +313,14 @@ bool daemons_only(struct daemons *daemons, struct tree *tree)
     if (daemons_marker_is_closed(daemons) && list_job(tree, &first))
         count = count_daemons(daemons, &first);
     /*
-     * A process may have forked a worker after we listed it, and may have
-     * exited or closed the output before we examined it. So we list the job a
-     * second time, and require that there is no new process.
+     * All processes in the first list may look like daemons although the job is
+     * still at work: one of them may have forked a worker after we made the
+     * list, and then exited or closed the output before we examined it. So we
+     * list the job a second time, and require that there is no new process.
      *
-     * The second list could miss that worker if a process exits or is reaped
-     * while we read /proc, because that changes the kernel's lists of children.
-     * So we count the daemons again, and require that all daemons are still
-     * running.
+     * That second list can itself be incomplete if a process exits while we
+     * read /proc, because the exit changes the kernel's lists of children. So
+     * we also count the daemons again, and require the same number as before.
      */
     is_match = count > 0 && list_job(tree, &second) &&
                pids_has_all(&first, &second) &&

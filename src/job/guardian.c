@@ -25,11 +25,11 @@
 #define RESUME_AFTER hf_span_ms(1000)
 
 /*
- * The command must have started by the deadline `kill_at`, at which the job is
- * due for SIGKILL. If lockrun is waiting for the start and wakes up more than
- * LATE after the deadline, we assume that lockrun was stopped or not scheduled.
- * The same may have happened to the guardian, so it gets EXTRA_TIME to report
- * that the command has started.
+ * lockrun kills a command that is still starting at the deadline `kill_at`. But
+ * if lockrun wakes up more than LATE after that deadline, it was probably
+ * stopped or not scheduled, and the guardian may have been too. The command may
+ * then have started in time, without the guardian having reported it yet. So
+ * lockrun waits EXTRA_TIME for that report before it kills.
  */
 #define LATE hf_span_ms(20)
 #define EXTRA_TIME hf_span_ms(25)
@@ -92,9 +92,10 @@ static bool wait_for_child(struct hf_span most)
 
 /*
  * Waits until the guardian has started the command. On a slow file system
- * execve() can take a long time. If it has not completed by the deadline, we
- * kill the command before it can run; the guardian does the same, unless it is
- * stopped itself.
+ * execve() can take a long time, and the lease is not renewed meanwhile. If
+ * execve() has not completed by the deadline, we kill the new process, so that
+ * the command does not run without a lease. We cannot leave this to the
+ * guardian, which may be stopped or suspended in vfork(2).
  *
  * This function consumes SIGCHLD. No state change is lost by that, because the
  * caller checks all children afterwards.

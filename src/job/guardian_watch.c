@@ -36,9 +36,10 @@
  * before it sends SIGTERM. */
 #define TERM_LATE_AFTER hf_span_ms(1000)
 /*
- * The interval at which we check a command that is due for SIGTERM but has a
- * stop signal pending. We must poll, because the kernel does not report when
- * such a command is resumed.
+ * SIGTERM is withheld from a command that is effectively stopped, although the
+ * kernel has not reported a stop (see check_pending_stop). The kernel does not
+ * report the resumption of such a command either, so we check again at this
+ * interval.
  */
 #define STOP_CHECK_INTERVAL hf_span_ms(20)
 /* If the guardian wakes up this much later than it planned, it was stalled. */
@@ -448,10 +449,15 @@ static struct hf_time kill_due(const struct guard *guard)
 }
 
 /*
- * Returns true if SIGTERM is due, but the command has received a stop signal on
- * which it cannot act yet (see proc_is_stopping). We treat such a command as
- * stopped, because SIGTERM and the accompanying SIGCONT would make it run
- * again.
+ * Returns true if SIGTERM is due, but must be withheld because the command is
+ * effectively stopped: it has a stop signal pending, or waits in vfork(2) for a
+ * stopped child (see proc_is_stopping). We resume the job whenever we send
+ * SIGTERM, so the command could otherwise continue its work although its lease
+ * is about to expire.
+ *
+ * The kernel does not report when this state ends. So each check that finds the
+ * state stores the current time in `resumed_at`, and the time of the last such
+ * check serves as the time of the resumption.
  */
 static bool check_pending_stop(struct guard *guard)
 {
@@ -520,9 +526,10 @@ static bool should_leave_running(const struct guard *guard)
 
 /*
  * Called when the stopped command has been resumed. If its SIGTERM is already
- * due, records the time, which makes terminate_at delay the signal. The delay
- * is granted only once for each value of `term_at`, so that repeated stops
- * cannot postpone SIGTERM forever.
+ * due, records the time, so that terminate_at postpones the signal and lockrun
+ * gets a chance to renew the lease. We postpone the signal in this way only
+ * once until lockrun moves `term_at`. Otherwise, stopping and resuming the
+ * command repeatedly would postpone SIGTERM again and again.
  */
 static void note_resumption(struct guard *guard)
 {
@@ -576,9 +583,10 @@ static void wait_until(struct guard *guard, struct hf_time at)
     hf_sys_poll(sys, ready, 3, at);
     guard->now = sys->steady(sys);
     /*
-     * If we woke up late, record the time, because SIGTERM and SIGKILL are
-     * postponed after a stall. If SIGKILL is already being delayed, keep the
-     * earlier time, so that repeated stalls cannot delay SIGKILL forever.
+     * If we woke up late, we were stalled. Record the time, because SIGTERM and
+     * SIGKILL are postponed for a while after a stall, counted from this time.
+     * If SIGKILL is already being postponed, keep the time of the earlier
+     * stall, so that repeated stalls cannot postpone it forever.
      */
     if (!guard->is_delaying_kill &&
         hf_time_reached(hf_time_add(at, LATE), guard->now))
@@ -629,9 +637,11 @@ void guardian_watch(struct guardian_page *page,
     detach_from_caller(&guard);
     tree_set_job(tree, page->job);
     /*
-     * If lockrun is still our parent, the pidfd certainly refers to lockrun.
-     * Otherwise lockrun has exited, and the pidfd may refer to another process
-     * that reuses its pid.
+     * start_command has opened a pidfd by lockrun's pid. If lockrun had exited
+     * before that, the pidfd may refer to another process that reuses the pid,
+     * and would never report lockrun's exit. If lockrun is still our parent
+     * now, that cannot have happened. Otherwise drop the pidfd, which marks
+     * lockrun as dead.
      */
     if (getppid() != lockrun) {
         close(guard.lockrun_fd);

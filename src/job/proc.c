@@ -184,13 +184,16 @@ bool proc_children(pid_t pid, struct pids *to)
     return was_read;
 }
 
-/* Whether the thread is in vfork(2), waiting for a child that is stopped. Such
- * a thread sleeps in the kernel function kernel_clone, _do_fork or
- * wait_for_vfork_done, and waits for its youngest child.
+/*
+ * Whether the thread is in vfork(2), waiting for a child that is stopped. We
+ * recognise vfork(2) by the kernel function in which the thread sleeps:
+ * kernel_clone, _do_fork or wait_for_vfork_done. The child for which the thread
+ * waits is its youngest one.
  *
- * Looking for a pending stop signal would not detect this case: dash and
- * posix_spawn(3) block all signals during vfork(2), and another thread may have
- * taken the stop signal. */
+ * has_stop_pending does not always detect such a thread. It disregards blocked
+ * signals, and dash and posix_spawn(3) block all signals during vfork(2). Also,
+ * the stop signal is no longer pending if another thread has taken it.
+ */
 static bool waits_for_stopped_child(pid_t pid, pid_t thread)
 {
     struct pids children = {.list = NULL};

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Starts the command. Only guardian_watch.c calls this module.
+ * Starts the command. Only the guardian (guardian_watch.c) calls this module.
  *
- * With a cgroup, on x86-64, the child is created in the cgroup and shares its
- * parent's memory until execve(). The parent is suspended during that time, and
- * cannot kill a child that hangs. That is acceptable with a cgroup, because
- * lockrun can kill everything in the cgroup. If the lock is in a local store,
- * the next holder of the key can do that too. Without a cgroup the parent must
- * be able to kill the child, so it uses fork(2).
+ * With a cgroup, on x86-64, the child is created in the cgroup and shares the
+ * guardian's memory until execve(), which is faster than fork(2). The guardian
+ * is suspended during that time, so it cannot kill a child whose execve() hangs
+ * until the lease expires. That is acceptable because others can kill the child
+ * through its cgroup: lockrun and, with a local store, the next holder of the
+ * key.
+ *
+ * Without a cgroup the guardian must be able to kill the child itself, so it
+ * uses fork(2).
  */
 #ifndef HF_JOB_SPAWN_H
 #define HF_JOB_SPAWN_H

@@ -303,10 +303,12 @@ static void send_signal(struct target target, int number, struct pids *refused)
 }
 
 /*
- * Signals targets whose chain of parents we cannot follow, because /proc hides
- * a process (hidepid). /proc still lists a hidden process among the children of
- * its parent. So we list the job's processes again from the top down, and
- * signal the targets that are in that list. Closes the pidfds of all targets.
+ * Signals those of the targets that belong to the job, and closes the pidfds of
+ * all targets. membership_of could not decide for these targets, because /proc
+ * hides a process in their chain of parents (hidepid). /proc does, however,
+ * list a hidden process among the children of its parent. So we list the job's
+ * processes again from the top down, and signal the targets that are in that
+ * list.
  */
 static void signal_hidden(struct tree *tree, const struct target *targets,
                           size_t count, int number, struct pids *refused)

@@ -19,7 +19,8 @@ teardown() {
     rm -rf "$T"
 }
 
-# guard TOKEN SESSION: print the SQL that begins the guarded part of a transaction.
+# guard TOKEN ID: print the SQL call that checks TOKEN for the key t/n/k, and fails the
+# transaction if the token is refused. ID is the lock's session id, as in LOCK_SESSION.
 guard() { printf "SELECT holdfast.guard('t/n/k', '%s', '%s');" "$1" "$2"; }
 token() { sql -c "SELECT token FROM holdfast.mark WHERE key = 't/n/k'"; }
 

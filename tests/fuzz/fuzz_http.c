@@ -145,9 +145,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         hf_buf_init(&split, 100000);
         must(read_all(data, size, steps[i], &split) == status);
         /*
-         * The descriptions may differ in length only for an invalid response:
-         * how much of a chunked body is delivered before the error depends on
-         * how the input was split.
+         * `whole` and `split` describe the messages that were read from the
+         * unsplit and from the split input. They must be equal, except for an
+         * invalid response: how much of a chunked body is delivered before the
+         * error depends on how the input was split.
          */
         must(split.size == whole.size
                  ? !whole.size || !memcmp(split.data, whole.data, whole.size)

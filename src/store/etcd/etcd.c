@@ -191,8 +191,8 @@ static void handle_expired_login(struct hf_etcd *etcd, struct hf_rpc *call)
 
 /*
  * Handle a read that has failed with the status UNAVAILABLE, for example
- * because the leader changed. Mark the read as lost, so that it is repeated,
- * and check the member again.
+ * because the leader changed. Mark the read as lost, so that it is repeated.
+ * Before any request is sent again, a new round of checks must pass.
  */
 static void handle_unavailable_read(struct hf_etcd *etcd, struct hf_task *task)
 {

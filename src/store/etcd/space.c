@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps etcd from filling up; see space.h. When a client switches to another
+ * Keeps etcd from filling up; see space.h. A full etcd accepts no put, but even
+ * locks that are already held can need one. When a client switches to another
  * arbiter (lock server), that arbiter must put a key, the lease record, to
- * renew the lease. But a full etcd accepts no put. So once 80 % of the quota is
- * used, a transaction with a put is refused unless an operator has asked for
- * it. That leaves room for the puts of lease records.
+ * renew the client's lease. To leave room for those puts, a user's transaction
+ * with a put is refused once 80 % of the quota is used, unless an operator has
+ * asked for that transaction.
  */
 #include "store/etcd/space.h"
 
@@ -119,10 +120,14 @@ void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Start a compaction if one is due, and return when the next one is due. Only
- * the arbiters compact etcd. A compaction discards only the history that is
- * older than one compaction period, so recent changes are kept. A compaction is
- * skipped while this handle's watches are interrupted, because they still need
- * the history.
+ * the arbiters compact etcd. Each time, this function notes the current
+ * revision, and compacts up to the revision that it noted the time before. So
+ * the changes of the last period are kept.
+ *
+ * The compaction itself is sent by hf_etcd_guard_answer, after etcd has
+ * confirmed that the key PREFIX/store is unchanged. It is skipped while this
+ * handle's watches are interrupted, because they will need the history to catch
+ * up.
  */
 static struct hf_time compact_if_due(struct hf_etcd *etcd)
 {

@@ -118,9 +118,10 @@ struct hf_etcd {
         bool is_busy;
         struct hf_time sent_at;
     } renewals[2];
-    /* A renewal normally uses a compare to check that its lease record is
-     * unchanged. After such a compare has failed, renewals read the record
-     * instead, until this time. */
+    /* Renewals share one transaction, in which each normally checks its lease
+     * record with a compare. One failed compare fails the whole transaction. So
+     * after such a failure, renewals read their records instead, until this
+     * time. */
     struct hf_time compare_at;
     /* A renewal was slow. Until this time, background work is throttled to
      * relieve etcd. */
@@ -172,11 +173,11 @@ struct hf_etcd {
     /* The lease of each key, by the hash of the key. All keys of a queue share
      * one entry. Both the watch and the answers to transactions update it. */
     struct hf_table seen;
-    /* The lease of each key, by the hash of the key. The two tables of counts
-     * below are derived from this table. They need the changes in the order of
+    /* The lease of each key, like `seen`, but with a separate entry for every
+     * key of a queue. The two tables of counts below are derived from this
+     * table. The counts are right only if changes are applied in the order of
      * their commits, and the answers to transactions may arrive in another
-     * order. So, unlike `seen`, this table is updated only from the watch and
-     * the sweep. */
+     * order. So this table is updated only from the watch and the sweep. */
     struct hf_table attached;
     struct hf_table key_counts; /* the number of `attached` keys by lease */
     /* The number of `attached` keys in each queue. The index is the hash of the

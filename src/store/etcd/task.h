@@ -70,10 +70,12 @@ struct hf_task {
      * still has this revision. 0 if the renewal makes no such check. */
     uint64_t own_revision;
     /* For a renewal: the index of its operation in the transaction that it
-     * shares with other renewals. For HF_TASK_LOOKUP: the position of the first
-     * delete that is looked up, among all changes that the watch has buffered
-     * (watch/feed.h). Changes that were already dropped from the buffer count
-     * too. */
+     * shares with other renewals.
+     *
+     * For HF_TASK_LOOKUP: the position of the first delete that is looked up,
+     * in the watch's buffer of changes (watch/feed.h). The position is counted
+     * from the first change that was ever buffered, so it stays valid when old
+     * changes are dropped. */
     size_t index;
     bool is_reading; /* The call changes nothing, so it is safe to repeat. */
     bool is_flat;    /* the transaction has no nested transactions */

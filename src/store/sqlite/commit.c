@@ -47,19 +47,22 @@ static void announce(struct hf_sqlite *sq)
                 hf_sqlite_session_announce(sq, leases[i], revision);
         }
     }
-    /* Do not update the key caches while this handle is writing its keys back
-     * after a recovery. The update would move our liveness lock to the new
-     * revision, and other processes take that as a sign that our keys are back.
-     * So the keys must be committed first. */
+    /* After a recovery, the database may lack our keys, and this commit may be
+     * the one that stores them again (hf_sqlite_reclaim). Do not update the key
+     * caches in that case, because the update also moves our liveness lock to
+     * the new revision. Other processes would conclude that our keys are in the
+     * database and could end the grace period, although the commit may still
+     * fail. */
     if (sq->reclaimed == sq->recovery)
         hf_sqlite_cache_update(sq);
     hf_sqlite_wake(sq);
 }
 
 /*
- * Handle a failed commit. Read the database again and, if it is unchanged,
- * restore the key caches and the commit record. The revision of the failed
- * commit is never used again.
+ * Handle a failed commit. `announce` may already have written the changes to
+ * our key caches, and noted in the commit record that a commit is in progress.
+ * Read the database again and, if it is unchanged, undo both. The revision of
+ * the failed commit is never used again.
  */
 static void handle_failed_commit(struct hf_sqlite *sq, bool was_begun)
 {
@@ -107,12 +110,12 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
             own->has_keys |= own->cache.size != 0;
         return false;
     }
-    /* If the commit record cannot be written, the commit still counts. But if
-     * somebody later restores a copy of the database from before this commit,
-     * the commit record will not reveal that. The copy would still have the
-     * leases that have just ended. So if the write fails, keep the session
-     * files of those leases, marked as ended, as proof that the leases are
-     * over. */
+    /* The commit counts even if the commit record cannot be written. But the
+     * record then still shows the previous revision. If somebody restored a
+     * copy of the database from before this commit, the copy would look
+     * current, and the leases that have just ended would be back. So if the
+     * write fails, the loop below only marks their session files as ended and
+     * does not delete them. The files then prove that those leases are over. */
     is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;

@@ -98,9 +98,10 @@ static void try_request(struct hf_sqlite *sq, struct hf_store_request *request,
  * Execute the request. A job that holds a lock is watched by a guardian
  * process, which should kill the job when its lease expires. If the request
  * needs the keys of an expired lease whose job has not been killed yet, retry
- * for about two seconds, without holding the store lock in between. The limit
- * is a number of tries rather than a deadline, because whatever has stalled the
- * guardian may stall this process too.
+ * for about two seconds, without holding the store lock in between.
+ *
+ * The limit is a number of tries rather than a deadline. If the whole machine
+ * stalls, a deadline could pass before the guardian has had a chance to run.
  */
 static void try_request_and_wait(struct hf_sqlite *sq,
                                  struct hf_store_request *request, bool is_full)

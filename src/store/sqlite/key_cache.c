@@ -120,18 +120,21 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
 {
     uint64_t before = sq->liveness;
 
-    /* Skip the update if the caches are current. Also skip it if we have no
-     * liveness lock. Our leases then have no keys, so other processes do not
-     * know the leases and cannot have changed them. The exception is after a
-     * failed commit (`cached` is 0): our leases may then have keys even though
-     * the caches are empty, so the update is needed. */
+    /* Skip the update if the caches are current, or if our leases have no keys.
+     * Other processes learn of a lease only from its keys, so they cannot have
+     * changed a lease that has none.
+     *
+     * Having no liveness lock normally shows that we have no keys. It does not
+     * after a failed commit (`cached` is 0), because that commit may have taken
+     * effect and given us keys. */
     if ((!before && (sq->cached || !sq->leases)) ||
         sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);
-    /* If our liveness lock has changed, check that the database file was not
-     * replaced. If it was, another process may be recovering the store at this
-     * moment, and may have searched for liveness locks before we took the new
-     * one. */
+    /* If the update has moved our liveness lock, check that the database file
+     * was not replaced. If it was, another process may be recovering the store
+     * at this moment. That process may have searched for liveness locks before
+     * we moved ours, and so would not know that we rely on the keys that we
+     * have just read from the old file. */
     return hf_sqlite_cache_update(sq) &&
            (sq->liveness == before || hf_sqlite_check_in_place(sq, false));
 }

@@ -123,9 +123,10 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
                                     .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
-    /* A recovery may have happened since this handle last wrote its keys back.
-     * If the handle has no leases yet, there are no keys to write, and
-     * hf_sqlite_reclaim only notes that the recovery has been handled. */
+    /* After a recovery, a handle must run hf_sqlite_reclaim before it may renew
+     * without the store lock. That function stores the keys of our leases in
+     * the database again. If we have no leases yet, it has nothing to store and
+     * needs no store lock, so run it now. */
     if (!sq->leases && sq->reclaimed != sq->recovery)
         hf_sqlite_reclaim(sq);
     sq->leases = own;
@@ -193,12 +194,13 @@ static void touch_files(struct hf_sqlite *sq)
  * Renew a lease of ours without the store lock. Returns false if the lock is
  * needed.
  *
- * We write the new expiry first and read the clock afterwards. A process that
- * wants our keys reads the clock first and the expiry afterwards. Suppose that
- * our reading of the clock is still before the old expiry. Then any process
- * whose reading is past the old expiry reads the file after our write, sees the
- * new expiry, and leaves our keys alone. If our reading is not before the old
- * expiry, the result is false.
+ * At the same moment another process may be checking whether the lease has
+ * expired, in order to take its keys. That process reads the clock first, and
+ * then the expiry in the session file. We write the new expiry first, then read
+ * the clock, and succeed only if the old expiry has not been reached. So if we
+ * succeed, the new expiry was in the file before the old one was reached. A
+ * process that finds the clock past the old expiry therefore sees the new one,
+ * and leaves our keys alone.
  */
 static bool renew_unlocked(struct hf_sqlite *sq,
                            struct hf_store_request *request,
@@ -363,9 +365,10 @@ static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
 }
 
 /*
- * The loop stops at the first key whose lease cannot be removed. That key
- * already makes a condition "no key has this prefix" fail, so the other keys
- * need no check. With a thousand waiters this saves a thousand checks.
+ * A condition on a prefix asks that no key has the prefix. One key that stays
+ * is enough to make it fail, so the loop stops at the first key whose lease
+ * cannot be removed. If the prefix is that of a queue with a thousand waiters,
+ * this saves a thousand checks.
  */
 hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
                                    const struct hf_condition *condition)
@@ -407,10 +410,13 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
         if (!hf_sqlite_lease_ttl_ms(db, own->id))
             continue;
         /* Decide whether to write our copy of the lease's keys to the database.
-         * If the database has no keys of this lease, write the copy if its keys
-         * were certainly committed (`may_reclaim`). If the database has some,
-         * the recovery may have restored them from an outdated session file. In
-         * that case write the copy only if a grace period is running. */
+         *
+         * If the database has no keys of this lease, write the copy, provided
+         * that its keys were certainly committed once (`may_reclaim`).
+         *
+         * If the database has some, write the copy only during a grace period.
+         * A grace period means that the recovery could not rely on the session
+         * files, so the keys that it restored from ours may be outdated. */
         if (hf_db_stored_ttl_ms(db, own->id))
             reclaims = db->meta.grace_until > db->now.ns;
         if (reclaims)

@@ -227,9 +227,11 @@ static void search_descriptor(struct search *search, long pid, long fd)
         handle_search_error(search, (int)-got);
         return;
     }
-    /* Ignore descriptors without O_CLOEXEC; the descriptors of our liveness
-     * locks always have that flag. Otherwise another user could fake a lock by
-     * letting a setuid program of our user inherit a locked descriptor. */
+    /* Another user could lock the directory, and then run a setuid program of
+     * our user that inherits the descriptor. The lock would then seem to be
+     * ours. But a descriptor is inherited only if it lacks O_CLOEXEC, and the
+     * descriptors of real liveness locks always have that flag. So ignore
+     * descriptors without it. */
     next = strstr(text, "flags:");
     if (!next || !(strtoul(next + strlen("flags:"), NULL, 8) & O_CLOEXEC))
         return;
@@ -294,8 +296,9 @@ static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
     folder = opendir("/proc");
     if (!folder)
         return search.most;
-    /* Search twice, because a liveness lock may move to another descriptor
-     * during the search. */
+    /* A holder moves its liveness lock by locking a new descriptor and closing
+     * the old one. A single pass that runs at that moment could miss both, so
+     * search twice. */
     for (int round = 0; round < 2; round++) {
         long pid;
 

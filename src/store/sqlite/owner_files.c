@@ -385,9 +385,11 @@ bool hf_owner_attach(struct hf_owner *owner,
         meta->epoch_min = HF_FIRST_EPOCH_SQLITE;
     }
     db->issued = meta->revision;
-    /* The stored `ttl_max_ms` may be higher than the new setting. Lower it only
-     * as far as the longest TTL of the existing leases allows. If the database
-     * may lack leases, do not lower it at all. */
+    /* The stored `ttl_max_ms` is the length of a grace period, so it must cover
+     * the TTL of every running job. If the configured limit was lowered, jobs
+     * with longer TTLs may still be running. So lower the stored value only as
+     * far as the longest TTL of the existing leases. If the database may lack
+     * leases, do not lower it at all. */
     if (is_complete && !meta->grace_until)
         meta->ttl_max_ms = MIN(meta->ttl_max_ms, longest_ms);
     meta->ttl_max_ms = MAX(meta->ttl_max_ms, ttl_max_ms);

@@ -183,11 +183,14 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 
 /*
  * Find the highest revision that a running holder relies on, from the liveness
- * locks. If the store's directory was replaced, or the superblock is unusable,
- * the locks on the directory's parent are searched too. A replacement is
- * detected by the inode number. While a holder is running, the new directory
- * cannot get the old number, because the holder's liveness lock keeps the old
- * directory open.
+ * locks.
+ *
+ * If the store's directory was replaced, the holders' locks on it are out of
+ * sight, so search their locks on the parent directory too. The superblock has
+ * the inode number of the directory, and a different number shows a
+ * replacement. (The new directory cannot reuse the number while a holder is
+ * running, because the holder keeps the old directory open.) If the superblock
+ * is unusable, assume a replacement.
  */
 static void find_live(struct hf_sqlite *sq, struct plan *plan)
 {
@@ -202,9 +205,11 @@ static void find_live(struct hf_sqlite *sq, struct plan *plan)
         !(plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
           plan->live <= sq->db.meta.revision))
         plan->live = hf_sqlite_trusted_revision(sq, has_moved);
-    /* A failed commit may have left our own liveness lock above `seen`, the
-     * highest revision that this handle relies on. If that lock is the highest,
-     * use the highest lock below it instead. */
+    /* Before a commit that changes our keys, we move our liveness lock to the
+     * new revision. If the commit then failed, the lock may show a revision
+     * that the database never reached, and the database would look like an
+     * older copy. So if our lock is the highest, and is above every revision in
+     * our answers (`seen`), use the highest lock below it instead. */
     if (!sq->cached && plan->live == sq->liveness && sq->liveness > sq->seen)
         plan->live = hf_sqlite_live_revision(sq, has_moved, sq->liveness);
     plan->has_hidden_holders =
@@ -351,11 +356,14 @@ static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
 }
 
 /*
- * Delete a session file that is from another boot. If the commit record was
- * lost, also delete a placeholder, the stand-in that a process creates for
- * another holder's missing session file. That holder may have renewed in
- * another session directory, so the placeholder's expiry may be too early. A
- * locked file is never deleted here.
+ * Delete a session file that is from another boot. A locked file is never
+ * deleted here.
+ *
+ * If the commit record was lost, also delete a placeholder, the stand-in that a
+ * process creates for another holder's missing session file. The holder may
+ * have been renewing its lease in another session directory, so the placeholder
+ * may expire while the lease is still valid. The next process that wants the
+ * keys creates a new placeholder, which lasts a whole TTL again.
  */
 static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
                          void *argument)
@@ -371,10 +379,11 @@ static void unlink_stale(struct hf_sqlite *sq, hf_lease_id lease,
 }
 
 /*
- * Write the keys of another holder back to the database from its session file,
- * as the holder would itself. Some holders cannot do that themselves. A holder
- * in a systemd unit with PrivateTmp shares the session files with other jobs,
- * but has its own /var/tmp and therefore a separate database.
+ * Restore the keys of a lease to the database, from the copy in its session
+ * file. A running holder normally does this itself at its next renewal, but it
+ * may be unable to reach our database. For example, a holder in a systemd unit
+ * with PrivateTmp shares the session files with other jobs, but has its own
+ * /var/tmp and therefore a separate database.
  */
 static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
                                void *argument)
@@ -400,10 +409,11 @@ static void reclaim_for_holder(struct hf_sqlite *sq, hf_lease_id id,
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->reclaimed++;
         else
-            /* Mark the file as ended. The next recovery adds up the lease ids
-             * of the session files, and compares that sum with the one in the
-             * commit record (see find_grace_ms). If this file counted, the sums
-             * could differ as if a session file were missing. */
+            /* None of the keys was restored, so the sum of lease ids in the
+             * commit record will not include this lease. Mark its file as
+             * ended, so that the next recovery does not count it either.
+             * Otherwise find_grace_ms could find that the sums differ, and
+             * conclude that a session file is missing. */
             hf_sqlite_session_end(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
         hf_sqlite_session_end(sq, id);
@@ -429,8 +439,10 @@ static void unlink_ended(struct hf_sqlite *sq, hf_lease_id lease, void *unused)
 }
 
 /*
- * Return the length of the grace period, which is how long holders may need to
- * write their keys back. Returns 0 if all keys are already back.
+ * Return the length of the grace period. That is how long running holders may
+ * need to notice the loss and to store their keys in the database again.
+ * Returns 0 if the recovery has already restored all keys from the session
+ * files.
  */
 static int64_t find_grace_ms(struct hf_sqlite *sq, const struct plan *plan)
 {
@@ -574,11 +586,14 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
     struct hf_sqlite_superblock super;
 
     find_floor(sq, plan);
-    /* Changing the counter `recovery` in the commit record makes every holder
-     * lock and check the database at its next renewal, and so notice the
-     * repair. No holder can then extend its lease past the grace period
-     * unnoticed. A file_id of 0 matches no database file, so if this process
-     * dies now, the next one repeats the repair. */
+    /* A renewal normally does not look at the database. So a holder whose keys
+     * were lost could go on renewing, even after the grace period has ended and
+     * its keys were granted to others. To prevent that, change the counter
+     * `recovery` in the commit record. Every holder then takes the store lock
+     * and checks the database at its next renewal.
+     *
+     * Also set file_id to 0, which matches no database file. If this process
+     * dies now, the next one then repeats the repair. */
     if (plan->commit_ok) {
         sq->commit.recovery++;
         sq->commit.file_id = 0;

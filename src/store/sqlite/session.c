@@ -114,9 +114,11 @@ static int64_t booted_wall_ns(struct hf_sys *sys)
 }
 
 /*
- * A container may have a boot id of its own, but it shares the kernel's clocks.
- * So a different boot id counts as a reboot only if the clocks also suggest
- * that the steady clock has restarted.
+ * A container may have a boot id of its own, so a different boot id does not
+ * prove a reboot. But all containers share the kernel's clocks. So the file
+ * also counts as being from this boot if it records the same booted_wall_ns as
+ * we compute now, and its last renewal is not in the future on the steady
+ * clock.
  */
 bool hf_sqlite_session_is_of_this_boot(struct hf_sqlite *sq,
                                        const struct hf_sqlite_session *session)
@@ -161,8 +163,9 @@ void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
     *found = (struct hf_sqlite_evidence){.exists = fd >= 0};
     if (fd < 0)
         return;
-    /* Try the lock before reading. If we get it, the processes that held it can
-     * no longer write, so the contents are final. */
+    /* Try the lock before reading the file. If we get the lock, the processes
+     * of the lease have closed the file, so they cannot change it after our
+     * read. */
     locked = sq->sys->try_lock(sq->sys, fd, HF_LOCK_SHARED);
     found->is_valid = read_ours(sq, fd, session) &&
                       !sq->sys->fstat(sq->sys, fd, &found->about) &&

@@ -79,9 +79,10 @@ static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
     file->is_locked = !got;
     if (got != -ETIMEDOUT)
         return !got || fail_locks(sq, path, -got);
-    /* Name the process that holds the lock only if the request had no time
-     * limit of its own. The search for that process slows down all processes,
-     * and requests with short limits would cause it too often. */
+    /* Finding the process that holds the lock means reading /proc/locks, and no
+     * process can take a file lock meanwhile. So do not look for it if the
+     * request has a time limit of its own. Such requests are renewals, whose
+     * limit is short, and under load many of them time out. */
     return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
                       "%s could not be locked within %s: %s holds the lock; if "
                       "it is stopped, resume or kill it",
@@ -130,8 +131,9 @@ static bool test_locks(struct hf_sqlite *sq)
     got = sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE);
     sys->close(sys, fd);
     sq->locks_work = got == -EWOULDBLOCK;
-    /* If the file has just been replaced, this is no error, and the caller
-     * starts again. */
+    /* If the database has just been replaced, the second open found the new
+     * file, so getting its lock proves nothing. Record no error then; the
+     * caller starts again. */
     if (!sq->locks_work && hf_sqlite_is_in_place(sq))
         fail_locks(sq, sq->db.path, -got);
     return sq->locks_work;
@@ -228,12 +230,13 @@ static bool read_records(struct hf_sqlite *sq)
 }
 
 /*
- * Protect unrelated files in case --store names the wrong path. If the file
- * does not begin like our database, and neither a superblock nor a session
- * directory exists for it, the file is refused rather than moved aside as a
- * damaged database. If the file is empty, no session directory exists, and
- * PATH.mark is an unrelated file, the path is refused too. Otherwise a new
- * superblock would overwrite PATH.mark.
+ * Protect unrelated files in case --store names the wrong path. If neither a
+ * valid superblock nor a session directory shows that a store has existed here,
+ * refuse the path in two cases:
+ * - The file does not begin like our database. It would otherwise be moved
+ *   aside as a damaged database.
+ * - The file is empty, and PATH.mark is an unrelated file. The superblock of
+ *   the new store would otherwise overwrite PATH.mark.
  */
 static bool check_header(struct hf_sqlite *sq)
 {

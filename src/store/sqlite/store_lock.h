@@ -56,10 +56,15 @@ bool hf_sqlite_check_in_place(struct hf_sqlite *sq, bool has_written);
 bool hf_sqlite_is_same_recovery(struct hf_sqlite *sq);
 
 /*
- * Like hf_sqlite_is_same_recovery, but also check that the database and the
- * superblock have not been replaced, and that this handle has written its keys
- * back to the database since the last recovery. If the result is false, a
- * renewal must take the store lock.
+ * Returns whether the store is still as this handle last saw it, so that a
+ * renewal can do without the store lock. False is not an error. The result is
+ * false in these cases:
+ * - Another process has recovered the store (hf_sqlite_is_same_recovery).
+ * - The database or the commit record was lost or replaced.
+ * - The superblock is unusable, or does not match the commit record.
+ * - This handle has seen a recovery, but has not yet completed
+ *   hf_sqlite_reclaim. The recovered database may lack the keys of our leases,
+ *   and that function writes them to it again from our memory.
  */
 bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq);
 

@@ -150,12 +150,14 @@ uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
     uint64_t since_ns = (uint64_t)db->now.ns - (uint64_t)super.jumped_at;
     bool raises = db->epoch > super.epoch_min;
 
-    /* A recovery may have made revisions jump ahead of the clock. They must
-     * still rise with time after the jump, and not just by one for each change.
-     * Otherwise an older copy of the store, if it were restored, could repeat
-     * the revisions that were issued since the copy was made. They rise by one
-     * every 2^17 ns. That is about half the speed of the clock, so the clock
-     * catches up eventually. */
+    /* A recovery may have made revisions jump ahead of the clock. The caller
+     * then proposes just the last revision plus 1. If the store's files were
+     * copied now and restored later, counting up from the copy would repeat the
+     * revisions that were issued in between.
+     *
+     * So make revisions depend on the time since the jump: they rise by at
+     * least one every 2^17 ns. That is about half the speed of the clock, so
+     * the clock catches up eventually. */
     if (super.jumped_to && db->now.ns >= super.jumped_at)
         revision = MAX(revision, super.jumped_to + (since_ns >> 17));
     if (revision <= super.bound && !raises)

@@ -58,9 +58,12 @@ static bool condition_holds(struct hf_db *db,
  * After a loss of data, a holder that the store no longer knows of may still be
  * running, so no lock is granted for a grace period. Returns whether that
  * forbids this put. A put that creates a key, or moves a key to another lease,
- * is forbidden unless mode->admits allows it. A transaction that sets a new
- * epoch (the upper part of fencing tokens) is always allowed. It grants no
- * lock, and no lease can be renewed until it has stored the epoch.
+ * is forbidden unless mode->admits allows it.
+ *
+ * A transaction that stores a new epoch (the upper part of fencing tokens) is
+ * always allowed, because it grants no lock. Forbidding it would also block the
+ * running holders, which cannot renew their leases until the new epoch is
+ * stored.
  */
 static bool is_barred_by_grace(struct hf_db *db, const struct hf_action *put)
 {

@@ -104,10 +104,13 @@ static void visit_watcher(struct hf_sqlite *sq, sqlite3_stmt *row, bool wakes)
 
 /*
  * Wake the processes that watch a prefix of `key`, provided that the prefix has
- * at least `least` bytes. Every prefix of the key sorts at or before the key,
- * so the table `watcher` is read backwards from the key. If a row's `prefix`
- * does not match the key, the search skips to the longest prefix that the two
- * have in common.
+ * at least `least` bytes.
+ *
+ * Every prefix of the key sorts at or before the key, so the table `watcher` is
+ * read backwards from the key. When a row is not a prefix of the key, the
+ * remaining matches can be no longer than the beginning that the row and the
+ * key have in common. So the query starts again from that beginning. For
+ * example, if the key is "abc" and the row is "aaz", it starts again from "a".
  */
 static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
 {

@@ -16,8 +16,9 @@
 enum { RETRY_MS = 100 };
 
 /*
- * These limits are only a last resort. With its default settings, etcd itself
- * gives up a call after 7 s.
+ * The time limits for a call and for an attempt to connect. They are only a
+ * last resort. With its default settings, etcd itself gives up a call after 7
+ * s, and grpc_failover.c leaves a silent member earlier if another one answers.
  */
 #define CALL_LIMIT hf_span_ms(30000)
 #define CONNECT_LIMIT hf_span_ms(10000)
@@ -28,7 +29,11 @@ enum { RETRY_MS = 100 };
  */
 #define SIDE_CALL_LIMIT hf_span_ms(4000)
 #define SIDE_CONNECT_LIMIT hf_span_ms(2000)
-/* etcd disconnects clients that ping more often than every 5 s. */
+/*
+ * A ping is sent when nothing has arrived for PING_AFTER. That time must not be
+ * much shorter, because etcd disconnects clients that ping more often than
+ * every 5 s.
+ */
 #define PING_AFTER hf_span_ms(10000)
 #define PONG_LIMIT hf_span_ms(5000)
 
@@ -195,8 +200,9 @@ struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc)
 
 static struct hf_time ping_at(const struct hf_grpc *grpc)
 {
-    /* While calls are open, allow more time for the answer to a ping, because
-     * grpc_failover.c then finds out whether the member is slow or dead. */
+    /* An unanswered ping closes the connection, which fails all open calls. So
+     * allow more time for the answer while calls are open. In the meantime
+     * grpc_failover.c probes the members, and switches if another one works. */
     struct hf_span limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
 
     return grpc->has_pinged ? hf_time_add(grpc->pinged, limit)

@@ -258,8 +258,10 @@ static void check_member(struct hf_grpc *grpc, struct hf_time now)
     if (!search->winner)
         return;
     if (hf_grpc_is_open(grpc)) {
-        /* After a stall of the whole cluster all members answer at about the
-         * same time, so the member in use gets a moment to answer too. */
+        /* A side connection has got an answer, but do not switch at once. If
+         * the whole cluster had stalled, all members now answer at about the
+         * same time, so wait PROBE_EVERY for the member in use to answer too.
+         * Also wait until PATIENCE is over. */
         if (!hf_time_reached(hf_time_add(search->won_at, PROBE_EVERY), now) ||
             !hf_time_reached(hf_time_add(slow_at, PATIENCE), now))
             return;

@@ -177,9 +177,10 @@ static void declare_dead(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
 }
 
 /*
- * Returns whether the peer has sent a heartbeat within the last second. etcd
- * rounds the remaining TTL down to whole seconds, and reports -1 if the lease
- * does not exist.
+ * Returns whether the peer has sent a heartbeat within the last second. Each
+ * heartbeat resets the remaining TTL to HEARTBEAT_TTL_S. etcd rounds the
+ * remaining TTL down to whole seconds, so it reports HEARTBEAT_TTL_S - 1 for
+ * the second after a heartbeat. It reports -1 if the lease does not exist.
  */
 static bool shows_heartbeat(const Hf__LeaseTimeToLiveResponse *answer)
 {

@@ -32,8 +32,9 @@ enum {
     /* Unused backing leases beyond this number are revoked, one at a time. */
     BACKINGS_KEPT = 4096,
     /* Revocations are throttled, because etcd does nothing else while it
-     * revokes a lease, and each handle then reads the deleted keys. Their cost
-     * is measured in keys. */
+     * revokes a lease. Afterwards each handle may also have to read the former
+     * values of the deleted keys (watch/feed.c). Both take longer the more keys
+     * the lease has, so the cost of a revocation is measured in keys. */
     REVOKE_COST = 32, /* the cost of a revocation besides its keys */
     /* The limit for the total cost of the revocations in flight, for each of
      * the two queues in etcd->revoke_queues. A queue that has reached the limit
@@ -180,11 +181,14 @@ void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records)
 }
 
 /*
- * Send keep-alives for the backing leases that have no lease record. Also start
- * a sweep (the scan of all lease records; see sweep.h), which sends keep-alives
- * for the other backing leases. Both steps can miss a backing lease if its
- * lease record is being deleted at this moment. That does no harm: this
- * function runs every hour, and the TTL is 24 hours.
+ * Send keep-alives for all backing leases, in two steps. This function sends
+ * them for the backing leases that have no lease record. It then starts a sweep
+ * (the scan of all lease records; see sweep.h), which sends one for each record
+ * that it reads.
+ *
+ * A backing lease is missed if its record still exists in the first step, but
+ * is deleted before the sweep begins. That does no harm, because this function
+ * runs every hour, and the TTL is 24 hours.
  */
 static void keep_all_alive(struct hf_etcd *etcd)
 {

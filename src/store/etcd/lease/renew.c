@@ -67,9 +67,10 @@ bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_restart_timer(etcd, lease);
         hf_task_complete(etcd, task);
     } else if (lease->own_revision && !etcd->allow_unsafe) {
-        /* Rule 2: restart the timer first, and then read the lease record. With
-         * an unsafe version of etcd the record is written instead, because the
-         * read might be stale. */
+        /* Rule 2: this handle is the timekeeper, so restart the timer first,
+         * and then check with a read that the lease record is unchanged. With
+         * `allow_unsafe`, etcd may be a version that returns stale reads, so
+         * the renewal takes the path below that writes the record. */
         task->own_revision = lease->own_revision;
         hf_etcd_restart_timer(etcd, lease);
         enqueue(etcd, READS, task);
@@ -118,12 +119,16 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
 
 /*
  * Make a LEASE_SHOW request about all leases (HF_LEASE_ALL) wait until a sweep,
- * the periodic scan of etcd in sweep.c, has read all lease records.
+ * the periodic scan of etcd in sweep.c, has read all lease records. Normally
+ * the request needs a sweep that begins after the request has arrived. To begin
+ * that sweep sooner, hf_etcd_sweep_tick aborts the running sweep once it is
+ * past the lease records.
  *
  * A request with `may_lag` accepts an outdated answer. If the handle already
  * knows the leases, the request is answered at once. Otherwise the running
- * sweep or the next sweep answers it. Such a request never restarts a sweep,
- * because frequent restarts could keep every sweep from finishing.
+ * sweep answers it, or the next sweep if none is running. Such a request never
+ * makes a sweep abort, because frequent requests could then keep every sweep
+ * from finishing.
  */
 static void await_sweep(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -172,11 +177,14 @@ static Hf__Op *write_record(struct hf_build *build,
 
 /*
  * Add the request `member` to the page `task`. (Here a member is one of the
- * requests in a page, not a member of the etcd cluster.) If this handle is the
- * timekeeper, a renewal only has to check that the lease record is unchanged.
- * That check is normally a compare, which costs etcd half as much as a read.
+ * requests in a page, not a member of the etcd cluster.)
+ *
+ * If this handle is the timekeeper, a renewal only has to check that the lease
+ * record is unchanged. Normally the check is added to the conditions of the
+ * page's transaction, as a compare, which costs etcd half as much as a read.
  * But one failed compare fails the whole page, and etcd does not say which
- * compare it was. So for a while after such a failure, the check is a read.
+ * compare it was. So after such a failure, and until etcd->compare_at, the
+ * lease records are read instead, which gives each renewal its own result.
  *
  * Requests for the same lease share one read or write, because etcd allows only
  * one put of a key in a transaction.
@@ -244,10 +252,13 @@ static bool send_page(struct hf_etcd *etcd, int which)
         hf_task_free(task);
         return true;
     }
-    /* A renewal can ask whether some other key is unchanged (`guard` in
-     * store.h), so read that key. Add the read even if no renewal asks, because
-     * the transaction must contain at least one read. If it had only compares,
-     * the etcd member would evaluate them on its local data, which may be
+    /* A renewal can name a key and ask whether that key is unchanged (`guard`
+     * in store.h). So a page of reads ends with a read of that key, whose
+     * result guard_holds examines.
+     *
+     * The read is added even if no renewal has named a key, because the
+     * transaction might otherwise consist only of compares. The etcd member
+     * would evaluate such a transaction on its local data, which may be
      * stale. */
     if (which == READS)
         txn->success[txn->n_success++] =
@@ -305,8 +316,10 @@ static void handle_missing_record(struct hf_etcd *etcd, struct hf_task *member)
     else if (member->request->kind == HF_STORE_LEASE_SHOW)
         answer_show(etcd, member, lease);
     else
-        /* The lease has just lost its last key and its record, but it is still
-         * in this handle's table. So start the renewal again. */
+        /* The lease had no record when etcd looked, but hf_etcd_lease_absent
+         * has kept the lease, so it may still be valid. For example, this
+         * handle has granted the lease and has just deleted the record together
+         * with the last key. So start the renewal again. */
         hf_task_retry(etcd, member);
 }
 
@@ -361,9 +374,11 @@ static void handle_record_written(struct hf_etcd *etcd, struct hf_task *member)
 
     if (lease && !hf_etcd_is_private(lease)) {
         hf_etcd_lease_written(etcd, lease, member);
-        /* The write gave the lease a new version, which tells the caller to
-         * read its keys again. A failed `guard` condition (store.h) would tell
-         * the caller the same, so that condition need not be checked here. */
+        /* Unlike answer_confirmed, this code does not check the request's
+         * `guard` condition (store.h). If that condition fails, the only effect
+         * is that the caller is told to read the keys of the lease again. The
+         * caller is told so anyway, because hf_etcd_lease_written has just
+         * given the lease a new version. */
         if (member->request && lease->own_revision == member->revision)
             member->request->lease_version = lease->version;
     }
@@ -378,10 +393,11 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_task *next;
 
     etcd->renewals[task->is_reading ? READS : WRITES].in_flight--;
-    /* hf_task_guarded_answer reports a failed compare as HF_RPC_UNSENT. After
-     * such a failure, check the lease records with reads instead of compares
-     * for a while. Otherwise one client whose compares keep failing could force
-     * all other renewals to be sent twice. */
+    /* hf_task_guarded_answer reports a failed compare as HF_RPC_UNSENT. One
+     * failed compare fails the whole page, so all its renewals have to be sent
+     * again. For the next five seconds, check the lease records with reads
+     * instead of compares. Otherwise one client whose compares keep failing
+     * could force all other renewals to be sent twice. */
     if (task->is_compared && task->call.end == HF_RPC_UNSENT)
         etcd->compare_at = hf_time_add(etcd->now, hf_span_ms(5000));
     if (answer && task->is_reading && took.ns > SLOW.ns)

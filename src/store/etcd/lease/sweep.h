@@ -30,15 +30,18 @@ struct hf_etcd_sweep {
      * lease record or because the sweep has revoked them already. */
     struct hf_table backings;
     /* If this sweep fills the cache of keys (watch/cache.h), the hashes of the
-     * keys that the watch has reported since the sweep began. The sweep must
-     * not overwrite their entries in the cache. */
+     * keys that the watch has reported since the sweep began. What the sweep
+     * reads about these keys may be older than the watch's report, so the sweep
+     * must not overwrite their entries in the cache. */
     struct hf_table changed;
     struct hf_time began;
     struct hf_time page_at;
     struct hf_time leases_at; /* when the next sweep begins */
     struct hf_time keys_at; /* when the next sweep that reads the keys begins */
-    /* The last page must be read again with its full key range. hf_etcd_narrow
-     * (watch/sample.h) had shortened that range, and too few keys came back. */
+    /* The page that was just read must be read again, with its full key range.
+     * hf_etcd_narrow (watch/sample.h) had shortened the range, and the page was
+     * not full. That would look like the end of the keys, although more may
+     * follow beyond the shortened range. */
     bool is_wide;
     bool reads_keys;
     /* This sweep also sends keep-alives for the backing leases. */

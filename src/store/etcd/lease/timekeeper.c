@@ -43,8 +43,9 @@ enum { HAND_OVER_PAGES_MAX = 50 };
 /*
  * Limits for hf_etcd_timers_are_stuck. The timers count as stuck if a call that
  * expires or adopts leases has had no answer for HANGS_AFTER. They also count
- * as stuck for FAILURE_LASTS after such a call has failed, which is longer than
- * the time until the next try.
+ * as stuck for FAILURE_LASTS after such a call has failed. FAILURE_LASTS is
+ * longer than RETRY_AFTER, so that the timers still count as stuck between one
+ * failed try and the next.
  */
 #define HANGS_AFTER hf_span_ms(5000)
 #define FAILURE_LASTS hf_span_ms(1500)
@@ -136,8 +137,9 @@ static struct hf_time end_of(struct hf_time start, int64_t span_ms)
 
 /*
  * Read the clock afresh instead of using etcd->now. The process may have been
- * paused after it read etcd->now and before it received the renewal, and the
- * timer would then fire too early.
+ * paused after it set etcd->now, and the client may have sent its renewal
+ * during that pause. A TTL counted from etcd->now would then end before the
+ * time up to which the client relies on the lease.
  */
 void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
@@ -272,8 +274,10 @@ static bool handle_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
     }
     if (!lease->changed) {
         /*
-         * No record is known, so forget the lease. If a record exists after
-         * all, the watch or the periodic scan of etcd (sweep.h) will report it.
+         * The transaction that was to create the lease record had an unknown
+         * outcome, and no record has been seen since. So forget the lease. If
+         * the record exists after all, the watch or the periodic scan of etcd
+         * (sweep.h) will report it.
          */
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
@@ -288,22 +292,30 @@ static bool handle_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         return false;
     }
     if (lease->own_revision || lease->has_remainder) {
-        /* Rule 4: stop being the timekeeper before deleting the lease
-         * record. */
+        /* Rule 4: stop being the timekeeper before deleting the lease record. A
+         * renewal that arrives from now on has to write the record. Either that
+         * write comes first and makes the delete fail, or the delete comes
+         * first and the renewal is refused. */
         lease->has_lapsed = true;
         lease->own_revision = 0;
     } else if (lease->keeper && !lease->keeper->is_dead) {
         return false;
     }
-    /* Try again later, unless etcd's answer changes the timer first. */
+    /* The lease must now be expired or adopted, and the caller sends the
+     * transaction for that. Set the timer again, so that the attempt is
+     * repeated if that transaction fails. If it succeeds, hf_etcd_timers_answer
+     * drops the lease or restarts its timer. While etcd is full, an adoption is
+     * put off, because it needs a put. */
     check_later(etcd, lease);
     return lease->has_lapsed || !etcd->has_alarm;
 }
 
 /*
  * Rules 4 and 5: build the operation that deletes the lease record (expiry) or
- * writes it (adoption), provided that the record still has the known revision.
- * If the record has changed, the operation reads it.
+ * writes it (adoption). It does so only if the record still has the revision
+ * that this handle knows. Otherwise somebody has written or deleted the record
+ * in the meantime, and the operation reads the record instead, so that this
+ * handle learns its current state.
  */
 static Hf__Op *build_expiry_or_adoption(struct hf_build *build,
                                         const struct hf_etcd_lease *lease)
@@ -441,10 +453,11 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
  * the lease and restarts its timer with the full TTL. If the arbiters kept
  * restarting in turn, a dead holder could then keep its key for ever.
  *
- * A lease that was renewed recently is skipped, which saves a write for each
- * live lease. If its client is alive, the client renews the lease at another
- * arbiter. If the client is dead, another handle adopts the lease. That handle
- * sees no renewal, so it does write the remaining time if it closes too.
+ * A lease that was renewed less than half a TTL ago is skipped all the same.
+ * Its client is probably alive and will renew the lease at another arbiter, so
+ * the write would be wasted. If that client is dead after all, the handle that
+ * adopts the lease never sees a renewal. So that handle does not skip the lease
+ * when it closes in its turn.
  */
 static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)
@@ -476,8 +489,9 @@ static Hf__Op *build_hand_over(struct hf_build *build,
     /* Subtract the 1 % that end_of has added, because each handle that reads
      * the record adds it again. */
     left.ns -= left.ns / 101;
-    /* The timer of a fixed-term lease may exceed the TTL by FIXED_STAGGER. Do
-     * not hand over more than the TTL. */
+    /* If another handle has granted a fixed-term lease, this handle's timer was
+     * set to the TTL plus FIXED_STAGGER. So the time left may exceed the TTL.
+     * Do not write more than the TTL into the record. */
     if (left.ns > hf_span_ms(lease->ttl_ms).ns)
         left = hf_span_ms(lease->ttl_ms);
     lease->own_revision = 0;

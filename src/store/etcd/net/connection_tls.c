@@ -125,8 +125,8 @@ enum hf_err hf_connection_tls_reload(struct hf_connection_tls *tls,
         return err;
     }
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    /* When a write is retried, it has the same bytes, but they may be at
-     * another address. */
+    /* Let SSL_write behave like send(2): it may write only a part of the data,
+     * and a retry may pass the same bytes at another address. */
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     /* A missing TLS shutdown is no error, because HTTP/2 detects truncated data

@@ -38,18 +38,22 @@
 #define REFUSAL_LASTS hf_span_ms(10000)
 /*
  * How long etcd is assumed to have a quorum after it has answered a transaction
- * of a round. While a quorum is assumed, a request that has waited in vain
- * fails with "etcd is slow" (see fail_waiting in etcd.c). This time is shorter
- * than the time that a request waits for a connection. So in a real outage the
- * assumption has ended when the request fails, and the error names the outage.
+ * of a round. This only selects the error for a request that has waited too
+ * long for a round to pass (fail_waiting in etcd.c). If a quorum is assumed,
+ * the error is "etcd is slow"; otherwise it says that etcd is unavailable.
+ *
+ * This time is shorter than the time that a request waits (WAIT_LIMIT in
+ * etcd.c). So if etcd has answered nothing during the whole wait, the request
+ * gets the second error.
  */
 #define QUORUM_LASTS hf_span_ms(4000)
 /*
  * How often the canary key (see cluster.h) is written. A round normally detects
  * a rollback by reading our last put at its revision. That is impossible once
- * etcd has compacted that revision, and only the canary key then reveals a
- * rollback. So this period must be much less than the five minutes of history
- * that compaction normally leaves.
+ * etcd has compacted that revision. The canary key then still reveals a
+ * rollback, but only one that goes back to before the key was last written. So
+ * this period must be much less than the five minutes of history that
+ * compaction normally leaves.
  */
 #define CANARY_EVERY hf_span_ms(60000)
 /*
@@ -171,13 +175,16 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 }
 
 /*
- * Send the first read of a round. A member reports its status and the member
- * list from its local state, however far it lags. So this linearizable read
- * comes first, and makes the member catch up.
+ * Send the first read of a round. The round later asks the member for its
+ * status and for the member list, and a member answers those calls from its
+ * local state, however far it lags. This read is linearizable, so the member
+ * must catch up before it answers.
  *
  * The round will check that etcd still has the newest known revision and our
- * last put. This function notes both before it sends the read, because the read
- * need not show writes that are acknowledged later.
+ * last put. Requests may go on during the round and advance both, so this
+ * function copies them before it sends the read. A write that is acknowledged
+ * later may be missing from the answer to the read, and would be mistaken for
+ * lost data.
  */
 static void ask_first(struct hf_etcd *etcd)
 {
@@ -217,10 +224,10 @@ void hf_etcd_require_round(struct hf_etcd *etcd)
 
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd)
 {
-    /* Rewriting the store record would make the transactions that are still in
-     * flight fail. A full etcd accepts no put, so that is not possible. It is
-     * not needed either, because a full etcd also refuses the puts of those
-     * transactions. */
+    /* The writes in flight are stopped by a put of the store record, because
+     * they require that record to be unchanged. While etcd has its NOSPACE
+     * alarm, it would refuse that put. But it then also refuses the puts of the
+     * transactions in flight, so there is nothing to do. */
     if (etcd->has_alarm)
         return;
     etcd->round.needs_barrier = true;
@@ -429,15 +436,16 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     uint64_t revision = (uint64_t)answer->header->revision;
     struct hf_error error;
 
-    /* Compute how far etcd's applied Raft index is ahead of its revision. If
-     * that difference later falls below the value in the store record, seal.c
-     * reports a restore.
+    /* Compute how far etcd's applied Raft index is ahead of its revision. The
+     * difference is saved whenever the store record is written. If a later
+     * round finds a smaller difference, seal.c reports a restore.
      *
-     * The index was read between two reads of the revision, so the exact
-     * difference is unknown. The later revision gives a lower bound, which is
-     * computed here and goes into the store record. The earlier revision gives
-     * an upper bound, which seal.c compares with the stored value. So this
-     * uncertainty cannot cause a false alarm. */
+     * The round has read the revision, then the index, and then the revision
+     * again. Writes may have happened in between, so the exact difference is
+     * unknown. The value to be saved is computed here from the second revision,
+     * so it can only be too low. The value that seal.c checks is computed from
+     * the first revision, so it can only be too high. Neither error can cause a
+     * false alarm. */
     etcd->log_ahead = round->applied - answer->header->revision;
     switch (hf_etcd_evaluate_round(etcd, hf_etcd_last_read(answer), &error)) {
     case HF_VERDICT_ERROR:
@@ -514,11 +522,12 @@ static void handle_answer(struct hf_etcd *etcd, struct hf_rpc *call,
     if (call->end != HF_RPC_ANSWERED)
         abort_round(etcd, "it does not answer");
     else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)
-        /* The read of our last put has failed, so skip that check. Other checks
-         * (check_memory in seal.c) still reveal a rollback. If etcd has
-         * compacted the revision of the put, the check of the canary key does.
-         * If etcd has not reached that revision, the check of etcd's current
-         * revision does. */
+        /* etcd cannot read at the revision of our last put, so skip that check.
+         * There are two possible causes, and check_memory in seal.c has another
+         * check for each. If etcd has compacted that revision, the check of the
+         * canary key can still reveal a rollback. If etcd has not reached that
+         * revision, it has been rolled back, and the check of its current
+         * revision fails. */
         ask_txn(etcd, HF_STEP_LAST);
     else if (step == HF_STEP_CANARY && call->status != HF_RPC_OK)
         /* The put of the canary key has failed, perhaps because etcd is full.

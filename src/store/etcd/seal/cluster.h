@@ -99,11 +99,12 @@ const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd);
  */
 void hf_etcd_require_round(struct hf_etcd *etcd);
 /*
- * Make sure that no transaction in flight can be executed later. The store
- * record is written again before any further request is sent. Every writing
- * transaction compares the revision of that record, so the older transactions
- * then fail. This function does nothing while etcd has its NOSPACE alarm,
- * because etcd then accepts no put.
+ * Make sure that etcd cannot execute a write that was sent earlier and is still
+ * unanswered. To that end, the next round writes the store record again, and
+ * further requests wait for that round. Every writing transaction requires the
+ * store record to have the revision that the handle knew when it sent the
+ * transaction, so the earlier transactions then fail. This function does
+ * nothing while etcd has its NOSPACE alarm, because etcd then accepts no put.
  */
 void hf_etcd_bar_late_writes(struct hf_etcd *etcd);
 /*

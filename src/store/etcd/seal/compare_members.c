@@ -4,9 +4,11 @@
  * them report that they are healthy. The handle connects briefly to each
  * address, and sends two linearizable reads. The first checks that the member
  * has reached the newest revision that the handle knows. The second reads a
- * page of keys at that revision, which must be the same on all members. A
- * member that is down or lags does not answer, and that is not treated as a
- * failed check.
+ * page of keys at that revision, which must be the same on all members.
+ *
+ * A member that merely lags answers a linearizable read only after it has
+ * caught up. So an answer with an older revision shows that the member has lost
+ * changes. If a member does not answer, that is not treated as a failed check.
  */
 #include "store/etcd/seal/compare_members.h"
 

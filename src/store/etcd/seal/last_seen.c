@@ -184,10 +184,12 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 }
 
 /*
- * The longest TTL and the largest number of arbiters (lock servers on this
- * cluster) are tracked per minute. In the data for the state file, replace both
- * values with the maxima of the minute that has just ended, so that older peaks
- * are forgotten. Then begin the next minute.
+ * The state file has the longest TTL and the largest number of arbiters (lock
+ * servers on this cluster) of the last one or two minutes. Both values rise as
+ * soon as a higher one is seen, and this function is what lets them fall. It
+ * sets them to the maxima of the minute that has just ended, which drops any
+ * older peak. Then it starts the maxima of the next minute from the current
+ * values.
  */
 static void begin_minute(struct hf_etcd *etcd)
 {
@@ -256,10 +258,11 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
                            const struct hf_store_request *request,
                            uint64_t revision)
 {
-    /* Until the cluster has passed its checks, keep the put that is remembered
-     * already. If that put is missing, the checks know that data was lost. A
-     * newer put could hide the loss, because it may have been made after a
-     * restore. */
+    /* While requests wait for a round of checks, do not replace the remembered
+     * put. The round detects a restore by finding that this put is gone. The
+     * transaction that is answered now may have been executed after the
+     * restore. If its put were remembered instead, the round would find it and
+     * miss the loss. */
     if (!etcd->is_ready)
         return;
     for (size_t i = 0; i < request->branch_count; i++) {

@@ -129,11 +129,14 @@ enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
 /* Remember that a lease with this TTL is in use. */
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /*
- * Remember that the roster of the unsealed store has `count` arbiters. A higher
- * count takes effect at once, but a lower count only after a minute or two. The
- * reason is that each new epoch starts with an empty roster, so the count is
- * too low for a while. Other arbiters may rejoin the roster and grant leases
- * before this arbiter reads the roster again.
+ * Remember that the roster of the unsealed store has `count` arbiters. After a
+ * loss of data, the remembered count tells how many arbiters must report their
+ * longest TTL, so it must not be too low.
+ *
+ * A higher count therefore takes effect at once, but a lower count only after a
+ * minute or two. Each new epoch starts a new roster, which the arbiters join
+ * one by one. This arbiter may have read the roster while it was still short,
+ * and others may have joined it and granted leases since.
  */
 void hf_etcd_last_seen_arbiters(struct hf_etcd *etcd, uint32_t count);
 /*

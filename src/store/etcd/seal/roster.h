@@ -26,12 +26,14 @@ struct hf_roster_entry {
     uint64_t place;
     /* The arbiter has reported its longest TTL since the store was sealed. */
     bool has_reported;
-    /* Another arbiter has joined with the same `place`. So the state file of
-     * this arbiter is gone, and this arbiter can never report. Its report is
-     * not needed either. All its leases were granted before this flag was set,
-     * so any restored data that contains the flag also contains those leases.
-     * To grant another lease, the arbiter would have to join again, which
-     * clears the flag. */
+    /* Another name has joined with the same `place`. That means that the state
+     * file with this name is gone, so no report will ever come under this name.
+     *
+     * The report is not needed either, because it only tells how long lost
+     * leases may last. All leases under this name were granted before this flag
+     * was written, so restored data that contains the flag has lost none of
+     * them. If the name is used again after all, its arbiter must join again
+     * before it grants a lease, and that clears the flag. */
     bool is_replaced;
 };
 

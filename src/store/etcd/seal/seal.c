@@ -276,9 +276,10 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
 
     if (memory->identity.epoch_min < epoch_min)
         memory->identity.epoch_min = epoch_min;
-    /* A seal raises epoch_min by one. If this handle knows no epoch yet,
-     * epoch_min stays 0 for now. evaluate_record then sets it to one above the
-     * epoch in the store record. */
+    /* A seal sets epoch_min to one above the highest known value. A value of 0
+     * means that this handle has not read a store record yet, so there is
+     * nothing to raise. In that case evaluate_record later sets epoch_min to
+     * one above the value in the store record. */
     if (memory->identity.epoch_min)
         memory->identity.epoch_min++;
     memory->is_unused = false;
@@ -303,9 +304,12 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
 }
 
 /*
- * Add this handle to the roster in the store record that is written next. If
- * that record is sealed, also report the longest TTL that this handle
- * remembers. Returns whether the roster has changed.
+ * Update this handle's entry in the roster of the store record that is written
+ * next. If that record is not sealed, the handle joins the roster, provided
+ * that it has a state file. If the record is sealed, the handle instead reports
+ * the longest TTL that it remembers: it raises the TTL in the seal to that
+ * value, and marks itself as having reported. A handle that has never seen an
+ * epoch in use sets no such mark. Returns whether the roster has changed.
  */
 static bool sign_roster(struct hf_etcd *etcd)
 {
@@ -319,8 +323,11 @@ static bool sign_roster(struct hf_etcd *etcd)
         round->seal.ttl_ms = memory->ttl_ms;
     if (!memory->open_epoch)
         return false;
-    /* A handle without a state file has no lasting name, so no roster lists it.
-     * It reports under its temporary name, as one more arbiter. */
+    /* A handle without a state file has no lasting name, so it has never joined
+     * the roster. It reports under its temporary name, and gives the size of
+     * the roster as one more than it remembers. Otherwise its report could be
+     * counted in place of a missing report from an arbiter that was in the
+     * roster. */
     if (!memory->name)
         return hf_roster_report(&round->roster, etcd->name,
                                 memory->arbiters + 1);
@@ -356,9 +363,10 @@ static void plan_seal(struct hf_etcd *etcd)
 }
 
 /*
- * Forget all leases, cached keys and watches, because they may not be true for
- * the data that the cluster has now. For example, an empty etcd lease that we
- * have kept for reuse may be gone, or may have its old keys again.
+ * Forget all leases, cached keys and watches, because the cluster may now have
+ * other data than this handle has seen. For example, the handle keeps etcd
+ * leases that no longer have keys, to use them again. In restored data such a
+ * lease may not exist, or may still have the keys of its former holder.
  */
 static void forget_data(struct hf_etcd *etcd)
 {
@@ -390,10 +398,12 @@ static void forget_unused_store(struct hf_etcd *etcd,
 }
 
 /*
- * Start to remember a new epoch. Later rounds detect a rollback by checking
+ * Start to remember the epoch of `record`. Rounds detect a rollback by checking
  * that etcd still has this handle's last put and its canary key (cluster.h).
- * Those of the previous epoch are forgotten, and the write of the store record
- * is remembered as the last put.
+ * The put and the canary revision that are remembered so far belong to the
+ * previous epoch, so forget them. Until the handle makes a new put, the put
+ * that wrote the store record `kv` serves as its last put, whichever handle
+ * made it.
  */
 static void remember_new_epoch(struct hf_etcd *etcd,
                                const struct record *record,
@@ -433,11 +443,11 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
     is_new |= memory->is_unused != record->is_unused;
     memory->is_unused = record->is_unused;
     if (!seal->failed[0]) {
-        /* open_epoch is the last epoch that this handle saw without a seal. A
-         * store that was never used has no epoch yet, so open_epoch stays 0. If
-         * the store is sealed later, this arbiter then has no epoch to show to
-         * the operator, and does not count as having reported its longest TTL
-         * (see sign_roster). */
+        /* open_epoch is the last epoch that this handle saw without a seal.
+         * After a seal, the handle shows it to the operator. In a store that
+         * was never used, no epoch has been started yet, so open_epoch stays 0.
+         * sign_roster does not count the report of a handle whose open_epoch is
+         * 0. */
         uint32_t epoch = record->is_unused ? 0 : record->identity.epoch_min;
 
         is_new |= memory->open_epoch != epoch;
@@ -449,8 +459,11 @@ static void accept_record(struct hf_etcd *etcd, const struct record *record,
         if (is_new || !etcd->checks.failed[0])
             etcd->checks.sealed_at = etcd->now;
         etcd->checks.unheard = hf_roster_unheard(&etcd->round.roster);
-        /* Clients may rely on lost leases for the longest TTL after the seal.
-         * Add 1 %, because their clocks may run slower than ours. */
+        /* A client whose lease etcd has lost does not know that, and may rely
+         * on the lease until its TTL is over. The seal has stopped all
+         * renewals, so every lost lease ends within the longest TTL after the
+         * seal. Add 1 %, because the clients' clocks may run slower than
+         * ours. */
         etcd->lost_leases_end = hf_time_add(etcd->checks.sealed_at,
                                             hf_span_ms(ttl_ms + ttl_ms / 100));
     }
@@ -471,8 +484,9 @@ static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const char *failed = check_record(etcd, record);
 
-    /* A check failed before this handle had read any store record, so the seal
-     * has no epoch yet. */
+    /* A check failed before this handle had read any store record, so
+     * remember_seal knew no epoch_min that it could raise. Raise the value from
+     * this record now. */
     if (memory->failed[0] && !memory->identity.epoch_min) {
         memory->identity.epoch_min = record->identity.epoch_min + 1;
         /* Save the epoch of the seal now. Otherwise a restart would seal the

@@ -19,17 +19,20 @@
  *         [if CONDITIONS: writes, else writes] ...
  *     else read the store record
  *
- * Puts on a lease are nested one level deeper, under the condition that the
- * lease record exists, unless this transaction creates that record. If the
- * record is missing, that child puts a key on an etcd lease that cannot exist.
- * etcd then rejects the whole transaction, which is what store.h requires for a
- * missing lease.
+ * store.h requires that a put on a missing lease makes the whole transaction
+ * fail. So puts on a lease are nested one level deeper, in a child with the
+ * condition that the lease record exists. (The condition is left out if this
+ * transaction creates the record.) But a failed condition in a child does not
+ * stop the rest of the transaction. So the else part of that child puts a key
+ * on an etcd lease that cannot exist, which makes etcd reject the whole
+ * transaction.
  *
  * Every grant of a lock has the condition that the epoch (the upper part of the
  * fencing token) is unchanged. So several branches often begin with the same
- * condition. One shared condition is moved to the outermost transaction and
- * checked only once. If it fails there, nothing is executed, and the next try
- * leaves it in the branches.
+ * condition. One such condition is moved to the outermost transaction, where
+ * etcd checks it only once. If it fails there, no branch is executed, not even
+ * its `otherwise` actions. So the request is then sent again, with the
+ * condition left in the branches.
  *
  * etcd commits every transaction that has children, even if it only reads. So a
  * transaction that only reads is sent without children if its form allows that
@@ -61,11 +64,15 @@
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
 /*
  * If a transaction has more branches than this, all its branches are wrapped in
- * an extra child. That helps to stay within etcd's limit of 128 operations. For
- * that limit, etcd counts only the longest list of operations at each level of
- * nesting, and adds up those lengths. Smaller transactions are not wrapped,
- * because etcd checks all writes again at each level of nesting, which costs
- * time.
+ * an extra child, to stay within etcd's limit of 128 operations. etcd applies
+ * that limit to each child together with the transactions that enclose it: it
+ * takes the longest list of each, and adds up the lengths.
+ *
+ * Without the extra child, the branches are operations of the outermost
+ * transaction, so they count against the limit of every child. That includes
+ * the child from add_touches, which can itself have one operation per branch.
+ * Smaller transactions do without the extra child where they can, because etcd
+ * checks all writes again at each level of nesting, which costs time.
  */
 enum { UNWRAPPED_MAX = 48 };
 /*
@@ -262,8 +269,9 @@ static void require_lease_record(struct plan *plan, Hf__TxnRequest *txn,
     char name[32];
 
     /* If this handle has granted the lease and the lease has no record, this
-     * transaction creates the record. No condition is needed then, because no
-     * other handle can create the record, and no call to etcd is sent twice. */
+     * transaction creates the record. It needs no condition that the record is
+     * still absent. No other handle can create the record, and this handle
+     * never repeats a transaction that etcd may have executed. */
     if (hf_etcd_is_private(lease))
         return;
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
@@ -327,11 +335,14 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
 
 /*
  * The transaction changes the keys of a lease in a way that the lease's client
- * must learn of (rule 6 in etcd-store.md). Build the operation that reports
- * this to the lease's timekeeper, the handle that wrote the lease record last.
- * The operation puts the lease record again, unchanged, so that the timekeeper
- * finds a new revision. The put is skipped if this handle is still the
- * timekeeper, because this handle knows of the change anyway.
+ * must learn of (rule 6 in etcd-store.md). The client learns of it at its next
+ * renewal, from the timekeeper, the handle that wrote the lease record last. So
+ * build an operation that notifies the timekeeper. It puts the lease record
+ * again with the same value, and the timekeeper then finds a new revision.
+ *
+ * If this handle is the timekeeper, it knows of the change anyway. So the put
+ * has the condition that the record is newer than this handle's own write
+ * (use->own_revision, which is 0 if this handle is not the timekeeper).
  */
 static Hf__Op *touch_lease_record(struct hf_build *build,
                                   const struct hf_etcd_use *use)
@@ -344,10 +355,12 @@ static Hf__Op *touch_lease_record(struct hf_build *build,
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_GREATER, use->own_revision);
     /* Leave the put out if etcd is full. A full etcd refuses every transaction
-     * that has a put, and releases of locks must still work then. The lease's
-     * client is then not told of the change, but that does no harm. The only
-     * transactions that get here without a put of their own are releases under
-     * the identity of that client. */
+     * that has a put, and releases of locks must still work then.
+     *
+     * The lease's client is then not told of the change, but that does no harm.
+     * A full etcd executes only transactions without a put. The only such
+     * transactions that get here are releases under the identity of that same
+     * client. */
     if (!build->etcd->has_alarm)
         txn->success[txn->n_success++] = put;
     return hf_build_txn_op(build, txn);
@@ -369,13 +382,20 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
 
 /*
  * Build the operation that deletes the lease record. The record must stay if
- * another handle has put a key on the lease, so the delete has the condition
- * that there is no marker under more/ (see require_lease_record). Normally that
- * condition needs a child of its own. But store.h allows a branch with
- * `is_weak` to fail although its own conditions hold. So for such a branch the
- * condition is added to the branch itself (`parent`), unless the reads and the
- * writes of the branch are in separate children. That saves etcd two nested
- * transactions.
+ * another handle has put a key on the lease, which leaves a marker under more/
+ * (see require_lease_record). So the delete has the condition that there is no
+ * such marker.
+ *
+ * Normally the delete and its condition form a child of their own, so that a
+ * marker does not stop the rest of the branch. If there is a marker, that child
+ * runs the operation from touch_lease_record instead of the delete.
+ *
+ * For a branch with `is_weak`, the condition is added to the branch itself
+ * (`parent`), which saves etcd two nested transactions. A marker then makes the
+ * whole branch fail. store.h allows that, and the caller submits the branch
+ * again without `is_weak`. This shortcut is not taken if the reads and the
+ * writes of the branch are in separate children, because both children must
+ * have the same conditions.
  */
 static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
                            const struct hf_etcd_use *use)

@@ -128,12 +128,15 @@ static int by_age(const void *left, const void *right)
 }
 
 /*
- * Sort the result of a list by age, and cut it to `limit`. etcd returns keys
- * that were created in the same revision in no particular order, so txn.c asks
- * for more keys than the user wants. Returns false if even the extra keys are
- * too few to tell which keys come first. That is so if etcd has more keys than
- * it has returned, and the last key within `limit` was created in the same
- * revision as the last key that was returned.
+ * Sort the result of a list by age, and cut it to `limit`. Keys that were
+ * created in the same revision are sorted by name. etcd returns such keys in no
+ * particular order, so we need all of them to tell which come first. That is
+ * why txn.c asks for more than `limit` keys.
+ *
+ * Returns false if even the extra keys may be too few. That is so if etcd has
+ * left keys out, and all the extra keys were created in the same revision as
+ * the last key within `limit`. A key that was left out may then be from that
+ * revision too, and may belong within `limit`.
  */
 static bool read_list(struct hf_action_result *result, uint32_t limit,
                       uint64_t count)
@@ -273,9 +276,10 @@ static void finish_peek(struct hf_etcd *etcd, struct hf_task *task)
 }
 
 /*
- * If the transaction has put a new epoch into use, update the identity of the
- * handle. If the transaction has only one branch and has executed no write in
- * it, the epoch was not put into use.
+ * If the transaction has written a new epoch into the store record, update the
+ * handle's copy of that record (etcd->identity). In a transaction with a single
+ * branch, txn.c adds that write only to the branch's other writes. So if the
+ * actions that were executed only read, the store record is unchanged.
  */
 static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
                        const Hf__TxnResponse *answer)
@@ -372,10 +376,15 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
         return;
     }
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_NOT_FOUND) {
-        /* A put named a lease that no longer exists: either our record of the
-         * lease is missing, or the etcd lease to which its keys are attached.
-         * etcd does not say which lease it was, so none of the etcd leases in
-         * this transaction may be reused. */
+        /* etcd has rejected the transaction, because a put named a lease that
+         * no longer exists. Either our record of the lease is missing, or the
+         * etcd lease to which its keys are attached. etcd does not say which
+         * lease it was, so none of the etcd leases in this transaction may be
+         * reused.
+         *
+         * The transaction is not sent again. With HF_PEEK_REFUSE, the retry
+         * below only reads the store record and the current revision, and then
+         * refuses the request. */
         for (size_t i = 0; i < task->use_count; i++) {
             struct hf_etcd_lease *lease =
                 hf_etcd_lease_find(etcd, task->uses[i].lease);

@@ -130,8 +130,10 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
                       const struct hf_etcd_lease *lease)
 {
     /* Deleting the lease record here would free the backing lease for reuse.
-     * That is not allowed for a fixed-term lease (one that is never renewed),
-     * because any handle may revoke its backing lease at any later time. */
+     * That is not allowed for a fixed-term lease (one that is never renewed).
+     * Any handle whose timer for such a lease runs out revokes the backing
+     * lease without checking the record. That would delete the keys of the
+     * lease that has reused the backing lease. */
     if (!lease || !lease->has_record || lease->is_fixed ||
         lease->forbids_reuse || lease->in_flight || find_use(task, lease->id))
         return false;
@@ -144,9 +146,13 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
 
 /*
  * Record that the branch `index` changes a lease in a way that its client must
- * learn of (`disturbs` in store.h). No further entry is added to task->uses if
- * the transaction already writes the lease record, because etcd allows only one
- * write of a key.
+ * learn of (`disturbs` in store.h). This normally adds an entry to task->uses,
+ * for which txn.c builds a put or a delete of the lease record.
+ *
+ * etcd allows only one write of a key in a transaction. So no entry is added if
+ * an earlier entry already writes or deletes that record. If the earlier entry
+ * would delete the record, it is changed to HF_USE_DISTURB, so that the record
+ * stays.
  */
 static void use_for_disturb(struct hf_etcd *etcd, struct hf_task *task,
                             size_t index)
@@ -333,9 +339,11 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
         if (!lease)
             continue;
         /* lease->disturbed counts the unfinished transactions that change the
-         * lease's keys in a way that its client must learn of. A transaction
-         * with an unknown outcome may still be executed later, so it stays in
-         * that count for ever. */
+         * lease's keys in a way that its client must learn of. While the count
+         * is not 0, answer_confirmed in renew.c returns no `lease_version`, so
+         * the keys are read again after each renewal. A transaction with an
+         * unknown outcome may still be executed at any later time, so it is
+         * never taken out of the count. */
         if (use->own_revision && lease->disturbed && !is_unknown) {
             lease->disturbed--;
             lease->version = ++etcd->versions;
@@ -359,8 +367,9 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
          * that nobody will release. */
         if (is_unknown && use->kind == HF_USE_OPEN)
             hf_etcd_bar_late_writes(etcd);
-        /* If the outcome is unknown or the request was cancelled, the keys on
-         * the backing lease are not known. */
+        /* Reuse requires that all keys on the backing lease are known. They are
+         * not if the outcome is unknown. Nor are they if the request was
+         * cancelled, because note_keys takes the keys from the request. */
         if (is_unknown || (answer && !task->request))
             lease->forbids_reuse = true;
     }

@@ -107,8 +107,8 @@ static void attach(struct hf_etcd *etcd, const struct hf_record *record)
 
 /*
  * A sweep (the periodic reading of all keys in sweep.c) reads at an older
- * revision, so it must not overwrite a key that the live feed has reported
- * since.
+ * revision than the watch may have reached. If the watch has reported a change
+ * of this key during the sweep, `record` may be outdated, so it is ignored.
  */
 void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record)
 {

@@ -106,7 +106,9 @@ void hf_feed_rewind(struct hf_etcd *etcd, struct hf_feed *feed)
         free_change(etcd, feed, feed->changes[--feed->count]);
     feed->known = feed->complete = feed->asked = feed->ready_count;
     feed->received_up_to = feed->ready_up_to;
-    /* Clearing the id makes watch.c ignore the answers to lookups in flight. */
+    /* Each lookup carries the id of its feed, by which watch.c finds the feed
+     * when the answer arrives. So after the id is cleared, the answers to the
+     * lookups in flight are ignored. */
     feed->id = 0;
     feed->lookups = 0;
 }
@@ -150,8 +152,9 @@ static void send_lookup(struct hf_etcd *etcd, struct hf_feed *feed,
         op = hf_build_range(&build,
                             hf_build_key(&build, "kv/", change->record.key));
         op->range->revision = (int64_t)change->revision - 1;
-        /* A local read is enough, because the same member has reported the
-         * delete and so has reached this revision. */
+        /* The read need not be linearizable. It goes to the member that has
+         * reported the delete, so that member has the revision before the
+         * delete too. */
         op->range->serializable = true;
         txn->success[txn->n_success++] = op;
         task->branch_count++;

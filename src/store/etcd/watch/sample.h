@@ -23,8 +23,10 @@ void hf_etcd_sample(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 /*
  * Shorten the key range of a read that has a limit, if the sample shows that
  * the range contains far more keys than the limit. Returns true if the range
- * was shortened. In that case an answer whose count is not above the limit may
- * be incomplete. The new range_end is valid until the sample changes.
+ * was shortened. The sample gives only an estimate, so the shorter range may
+ * have too few keys. Unless etcd counts more keys in it than the limit, the
+ * caller must assume that further keys follow it. The new range_end is valid
+ * until the sample changes.
  */
 bool hf_etcd_narrow(const struct hf_etcd *etcd, Hf__RangeRequest *range);
 /* Free the sample when the handle is closed. */

@@ -66,8 +66,9 @@ struct hf_feeds {
     /* When to request a progress notification, or 0 if no feed lags. */
     struct hf_time ask_at;
     /* Watches with this id or a higher one were created after the first request
-     * for a progress notification on this stream. 0 if there has been no such
-     * request. */
+     * for a progress notification on this stream. They may receive a
+     * notification that does not apply to them (see take_answer). 0 if there
+     * has been no such request. */
     int64_t asked_id;
     struct hf_time maintain_at;
     /* The revisions at which lease records were deleted, by lease id. `ended`
@@ -94,10 +95,12 @@ static void feed_free(struct hf_feed *feed)
 }
 
 /*
- * Remove all waiting requests from the feed. If a request needs a change at or
- * below the revision `compacted`, it is refused, so its caller reads the keys
- * again. The other requests start again, and get another feed. If `compacted`
- * is 0, no change can be trusted, and all requests are refused.
+ * Remove all waiting requests from the feed. `compacted` is the newest revision
+ * whose changes can no longer be read from etcd. A request that asks for
+ * changes at or below that revision is refused, and its caller must read the
+ * current keys instead. The other requests start again, and get another feed. A
+ * `compacted` of 0 means that etcd may have lost data, and all requests are
+ * then refused.
  */
 static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
                         uint64_t compacted)
@@ -150,9 +153,10 @@ static void send_message(struct hf_etcd *etcd, const Hf__WatchRequest *message)
 }
 
 /*
- * Returns whether the feed must pause because it is catching up while renewals
- * are slow. To catch up, etcd reads the whole backlog while it holds the lock
- * of its store, which would delay the renewals further.
+ * Returns whether the feed must pause because it is catching up while lease
+ * renewals are slow. To send a watch its old changes, etcd reads all of them
+ * while it holds the lock of its key-value store. That would delay the renewals
+ * further.
  */
 static bool must_pause(const struct hf_etcd *etcd, const struct hf_feed *feed)
 {
@@ -408,11 +412,12 @@ static void trim_feed(struct hf_etcd *etcd, struct hf_feed *feed)
         while (half < feed->ready_count &&
                feed->changes[half]->of.revision == last)
             half++;
-        /* If a client that reads old changes still needs these changes
-         * (`needed` in feed.h), and no request is waiting for newer ones, pause
-         * the feed instead of dropping them. Otherwise each request of that
-         * client would need a new watch, and etcd would send all the later
-         * changes again. */
+        /* A client may be reading the history with a series of requests
+         * (`needed` in feed.h), more slowly than etcd sends it. If that client
+         * has not yet read the changes that would be dropped, and no request is
+         * waiting for newer ones, keep them and pause the feed. Otherwise the
+         * client's next request would need a new watch, on which etcd would
+         * send all the later changes again. */
         if (feed->needed && !feed->waiting.first && last >= feed->needed) {
             feed_cancel(etcd, feed);
             feed->is_paused = true;
@@ -427,8 +432,11 @@ static void trim_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 }
 
 /*
- * Advance feed->ready_up_to over the revisions in which no delete lacks its
- * record, and answer the requests that wait for them.
+ * Make newly received changes available, and answer the requests that wait for
+ * them. A delete can be reported only together with the record that it removed,
+ * which may first have to be read from etcd (see feed.h). So feed->ready_up_to
+ * advances only to the revision before the first delete that still lacks its
+ * record.
  */
 static void advance_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 {
@@ -543,9 +551,13 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     } else if (!answer->created) {
         take_events(etcd, feed, answer);
     } else if (revision) {
-        /* The watch has been created. A progress notification that we requested
-         * earlier may still arrive, but says nothing about this watch. So if we
-         * made such a request before opening this watch, accept only
+        /* The watch has been created, at etcd's revision `revision`. Decide
+         * from which revision on this feed may believe progress notifications.
+         *
+         * A notification says that etcd has sent all changes up to some
+         * revision, but only to the watches that existed at that time. If we
+         * requested one before we opened this watch, it may still arrive, and
+         * must not be applied to this feed. So in that case accept only
          * notifications above `revision`. Otherwise accept a notification at
          * `revision` too. */
         feed->reported_from =
@@ -580,8 +592,10 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
         feed_stop(etcd, feed);
     if (task->call.is_broken) {
         etcd->feeds->allows_fragments = true;
-        /* The next live feed must begin at the newest revision, without
-         * LOOK_BACK, or it would get the oversized response again. */
+        /* The stream has probably failed because a response was too long. Make
+         * the next live feed begin at the newest revision. If it began earlier,
+         * as it normally does (see start_live), it would get the same changes
+         * again. */
         etcd->feeds->previous_live_end = UINT64_MAX;
     }
     hf_task_free(task);
@@ -640,10 +654,13 @@ static bool start_live(struct hf_etcd *etcd)
     if (!feeds || feeds->live || !hf_time_reached(feeds->live_at, etcd->now))
         return feeds != NULL;
     feeds->live_at = hf_time_add(etcd->now, MAINTAIN_EVERY);
-    /* Begin at the revision where the previous live feed stopped, because a
-     * lease may have ended since then. Starting early also keeps the watch from
-     * beginning at a revision that etcd has not reached. While such a watch
-     * exists, etcd sends no progress notification on the whole stream. */
+    /* The live feed answers requests from the newest revision on, but its watch
+     * normally begins up to LOOK_BACK revisions earlier. There are two reasons.
+     * First, a lease record may have been deleted since the previous live feed
+     * stopped, and is_by_lease must know of that. Second, a watch for only new
+     * changes would begin at a revision that etcd has not reached yet. While
+     * such a watch exists, etcd sends no progress notification on the whole
+     * stream. */
     feeds->live = feed_new(etcd, etcd->revision,
                            feeds->first ? feeds->previous_live_end : 0);
     if (!feeds->live)
@@ -733,11 +750,14 @@ static void maintain_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 
 /*
  * Request a progress notification if a feed with waiting requests lags behind
- * the newest revision, and return when to check again. A feed can lag without
- * missing a change, because writes outside our prefix raise the revision but
- * cause no event for our watches. With `allow_unsafe`, no notification is
- * requested, because the unsafe versions of etcd that this option admits may
- * report progress before they have sent the changes.
+ * the newest revision, and return when to check again. Writes outside our
+ * prefix raise etcd's revision, but cause no event for our watches. A feed then
+ * seems to lag although it has missed nothing. The notification tells it that
+ * there are no further changes up to the new revision.
+ *
+ * With `allow_unsafe`, no notification is requested, because the unsafe
+ * versions of etcd that this option admits may report progress before they have
+ * sent the changes.
  */
 static struct hf_time ask_for_progress(struct hf_etcd *etcd)
 {
