@@ -37,7 +37,7 @@ teardown() { lockrun_teardown; }
     *) echo "status $status"; cat err order; false ;;
     esac
     # Each run got a higher token than the one before.
-    cut -d ' ' -f 2 order | sort -n -c
+    cut -d ' ' -f 2 order | sort -n -c -u
     is_free
 }
 
