@@ -56,7 +56,8 @@ enum hf_feature {
     HF_FEATURE_FAIL_OPEN = 1 << 4,
     /* It keeps a history of locks, which the request TRAIL reads. */
     HF_FEATURE_TRAIL = 1 << 5,
-    /* It answers a WATCH in pages. A page may take a while to arrive, and its
+    /* It answers a WATCH in pages, which are batches of events of a limited
+     * size. A page may take a while to arrive, and its
      * events may lack timestamps. Without this feature, a WATCH is answered at
      * once if there are changes to report, so a delay means that there are no
      * changes. */

@@ -703,8 +703,8 @@ $end$;
 
 -- Raises the mark to the token. When the claim has been committed, no write
 -- with a lower token can take effect any more, so older holders cannot change
--- what the new holder reads. A claim does not use up the one transaction that
--- strict mode allows.
+-- what the new holder reads. In strict mode, each grant of the lock may write
+-- in only one transaction; a claim does not count as that transaction.
 --
 -- The claim waits three seconds for open transactions. Then it terminates, with
 -- the rights of the caller, the sessions that provably have this key and a

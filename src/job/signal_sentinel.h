@@ -2,9 +2,9 @@
 /*
  * The signal sentinel is a process in lockrun's process group that does nothing
  * but record the signals that it receives. Such a signal was sent to the whole
- * group, as by `kill %1` or timeout(1), so the command has received it too and
- * lockrun must not forward it. The kernel itself does not tell lockrun whether
- * a signal was sent to the group.
+ * group, as by `kill %1` or timeout(1). If the command is still in that group,
+ * it has received the signal too, and lockrun must not forward the signal. The
+ * kernel itself does not tell lockrun whether a signal was sent to the group.
  *
  * Used by cmd/lockrun/job.c, and by `lockfence pg run`, which also forwards
  * signals to a command.

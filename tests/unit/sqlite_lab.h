@@ -104,8 +104,8 @@ enum hf_outcome lab_bring_epoch(struct lab *lab, struct hf_store *store,
                                 uint32_t number);
 
 /*
- * Put `key` under a new lease of one minute, and report that a job has started.
- * Returns the lease.
+ * Put `key` under a new lease of one minute, and tell the store that the
+ * lease's job has started. Returns the lease.
  */
 hf_lease_id lab_hold(struct lab *lab, struct hf_store *store, const char *key);
 /*

@@ -119,8 +119,9 @@ stood() {
 @test "a run ends properly if only the guardian stops at any of its system calls" {
     each_way stood guardian one
 }
-# The next test runs only without a cgroup. With a cgroup, the new process would be started
-# by vfork, and the next holder would kill it.
+# The next test stops the guardian's child before that child executes the command. The test
+# runs only without a cgroup. With a cgroup, the child is created inside the cgroup, so the
+# next holder would kill it, and it could never start the command late.
 @test "a new process that is stopped before execve does not start the command beside the next job" {
     local every=1 least=5
     AS='setpriv --reuid 65534 --regid 65534 --clear-groups'
