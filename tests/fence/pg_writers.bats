@@ -40,13 +40,15 @@ crowd() {
     local level=$1 accepted refused again lost strange
     kill_backends 3>&- &
     killer=$!
-    "$HF_BUILD/tests/fence/pg_writers" "${HF_FENCE_SECONDS:-6}" 64 "$level" >"$T/out" 2>"$T/err"
+    "$HF_BUILD/tests/fence/pg_writers" "${HF_FENCE_SECONDS:-6}" 64 "$level" 50 5 0 \
+        >"$T/out" 2>"$T/err"
     kill $killer
     wait_for up
     cat "$T/out"
     IFS=' ,' read -r _ accepted _ refused _ again _ lost _ strange <"$T/out"
     [ "$strange" = 0 ] || { sort "$T/err" | uniq -c; return 1; }
-    # Enough writes must have had each kind of result, or the run proves nothing.
+    # Enough writes must have had each kind of result, or the run proves nothing. The
+    # writers were given these three numbers, and run longer if they need to.
     [ "$accepted" -gt 50 ]
     [ "$refused" -gt 5 ]
     [ "$lost" -gt 0 ]

@@ -7,7 +7,11 @@
  * register's row lock orders the transactions independently of the guard. This
  * program only counts the outcomes; the test checks the history in SQL.
  *
- * usage: pg_writers SECONDS WRITERS LEVEL
+ * usage: pg_writers SECONDS WRITERS LEVEL [ACCEPTED REFUSED LOST]
+ *
+ * The writers run for SECONDS. If the last three numbers are given, the writers
+ * then go on until the counts of these outcomes exceed them, but for at most
+ * OVERTIME_SECONDS. A slow machine thus tests as many writes as the test needs.
  *
  * The PG* variables select the database, which must have the tables register
  * (n, token) and history (n, token). The last line of the output is "accepted
@@ -15,6 +19,7 @@
  */
 #include <libpq-fe.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +27,15 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { OVERTIME_SECONDS = 60 };
+
+/* The counts that a run must exceed before it ends. */
+struct goal {
+    long accepted;
+    long refused;
+    long lost;
+};
 
 /* Shared by all writers. */
 struct shared {
@@ -43,6 +57,7 @@ struct writer {
     unsigned int seed;
     PGconn *conn;
     time_t until;
+    struct goal goal;
 };
 
 enum answer { DONE, REFUSED, AGAIN, LOST, STRANGE };
@@ -140,9 +155,19 @@ static void count(struct shared *shared, enum answer answer)
     }
 }
 
+static bool is_finished(const struct writer *writer)
+{
+    const struct shared *shared = writer->shared;
+    bool has_enough = shared->accepted > writer->goal.accepted &&
+                      shared->refused > writer->goal.refused &&
+                      shared->lost > writer->goal.lost;
+
+    return time(NULL) >= writer->until + (has_enough ? 0 : OVERTIME_SECONDS);
+}
+
 static void work(struct writer *writer)
 {
-    while (time(NULL) < writer->until) {
+    while (!is_finished(writer)) {
         enum answer answer;
 
         if (!writer->conn || PQstatus(writer->conn) != CONNECTION_OK) {
@@ -167,11 +192,17 @@ int main(int argc, char **argv)
 {
     struct shared *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE,
                                  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    long writers = argc == 4 ? strtol(argv[2], NULL, 10) : 0;
+    long writers = argc == 4 || argc == 7 ? strtol(argv[2], NULL, 10) : 0;
+    struct goal goal = {-1, -1, -1};
     int status = 0;
 
     if (shared == MAP_FAILED || writers < 1)
         return 64;
+    if (argc == 7) {
+        goal.accepted = strtol(argv[4], NULL, 10);
+        goal.refused = strtol(argv[5], NULL, 10);
+        goal.lost = strtol(argv[6], NULL, 10);
+    }
     shared->newest = 1;
     for (long i = 0; i < writers; i++) {
         pid_t child = fork();
@@ -182,6 +213,7 @@ int main(int argc, char **argv)
                 .level = argv[3],
                 .seed = (unsigned int)i * 7919u + 1u,
                 .until = time(NULL) + strtol(argv[1], NULL, 10),
+                .goal = goal,
             };
 
             work(&writer);
