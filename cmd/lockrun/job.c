@@ -80,7 +80,7 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
         .events_fd = -1,
         .guardian = {.stopped_at = HF_TIME_NEVER},
     };
-    for (size_t i = 0; i < HELD_KINDS; i++)
+    for (size_t i = 0; i < NSIG; i++)
         job->held[i].at = HF_TIME_NEVER;
     tree_init(&job->tree);
 }
@@ -197,24 +197,15 @@ static void forward_signal(struct job *job, int number)
  * Returns the entry in which signal `number` is held back, or NULL if that
  * signal is forwarded immediately.
  *
- * A service manager ends a service by signalling each of its processes, so the
- * job must not get that signal a second time from us. The guardian is in none
- * of the job's process groups. So if the guardian gets the signal too, we
- * assume that every process got it. The guardian may be signalled later than
- * lockrun, which is why we hold back these signals for a moment.
+ * Only the signals of job control are forwarded immediately (see HELD_FOR for
+ * the others). A stop signal and SIGCONT cancel each other, so one that we
+ * delayed or wrongly took for a duplicate could leave the job stopped.
  */
 static struct held *held_of(struct job *job, int number)
 {
-    /* Signals that service managers use to end a service (KillSignal= in
-     * systemd). */
-    static const int kinds[HELD_KINDS] = {SIGTERM, SIGHUP,  SIGINT,  SIGQUIT,
-                                          SIGUSR1, SIGUSR2, SIGWINCH};
-
-    for (size_t i = 0; i < HELD_KINDS; i++) {
-        if (kinds[i] == number)
-            return &job->held[i];
-    }
-    return NULL;
+    if (number == SIGCONT || signal_stops(number))
+        return NULL;
+    return &job->held[number];
 }
 
 /* Returns the held signal that is due first. Its time is HF_TIME_NEVER if no
@@ -223,7 +214,7 @@ static struct held *first_held(struct job *job)
 {
     struct held *first = &job->held[0];
 
-    for (size_t i = 1; i < HELD_KINDS; i++) {
+    for (size_t i = 1; i < NSIG; i++) {
         if (job->held[i].at.ns < first->at.ns)
             first = &job->held[i];
     }
@@ -249,25 +240,27 @@ static void release_held(struct job *job, struct held *held)
     struct hf_time since = hf_time_sub(held->at, SAME_SIGNAL_WITHIN);
     bool reached_all =
         guardian_received_signal(&job->guardian, number, sender, since);
+    bool reached_group =
+        sentinel_received_signal(&job->sentinel, number, sender, since);
     char name[16];
 
     held->at = HF_TIME_NEVER;
-    job->was_sent_to_group =
-        !reached_all &&
-        sentinel_received_signal(&job->sentinel, number, sender, since);
+    job->was_sent_to_group = reached_group && !reached_all;
     if (reached_all) {
         say_step(job->say,
                  "SIG%s was sent to all processes of the job: not forwarded",
                  signal_name(number, name));
     } else if (job->has_ended) {
-        signal_all(job, number,
-                   job->was_sent_to_group ? TREE_OTHER_GROUPS : TREE_ALL);
+        for (unsigned int i = 0; i < held->copies; i++)
+            signal_all(job, number,
+                       job->was_sent_to_group ? TREE_OTHER_GROUPS : TREE_ALL);
     } else if (job->was_sent_to_group && is_in_group(job)) {
         say_step(job->say, "SIG%s was sent to the process group: not forwarded",
                  signal_name(number, name));
         note_delivered(job, number);
     } else {
-        forward_signal(job, number);
+        for (unsigned int i = 0; i < held->copies; i++)
+            forward_signal(job, number);
     }
 }
 
@@ -295,13 +288,17 @@ void job_signal(struct job *job, const struct arrived *arrived,
     say_step(job->say, "got SIG%s%s", signal_name(number, name),
              has_reached_job ? ", as did the job" : "");
     /*
-     * Drop a repeat of a held signal from the same sender. timeout(1) signals
-     * lockrun first and then the process group, so lockrun gets its signal
-     * twice.
+     * A repeat of a held signal from the same sender is merged with that
+     * signal. timeout(1) signals lockrun first and then the process group, so
+     * lockrun gets its signal twice. Programs may count real-time signals, so
+     * we count their repeats, and forward either all copies or none.
      */
     if (held && held->at.ns != INT64_MAX && !arrived->reached_group &&
-        held->arrived.sender == arrived->sender)
+        held->arrived.sender == arrived->sender) {
+        if (number >= SIGRTMIN)
+            held->copies++;
         return;
+    }
     /*
      * Earlier signals may still be held back. The job should get signals in the
      * order in which they came, so we normally release the held ones now,
@@ -319,7 +316,8 @@ void job_signal(struct job *job, const struct arrived *arrived,
     if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
         release_held_until(job, HF_TIME_NEVER);
     if (held && !arrived->reached_group) {
-        *held = (struct held){*arrived, hf_time_add(now, HELD_FOR)};
+        *held = (struct held){
+            .arrived = *arrived, .copies = 1, .at = hf_time_add(now, HELD_FOR)};
         return;
     }
     if (job->has_ended) {
@@ -371,6 +369,19 @@ static void command_changed(struct job *job, const struct tree_change *change,
     }
 }
 
+/* Whether we hold back SIGTERM, SIGINT, or the signal of which the command has
+ * died. */
+static bool holds_ending_signal(const struct job *job)
+{
+    for (int number = 1; number < NSIG; number++) {
+        if (job->held[number].at.ns != INT64_MAX &&
+            (number == SIGTERM || number == SIGINT ||
+             job->status == 128 + number))
+            return true;
+    }
+    return false;
+}
+
 /*
  * Called when the command has exited but other processes of the job are
  * running. While the command ran, we forwarded signals only to the command,
@@ -393,6 +404,10 @@ static void begin_leftovers(struct job *job, struct hf_time now)
     if (job->is_terminating || job->is_killed ||
         job->leftover == LEFTOVER_LEAVE)
         return;
+    /* A signal to the process group can end the command while we still hold
+     * our copy back. release_held will pass that copy on to the other
+     * processes, so we must wait for them in this case too. */
+    job->ends_leftovers = holds_ending_signal(job);
     if (!died_of_forwarded && !job->was_told_to_end)
         return;
     job->ends_leftovers = true;
@@ -535,7 +550,7 @@ struct hf_time job_wake_at(const struct job *job)
     at = hf_time_min(at, job->sentinel_at);
     at = hf_time_min(at, job->stop_check_at);
     at = hf_time_min(at, termination_wake_at(&job->termination));
-    for (size_t i = 0; i < HELD_KINDS; i++)
+    for (size_t i = 0; i < NSIG; i++)
         at = hf_time_min(at, job->held[i].at);
     if (job->is_terminating && !job->is_killed)
         at = hf_time_min(at, job->kill_at);

@@ -29,11 +29,13 @@
 /*
  * A signal that lockrun holds back for a moment before forwarding it, because
  * the sender may have sent it to the job as well. There is one entry for each
- * of HELD_KINDS signal numbers.
+ * signal number.
  */
-enum { HELD_KINDS = 7 };
 struct held {
     struct arrived arrived;
+    /* How often to forward the signal. This exceeds 1 only for real-time
+     * signals, whose copies the kernel queues instead of merging them. */
+    unsigned int copies;
     /* When to forward the signal; HF_TIME_NEVER if the entry is unused. */
     struct hf_time at;
 };
@@ -82,7 +84,8 @@ struct job {
     /* When to report the leftovers and, with --leftover=kill, to end them. */
     struct hf_time leftovers_at;
     /* When to print a postponed message about leftovers. The message is
-     * postponed under cron if all leftovers have left the job's session. */
+     * postponed under cron if all leftovers have left the job's POSIX session.
+     */
     struct hf_time report_at;
     /* A signal told lockrun to end, and lockrun has therefore signalled the
      * processes that outlived the command. */
@@ -94,7 +97,7 @@ struct job {
     struct hf_span daemons_pause;
     /* The cgroup's event file while we wait for leftovers, or -1. */
     int events_fd;
-    struct held held[HELD_KINDS];
+    struct held held[NSIG];
     struct sentinel sentinel;
     /* When to start the sentinel, an idle helper process by which we detect
      * signals that are sent to our whole process group. */

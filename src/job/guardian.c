@@ -235,11 +235,12 @@ bool guardian_has_killed(const struct guardian *guardian)
     return guardian->page && guardian->page->action == GUARDIAN_KILLED;
 }
 
-bool guardian_received_signal(const struct guardian *guardian, int number,
+bool guardian_received_signal(struct guardian *guardian, int number,
                               pid_t sender, struct hf_time since)
 {
-    return guardian->page && received_has(&guardian->page->received,
-                                          guardian->pid, number, sender, since);
+    return guardian->page &&
+           received_take(&guardian->page->received, guardian->pid, number,
+                         sender, since);
 }
 
 void guardian_changed(struct guardian *guardian,

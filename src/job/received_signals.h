@@ -8,6 +8,7 @@
 #ifndef HF_JOB_RECEIVED_SIGNALS_H
 #define HF_JOB_RECEIVED_SIGNALS_H
 
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,15 +16,14 @@
 
 #include "base/time.h"
 
-/* Signals below this number are recorded, which excludes only the real-time
- * signals. */
-enum { RECEIVED_SIGNALS = 32 };
-
 /* For each signal number: the process that sent the signal last, and when, in
  * nanoseconds of the steady clock of struct hf_sys. */
 struct received {
-    _Atomic pid_t from[RECEIVED_SIGNALS];
-    _Atomic int64_t at[RECEIVED_SIGNALS];
+    _Atomic pid_t from[NSIG];
+    _Atomic int64_t at[NSIG];
+    /* The value of `at` for which received_take last returned true. The helper
+     * process does not use this member. */
+    int64_t taken_at[NSIG];
 };
 
 /* Records a signal. Called by the helper process that received it, which keeps
@@ -32,10 +32,12 @@ void received_note(struct received *received, int number, pid_t sender,
                    struct hf_time now);
 /*
  * Whether the helper process `pid`, which records its signals in `received`,
- * has received signal `number` from `sender` since `since`. Also returns true
- * if that signal is still pending for the helper, whoever sent it.
+ * has received signal `number` from `sender` since `since`. A recorded signal
+ * is reported only once, so that it does not hide a later signal that was sent
+ * to lockrun alone. While the signal is still pending for the helper, every
+ * call returns true, whoever sent the signal.
  */
-bool received_has(const struct received *received, pid_t pid, int number,
-                  pid_t sender, struct hf_time since);
+bool received_take(struct received *received, pid_t pid, int number,
+                   pid_t sender, struct hf_time since);
 
 #endif

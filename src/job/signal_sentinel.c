@@ -68,14 +68,7 @@ void sentinel_stop(struct sentinel *sentinel)
 bool sentinel_received_signal(struct sentinel *sentinel, int number,
                               pid_t sender, struct hf_time since)
 {
-    int64_t at;
-
-    if (!sentinel->received ||
-        !received_has(sentinel->received, sentinel->pid, number, sender, since))
-        return false;
-    at = sentinel->received->at[number];
-    if (at == sentinel->reported_at[number])
-        return proc_is_pending(sentinel->pid, number);
-    sentinel->reported_at[number] = at;
-    return true;
+    return sentinel->received &&
+           received_take(sentinel->received, sentinel->pid, number, sender,
+                         since);
 }

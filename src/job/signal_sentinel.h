@@ -21,11 +21,6 @@
 struct sentinel {
     struct received *received; /* NULL if no sentinel is running */
     pid_t pid;
-    /*
-     * For each signal number, the arrival time of the last signal for which
-     * sentinel_received_signal has returned true.
-     */
-    int64_t reported_at[RECEIVED_SIGNALS];
 };
 
 /*

@@ -15,7 +15,7 @@ import os, signal, sys
 def note(number, frame):
     os.write(got, (signal.Signals(number).name[3:] + "\n").encode())
 got = os.open("got", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
-for name in "HUP INT QUIT USR1 USR2 ALRM TERM CONT WINCH PIPE".split():
+for name in "HUP INT QUIT USR1 USR2 ALRM TERM CONT WINCH PIPE PWR RTMIN".split():
     signal.signal(getattr(signal, "SIG" + name), note)
 open("up", "w").close()
 while not os.path.exists("stop"):
@@ -59,7 +59,7 @@ has_sentinel() { pgrep -P "$1" -x holdfast-group; }
 
 @test "a signal to the whole process group reaches the job once" {
     recorder
-    for name in INT TERM HUP; do
+    for name in INT TERM HUP ALRM PWR RTMIN; do
         rm -f up got stop
         # Give lockrun its own process group and signal the whole group, as a shell with job
         # control does for `kill %1`.
@@ -81,11 +81,72 @@ has_sentinel() { pgrep -P "$1" -x holdfast-group; }
     done
 }
 
+# Real-time signals are queued instead of merged, so this job can count each copy. It
+# prints one line for each SIGRTMIN, and exits at SIGRTMIN+1.
+counter() {
+    command -v python3 >/dev/null || skip 'no python3 here'
+    cat >counter.py <<'END'
+import signal
+wanted = {signal.SIGRTMIN, signal.SIGRTMIN + 1}
+signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
+open("up", "w").close()
+while signal.sigwait(wanted) == signal.SIGRTMIN:
+    print("RTMIN", flush=True)
+END
+}
+
+@test "three real-time signals reach the job three times, through lockrun or its group" {
+    counter
+    for target in '' -; do
+        rm -f up
+        setsid lockrun --key t/n/k -- python3 counter.py >got 3>&- &
+        appears up
+        started=$(pgrep -x lockrun -s "$!")
+        within 10 has_sentinel "$started"
+        kill -s RTMIN -- "$target$started" "$target$started" "$target$started"
+        kill -s RTMIN+1 "$started"
+        ended "$!"
+        [ "$status" = 0 ]
+        has_got RTMIN RTMIN RTMIN || { echo "to $target$started:"; cat got; false; }
+    done
+}
+
+@test "a signal to the process group that ends the command also ends a detached worker" {
+    command -v python3 >/dev/null || skip 'no python3 here'
+    # The worker looks like a daemon, and needs a moment to clean up.
+    cat >worker.py <<'END'
+import os, signal, time
+wanted = {signal.SIGTERM, signal.SIGALRM}
+if os.fork() == 0:
+    os.setsid()
+    os.closerange(0, 1024)
+    signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
+    open("up", "w").close()
+    if signal.sigtimedwait(wanted, 20):
+        time.sleep(0.3)
+        open("cleaned", "w").close()
+    os._exit(0)
+time.sleep(300)
+END
+    for name in TERM ALRM; do
+        rm -f up cleaned
+        setsid lockrun --key t/n/k -- python3 worker.py 3>&- &
+        appears up
+        started=$(pgrep -x lockrun -s "$!")
+        within 10 has_sentinel "$started"
+        kill -"$name" -- "-$started"
+        ended "$!"
+        [ "$status" = $((128 + $(kill -l "$name"))) ]
+        [ -e cleaned ] || { echo "$name: the key was released too early"; false; }
+    done
+}
+
 @test "a signal to timeout(1) around lockrun reaches the job once" {
     recorder
-    for name in INT TERM; do
+    for name in INT TERM ALRM; do
         rm -f up got stop
-        env --default-signal=INT timeout 60 lockrun --key t/n/k -- python3 recorder.py 3>&- &
+        env --default-signal=INT timeout --signal="$name" 60 \
+            lockrun --key t/n/k -- python3 recorder.py 3>&- &
         outer=$!
         appears up
         started=$(pgrep -P "$outer" -x lockrun)

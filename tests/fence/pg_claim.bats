@@ -387,3 +387,25 @@ got_once() {
     tool=$!
     got_once SIGTERM
 }
+
+@test "three real-time signals reach the command three times, through pg run or its group" {
+    cat >"$T/count.py" <<'S'
+import signal, sys
+wanted = {signal.SIGRTMIN, signal.SIGRTMIN + 1}
+signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
+with open(sys.argv[1], "w", buffering=1) as got:
+    print("up", file=got)
+    while signal.sigwait(wanted) == signal.SIGRTMIN:
+        print("RTMIN", file=got)
+S
+    for target in '' -; do
+        rm -f "$T/got"
+        LOCK_TOKEN=5 setsid lockfence pg run -- python3 "$T/count.py" "$T/got" 3>&- &
+        tool=$!
+        wait_for test -s "$T/got"
+        kill -s RTMIN -- $target$tool $target$tool $target$tool
+        kill -s RTMIN+1 $tool
+        wait $tool
+        [ "$(xargs <"$T/got")" = 'up RTMIN RTMIN RTMIN' ] || { cat "$T/got"; false; }
+    done
+}

@@ -20,7 +20,7 @@ import os, signal, sys, time
 def note(number, frame):
     with open(sys.argv[1], "a") as file:
         file.write(signal.Signals(number).name[3:] + "\n")
-for name in "TERM HUP INT QUIT USR1 USR2 WINCH".split():
+for name in "TERM HUP INT QUIT USR1 USR2 WINCH PWR RTMIN".split():
     signal.signal(getattr(signal, "SIG" + name), note)
 open(sys.argv[1] + ".up", "w").close()
 while not os.path.exists(sys.argv[1]):
@@ -75,7 +75,7 @@ for number in [first] + more:
 END
     local n how all
     for n in 1 2 3 4 5; do
-        for how in TERM 'TERM HUP' INT QUIT USR1 USR2 WINCH; do
+        for how in TERM 'TERM HUP' INT QUIT USR1 USR2 WINCH PWR RTMIN; do
             rm -f "$D"/got*
             launch "each$n${how/ /.}" --ttl 60s -- python3 "$D/notes.py" "$D/got"
             appears "$D/got.up"
@@ -122,7 +122,8 @@ END
         rm -f "$D"/terms*
         launch "once$n" --ttl 60s -- bash "$D/once" "$D/terms"
         appears "$D/terms.up"
-        # Wait, so that the processes are not new any more when they get the signal.
+        # The test above signals a job that has just started. This one waits for over a
+        # second, so that the signal meets a job that lockrun has supervised for a while.
         sleep 1.2
         guardian=$(guardian_of "$started")
         job=$(pgrep -f "^bash $D/once" -P "$guardian")
@@ -169,6 +170,32 @@ END
     kill -TERM "$started"
     ended "$started"
     [ "$status" = 143 ]
+}
+
+@test "a signal to every process does not hide the next signal to lockrun alone" {
+    command -v python3 >/dev/null || skip 'no python3 here'
+    cat >"$D/twice.py" <<'END'
+import signal, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+open(sys.argv[1], "w").close()
+for _ in range(2):
+    if not signal.sigtimedwait([signal.SIGUSR1], 10):
+        sys.exit(1)
+sys.exit(6)
+END
+    launch twice --ttl 60s --verbose -- python3 "$D/twice.py" "$D/up"
+    appears "$D/up"
+    mapfile -t all < <(tree_of "$started" | grep -vx "$started")
+    # Signal lockrun last, when its helpers have taken their signal from the kernel.
+    kill -USR1 "${all[@]}"
+    for pid in "${all[@]}"; do
+        within 10 grep -q '^ShdPnd:[[:space:]]*0*$' "/proc/$pid/status"
+    done
+    kill -USR1 "$started"
+    within 10 grep -q 'not forwarded' "$D/err.twice"
+    kill -USR1 "$started"
+    ended "$started"
+    [ "$status" = 6 ]
 }
 
 @test "when memory runs out, the kernel kills neither lockrun nor its guardian" {

@@ -68,12 +68,30 @@ static bool was_delivered(struct pg_child *child, struct hf_sys *sys,
     }
     if (info->si_code > 0)
         return true;
-    if (info->si_signo >= RECEIVED_SIGNALS)
-        return false; /* the sentinel does not record real-time signals */
     poll(NULL, 0, HELD_MS);
     return sentinel_received_signal(&child->sentinel, info->si_signo,
                                     info->si_pid, since) &&
            getpgid(child->pid) == getpgrp();
+}
+
+/*
+ * Discard the pending repeats of `delivered`, a signal that the command has
+ * received directly. The sentinel reports a series of equal signals only once,
+ * so we would otherwise forward the repeats. A copy from another sender is no
+ * repeat, and is forwarded.
+ */
+static void discard_repeats(struct pg_child *child, const siginfo_t *delivered)
+{
+    const struct timespec no_wait = {0, 0};
+    sigset_t number;
+    siginfo_t info;
+
+    sigemptyset(&number);
+    sigaddset(&number, delivered->si_signo);
+    while (sigtimedwait(&number, &info, &no_wait) > 0) {
+        if (info.si_pid != delivered->si_pid)
+            kill(child->pid, info.si_signo);
+    }
 }
 
 /* Forward signals until the command exits, and return its wait status. */
@@ -88,7 +106,9 @@ static int wait_for(struct pg_child *child, struct hf_sys *sys,
 
         if (number <= 0 || number == SIGCHLD)
             continue;
-        if (!was_delivered(child, sys, &info))
+        if (was_delivered(child, sys, &info))
+            discard_repeats(child, &info);
+        else
             kill(child->pid, number);
         if (number == SIGTERM || number == SIGHUP)
             *was_interrupted = true;
