@@ -193,7 +193,7 @@ static int lock_folder(struct hf_error *error)
 
 struct enrolling {
     struct hf_sys *sys;
-    const struct hf_join_line *token;
+    const struct hf_join_line *join_token;
     const char *name;
     gid_t group;
     struct hf_config config; /* the settings before the enrollment */
@@ -237,7 +237,7 @@ static enum hf_err check_existing_settings(struct enrolling *enrolling,
     }
     X509_free(certificate);
     if (strcmp(name, enrolling->name) != 0 ||
-        !hf_pem_has_ca(config->ca, enrolling->token))
+        !hf_pem_has_ca(config->ca, enrolling->join_token))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "this host is enrolled as %s, with another name or "
                             "CA; remove store and credentials from %s to "
@@ -287,14 +287,14 @@ static enum hf_err request_certificate(struct enrolling *enrolling,
     enum hf_err err = HF_ERR_OK;
 
     enrolling->config.proxy = NULL;
-    if (hf_fetch_ca(enrolling->token, trust.proxy, &trust.ca, error) ||
+    if (hf_fetch_ca(enrolling->join_token, trust.proxy, &trust.ca, error) ||
         hf_https_client_new(store, &trust, &http, error) ||
         hf_remote_new(enrolling->sys, store, http, &no_files, &transport,
                       error)) {
         hf_config_clear(&trust);
         return error->code;
     }
-    memcpy(in->secret, enrolling->token->secret, sizeof(in->secret));
+    memcpy(in->secret, enrolling->join_token->secret, sizeof(in->secret));
     snprintf(in->host.name, sizeof(in->host.name), "%s", enrolling->name);
     err = hf_call(enrolling->sys, transport, &enrolling->request, error);
     transport->ops->close(transport);
@@ -337,7 +337,7 @@ static enum hf_err enroll_anew(struct enrolling *enrolling,
 
     snprintf(enrolling->key_path, sizeof(enrolling->key_path), "%s.key",
              result->path);
-    hf_store_of_addresses(enrolling->token->addresses, &enrolling->store);
+    hf_store_of_addresses(enrolling->join_token->addresses, &enrolling->store);
     if (enrolling->store.failed)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     if ((!has_settings && compose_settings(enrolling, &settings, error)) ||
@@ -354,13 +354,13 @@ static enum hf_err enroll_anew(struct enrolling *enrolling,
     return err;
 }
 
-enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *token,
+enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
                       const char *name, gid_t group, struct hf_enrolled *result,
                       struct hf_error *error)
 {
     struct enrolling enrolling = {
         .sys = sys,
-        .token = token,
+        .join_token = join_token,
         .name = name,
         .group = group,
         .store = HF_BUF_INIT(FILE_MAX),

@@ -27,7 +27,7 @@ struct hf_enrolled {
  * token or the name was refused, or the server does not have the token's CA),
  * USAGE, UNAVAILABLE, NOMEM.
  */
-enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *token,
+enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *join_token,
                       const char *name, gid_t group, struct hf_enrolled *result,
                       struct hf_error *error);
 /*

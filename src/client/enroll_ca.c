@@ -17,7 +17,7 @@
 enum { CONNECT_LIMIT_MS = 10000 };
 
 /* Return the certificate in `pem` that has the token's fingerprint, or NULL. */
-static X509 *find_ca(const char *pem, const struct hf_join_line *token)
+static X509 *find_ca(const char *pem, const struct hf_join_line *join_token)
 {
     BIO *bio = BIO_new_mem_buf(pem, -1);
     uint8_t fingerprint[HF_SHA256_SIZE];
@@ -25,7 +25,8 @@ static X509 *find_ca(const char *pem, const struct hf_join_line *token)
 
     while (bio && (ca = PEM_read_bio_X509(bio, NULL, NULL, NULL))) {
         if (X509_digest(ca, EVP_sha256(), fingerprint, NULL) == 1 &&
-            !memcmp(fingerprint, token->ca_fingerprint, sizeof(fingerprint)))
+            !memcmp(fingerprint, join_token->ca_fingerprint,
+                    sizeof(fingerprint)))
             break;
         X509_free(ca);
     }
@@ -34,9 +35,9 @@ static X509 *find_ca(const char *pem, const struct hf_join_line *token)
     return ca;
 }
 
-bool hf_pem_has_ca(const char *pem, const struct hf_join_line *token)
+bool hf_pem_has_ca(const char *pem, const struct hf_join_line *join_token)
 {
-    X509 *ca = find_ca(pem, token);
+    X509 *ca = find_ca(pem, join_token);
     bool is_found = ca != NULL;
 
     X509_free(ca);
@@ -64,7 +65,7 @@ static char *print_ca(X509 *ca)
 
 /* Search the server's certificate chain for the token's CA. An arbiter sends
  * its CA as the last certificate of its chain. */
-static X509 *find_in_chain(CURL *easy, const struct hf_join_line *token)
+static X509 *find_in_chain(CURL *easy, const struct hf_join_line *join_token)
 {
     static const char label[] = "Cert:";
     struct curl_certinfo *chain = NULL;
@@ -76,13 +77,14 @@ static X509 *find_in_chain(CURL *easy, const struct hf_join_line *token)
         for (const struct curl_slist *item = chain->certinfo[i]; item && !ca;
              item = item->next) {
             if (strncmp(item->data, label, strlen(label)) == 0)
-                ca = find_ca(item->data + strlen(label), token);
+                ca = find_ca(item->data + strlen(label), join_token);
         }
     }
     return ca;
 }
 
-static enum hf_err fetch_from(const char *url, const struct hf_join_line *token,
+static enum hf_err fetch_from(const char *url,
+                              const struct hf_join_line *join_token,
                               const char *proxy, char **pem,
                               struct hf_error *error)
 {
@@ -105,7 +107,7 @@ static enum hf_err fetch_from(const char *url, const struct hf_join_line *token,
         result = curl_easy_perform(easy);
     }
     if (result == CURLE_OK)
-        ca = find_in_chain(easy, token);
+        ca = find_in_chain(easy, join_token);
     curl_easy_cleanup(easy);
     if (result != CURLE_OK)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -122,10 +124,10 @@ static enum hf_err fetch_from(const char *url, const struct hf_join_line *token,
                 : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
 }
 
-enum hf_err hf_fetch_ca(const struct hf_join_line *token, const char *proxy,
-                        char **pem, struct hf_error *error)
+enum hf_err hf_fetch_ca(const struct hf_join_line *join_token,
+                        const char *proxy, char **pem, struct hf_error *error)
 {
-    const char *rest = token->addresses;
+    const char *rest = join_token->addresses;
 
     error->code = HF_ERR_OK;
     while (*rest) {
@@ -134,7 +136,7 @@ enum hf_err hf_fetch_ca(const struct hf_join_line *token, const char *proxy,
         struct hf_error one;
 
         snprintf(url, sizeof(url), "https://%.*s", size, rest);
-        if (!fetch_from(url, token, proxy, pem, &one))
+        if (!fetch_from(url, join_token, proxy, pem, &one))
             return HF_ERR_OK;
         if (error->code != HF_ERR_DENIED)
             *error = one;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Recognises daemons among the processes of a job; see daemons.h. A *daemon* is
- * a process that has left the job's session (setsid(2)), and has closed the
- * job's output and the *marker*. The marker is the write end of a pipe that the
- * command inherits.
+ * a process that has left the job's POSIX session (setsid(2)), and has closed
+ * the job's output and the *marker*. The marker is the write end of a pipe that
+ * the command inherits.
  */
 #include "job/daemons.h"
 
@@ -178,7 +178,7 @@ static bool thread_has_saved_output(const struct daemons *daemons, pid_t thread)
  *
  * If /proc does not reveal the descriptors, as for a process of another user,
  * they count as closed. Such a process is treated as a daemon as soon as it has
- * left the job's session and closed the marker pipe (see daemons.h).
+ * left the job's POSIX session and closed the marker pipe (see daemons.h).
  */
 static bool runs_without_output(const struct daemons *daemons, pid_t pid)
 {
@@ -210,8 +210,8 @@ static bool runs_without_output(const struct daemons *daemons, pid_t pid)
 }
 
 /*
- * Whether the process has left the job's session, which is also lockrun's.
- * Returns false for a process that has been reaped.
+ * Whether the process has left the job's POSIX session, which is also
+ * lockrun's. Returns false for a process that has been reaped.
  */
 static bool is_detached(pid_t pid)
 {

@@ -2,9 +2,9 @@
 /*
  * Distinguishes daemons that a job has started, such as gpg-agent or the
  * control master of ssh, from processes that still do the job's work. A daemon
- * has left the job's session (see setsid(2)), and has closed the descriptors
- * that it inherited: the job's standard output and standard error, and the
- * *marker*.
+ * has left the job's POSIX session (see setsid(2)), and has closed the
+ * descriptors that it inherited: the job's standard output and standard error,
+ * and the *marker*.
  *
  * The marker is the write end of a pipe. The command inherits the marker just
  * as it would inherit the lock file from flock(1), and the read end reports
@@ -46,7 +46,7 @@ void daemons_clear(struct daemons *daemons);
 /* Whether the last copy of the marker is closed. Does not block. */
 bool daemons_marker_is_closed(struct daemons *daemons);
 /* Whether the job still has processes, and all of them except zombies have left
- * the job's session. Returns false if /proc cannot tell. */
+ * the job's POSIX session. Returns false if /proc cannot tell. */
 bool daemons_all_detached(struct tree *tree);
 /*
  * Whether the job still has running processes, and all of them are daemons.

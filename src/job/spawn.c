@@ -18,7 +18,7 @@
  * builds paths on its stack. */
 enum { STACK_BYTES = 8192 + 2 * PATH_MAX };
 
-struct child {
+struct spawn_child {
     const struct spawn *spawn;
     const struct spawn_watch *watch;
     pid_t parent;
@@ -51,7 +51,7 @@ static bool continues_search(int errnum)
 
 /* Executes the file at `path`, or has /bin/sh run it if the kernel does not
  * know its format. Returns only on failure, with the errno. */
-static int exec_file(const struct child *child, const char *path)
+static int exec_file(const struct spawn_child *child, const char *path)
 {
     const struct spawn *spawn = child->spawn;
 
@@ -71,7 +71,7 @@ static int exec_file(const struct child *child, const char *path)
 
 /* Tries to execute the program from each remaining directory of PATH. Returns
  * only on failure, with the errno to report. */
-static int exec_first_that_works(const struct child *child)
+static int exec_first_that_works(const struct spawn_child *child)
 {
     const struct program *program = child->spawn->program;
     const char *folders = program->folders;
@@ -103,7 +103,7 @@ static void pass_to_command(int fd)
  * command. Returns only on failure, with the child's exit status. */
 static int become_command(void *argument)
 {
-    struct child *child = argument;
+    struct spawn_child *child = argument;
     const struct spawn *spawn = child->spawn;
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     int errnum;
@@ -172,7 +172,8 @@ static long clone3_run(struct clone_args *args, int (*run)(void *),
 
 /* Starts the command in the cgroup. Until execve() the child uses our memory,
  * and we are suspended. */
-static int spawn_with_vfork(struct child *child, pid_t *pid, int *exec_errno)
+static int spawn_with_vfork(struct spawn_child *child, pid_t *pid,
+                            int *exec_errno)
 {
     /* The child's stack is on the heap, so that compilers and sanitizers do not
      * mistake the child's writes for writes to our own stack. */
@@ -218,7 +219,8 @@ static pid_t fork_into_cgroup(int cgroup_fd)
     return -1;
 }
 
-static int spawn_with_fork(struct child *child, pid_t *pid, int *exec_errno)
+static int spawn_with_fork(struct spawn_child *child, pid_t *pid,
+                           int *exec_errno)
 {
     int errnum = 0;
     int ends[2];
@@ -245,7 +247,7 @@ static int spawn_with_fork(struct child *child, pid_t *pid, int *exec_errno)
     return errnum;
 }
 
-static int create_child(struct child *child, pid_t *pid, int *exec_errno)
+static int create_child(struct spawn_child *child, pid_t *pid, int *exec_errno)
 {
 #ifdef HAS_CLONE3
     if (child->spawn->cgroup_fd >= 0)
@@ -258,7 +260,7 @@ int spawn_command(const struct spawn *spawn, const struct spawn_watch *watch,
                   pid_t *pid, int *exec_errno)
 {
     char shell[] = "/bin/sh";
-    struct child child = {
+    struct spawn_child child = {
         .spawn = spawn, .watch = watch, .parent = getpid(), .errno_fd = -1};
     size_t count = 0;
     int errnum;

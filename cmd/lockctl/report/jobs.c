@@ -41,7 +41,7 @@ static const struct table_column columns[] = {
     {.title = "USER", .drop = 1},
     {.title = NULL}};
 
-struct job {
+struct job_summary {
     /* The job's last run. If no run is known, this is instead the record that
      * says how often the job should succeed (lockrun --expect-every). */
     const struct history_run *last;
@@ -70,7 +70,7 @@ struct job {
 
 static int failures_first(const void *left, const void *right)
 {
-    const struct job *a = left, *b = right;
+    const struct job_summary *a = left, *b = right;
     int order = b->due.is_overdue - a->due.is_overdue;
 
     if (!order)
@@ -108,7 +108,7 @@ static bool precedes_failure(const struct history_run *run,
  * `earlier_failure`. The failed run is not saved if it ended before `from_ms`,
  * or if `lockctl forget` has dismissed it.
  */
-static void set_last(struct job *job, const struct history_run *run,
+static void set_last(struct job_summary *job, const struct history_run *run,
                      int64_t from_ms)
 {
     if (run->info.result.ending || history_has_failed(run))
@@ -120,7 +120,7 @@ static void set_last(struct job *job, const struct history_run *run,
     job->last = run;
 }
 
-static void add_run(struct job *job, const struct history_run *run,
+static void add_run(struct job_summary *job, const struct history_run *run,
                     int64_t from_ms)
 {
     bool is_over = run->has_ended || history_has_failed(run);
@@ -159,7 +159,7 @@ static int by_key(const void *key, const void *sum)
 
 /* Applies the counts that an arbiter has sent. An arbiter returns only the last
  * run of each key, and merely counts the earlier ones. */
-static void add_sum(struct job *job, const struct history *history)
+static void add_sum(struct job_summary *job, const struct history *history)
 {
     const struct hf_job_sum *sum =
         history->sum_count ? bsearch(job->last->info.key, history->sums,
@@ -179,7 +179,7 @@ static void add_sum(struct job *job, const struct history *history)
  * the token of that very run. We compare tokens rather than times, so that a
  * wrong clock cannot hide a new failure.
  */
-static bool is_retired(const struct job *job)
+static bool is_retired(const struct job_summary *job)
 {
     if (!job->forgotten.is_forgotten || job->running || job->due.every_ms ||
         job->due.is_overdue || job->earlier_failure)
@@ -191,7 +191,7 @@ static bool is_retired(const struct job *job)
 
 /* Groups the runs into jobs, drops the retired jobs, and sorts the rest. `jobs`
  * must have room for one job per run. Returns the number of jobs. */
-static size_t group_into_jobs(struct history *history, struct job *jobs)
+static size_t group_into_jobs(struct history *history, struct job_summary *jobs)
 {
     struct history_runs *runs = &history->runs;
     size_t count = 0, kept = 0;
@@ -205,7 +205,7 @@ static size_t group_into_jobs(struct history *history, struct job *jobs)
             jobs[count++].last = &runs->list[i];
         add_run(&jobs[count - 1], &runs->list[i], history->from_ms);
     }
-    for (struct job *job = jobs; job < jobs + count; job++) {
+    for (struct job_summary *job = jobs; job < jobs + count; job++) {
         add_sum(job, history);
         job->is_unknown =
             job->last->info.result.ending && !history_has_failed(job->last) &&
@@ -226,7 +226,7 @@ static void add_failure(const struct history_run *run, struct hf_buf *to)
                         history_describe(run).text);
 }
 
-static void explain_overdue(const struct job *job, int64_t gap_ms,
+static void explain_overdue(const struct job_summary *job, int64_t gap_ms,
                             bool is_frozen, struct hf_buf *to)
 {
     const struct history_run *run = job->running ? job->running : job->last;
@@ -272,7 +272,7 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
  * cannot be later than the end of the last run. So if the trail shows an
  * earlier end, we count from that end instead.
  */
-static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
+static int64_t age_by_our_clock(const struct job_summary *job, int64_t asked_ms)
 {
     const struct hf_due *due = &job->due;
 
@@ -294,7 +294,7 @@ static int64_t age_by_our_clock(const struct job *job, int64_t asked_ms)
  * Returns whether the arbiter's record says that the job is not overdue, but
  * our own clock or the trail contradicts that record.
  */
-static bool may_be_overdue(const struct job *job, int64_t asked_ms,
+static bool may_be_overdue(const struct job_summary *job, int64_t asked_ms,
                            int64_t now_ms)
 {
     const struct hf_due *due = &job->due;
@@ -313,7 +313,7 @@ static bool may_be_overdue(const struct job *job, int64_t asked_ms,
  * again would fail --check forever.
  */
 static void explain_job(struct lockctl *ctl, const struct history *history,
-                        struct job *job)
+                        struct job_summary *job)
 {
     const struct history_run *last = job->last;
     const struct hf_due *due = &job->due;
@@ -366,7 +366,7 @@ static void add_count(struct table *table, size_t count)
     table_addf(table, "%.0zu", count);
 }
 
-static void print_text(struct lockctl *ctl, const struct job *jobs,
+static void print_text(struct lockctl *ctl, const struct job_summary *jobs,
                        size_t count, int64_t now_ms)
 {
     struct table table;
@@ -405,7 +405,7 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-static void print_json(struct lockctl *ctl, const struct job *jobs,
+static void print_json(struct lockctl *ctl, const struct job_summary *jobs,
                        size_t count, bool more)
 {
     struct hf_json json;
@@ -456,7 +456,7 @@ static int fail_no_job(struct lockctl *ctl, const struct history *history)
  * `jobs`. Returns the exit status.
  */
 static int print_jobs(struct lockctl *ctl, struct history *history,
-                      struct job *jobs, size_t all)
+                      struct job_summary *jobs, size_t all)
 {
     struct history refused = {.key = history->key};
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
@@ -470,7 +470,7 @@ static int print_jobs(struct lockctl *ctl, struct history *history,
     bool is_known = *history->key ? all : history->runs.count;
 
     refused_read_all(ctl, &refused);
-    for (struct job *job = jobs; job < jobs + all; job++) {
+    for (struct job_summary *job = jobs; job < jobs + all; job++) {
         job->refusals =
             refused_find(&refused, job->last->info.key, job->last->owner);
         explain_job(ctl, history, job);
@@ -527,7 +527,7 @@ static enum hf_err read_jobs(struct lockctl *ctl, struct history *history,
     return err;
 }
 
-static int forget_job(struct lockctl *ctl, const struct job *job)
+static int forget_job(struct lockctl *ctl, const struct job_summary *job)
 {
     bool is_dry_run = ctl->options.is_dry_run, was_expected;
     struct hf_request request = {.kind = HF_REQUEST_FORGET,
@@ -579,7 +579,7 @@ int lockctl_jobs(struct lockctl *ctl)
                               .wants_sums = true,
                               .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
                                          ctl->since_ms};
-    struct job *jobs;
+    struct job_summary *jobs;
     struct hf_error error;
     size_t count;
     int status = 0;

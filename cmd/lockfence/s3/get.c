@@ -55,19 +55,19 @@ static enum hf_err close_target(const struct lockfence_run *run,
  * read. Sets *again if the download has failed but a retry may succeed.
  */
 static enum hf_err fetch_once(const struct lockfence_run *run,
-                              struct s3_session *session,
+                              struct s3_remote *remote,
                               const struct hf_s3_object *object,
                               const struct hf_temp_file *target, bool *again)
 {
     const struct hf_s3_call call = {
         .method = "GET",
-        .name = &session->name,
+        .name = &remote->name,
         .own_headers = {{"if-match", object->etag}},
         .to_fd = target->fd,
     };
     struct hf_s3_answer answer;
     enum hf_s3_outcome outcome;
-    enum hf_err err = hf_s3_send(session->s3, &call, &answer, run->error);
+    enum hf_err err = hf_s3_send(remote->s3, &call, &answer, run->error);
 
     *again = false;
     if (err)
@@ -83,7 +83,7 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
                                answer.write_errno, "cannot write %.300s",
                                target->path ? target->path : "standard output");
     } else if (outcome != HF_S3_DONE) {
-        err = hf_s3_explain(session->s3, &session->name, &answer, run->error);
+        err = hf_s3_explain(remote->s3, &remote->name, &answer, run->error);
         if (err == HF_ERR_UNSETTLED)
             err = HF_ERR_UNAVAILABLE;
         /* A partial transfer is retried only if it went to a file, because
@@ -102,7 +102,7 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
  * claim. An existing object without a mark is claimed only if --adopt is given.
  */
 static enum hf_err admit_reader(const struct lockfence_run *run,
-                                struct s3_session *session,
+                                struct s3_remote *remote,
                                 const struct hf_fence_holder *holder,
                                 const struct hf_s3_object *object)
 {
@@ -117,25 +117,25 @@ static enum hf_err admit_reader(const struct lockfence_run *run,
     if (!holder->token ||
         hf_fence_decide(&object->mark, holder) == HF_FENCE_OTHER_KEY)
         return HF_ERR_OK;
-    err = hf_fence_check(&object->mark, holder, session->url, run->error);
+    err = hf_fence_check(&object->mark, holder, remote->url, run->error);
     if (err || holder->shared || !is_fenced)
         return err;
-    return hf_s3_claim(session->s3, &session->name, object, holder, run->error);
+    return hf_s3_claim(remote->s3, &remote->name, object, holder, run->error);
 }
 
 static enum hf_err check_object(const struct lockfence_run *run,
-                                struct s3_session *session,
+                                struct s3_remote *remote,
                                 const struct hf_fence_holder *holder,
                                 struct hf_s3_object *object)
 {
     enum hf_err err =
-        hf_s3_read_mark(session->s3, &session->name, object, run->error);
+        hf_s3_read_mark(remote->s3, &remote->name, object, run->error);
 
     if (!err)
-        err = admit_reader(run, session, holder, object);
+        err = admit_reader(run, remote, holder, object);
     if (!err && !object->exists)
         err = hf_error_set(run->error, HF_ERR_REJECTED, "%s: no such object",
-                           session->url);
+                           remote->url);
     return err;
 }
 
@@ -143,26 +143,26 @@ enum hf_err command_s3_get(const struct lockfence_run *run)
 {
     struct hf_fence_holder holder;
     struct hf_s3_object object;
-    struct s3_session session;
+    struct s3_remote remote;
     struct hf_temp_file target;
     bool again = true;
     enum hf_err err = frame_reader(run->options, &holder, run->error);
 
     if (err)
         return err;
-    err = s3_open(run, false, &session);
+    err = s3_open(run, false, &remote);
     if (err)
         return err;
     err = open_target(run, &target);
     for (unsigned int count = 1; !err && again; count++) {
-        err = check_object(run, &session, &holder, &object);
+        err = check_object(run, &remote, &holder, &object);
         again = false;
         if (!err)
-            err = fetch_once(run, &session, &object, &target, &again);
+            err = fetch_once(run, &remote, &object, &target, &again);
         again = again && count < TRIES_MAX;
         if (again) {
             err = HF_ERR_OK;
-            hf_s3_back_off(session.s3, count);
+            hf_s3_back_off(remote.s3, count);
             if (target.path &&
                 (run->sys->truncate(run->sys, target.fd, 0) < 0 ||
                  lseek(target.fd, 0, SEEK_SET) < 0))
@@ -173,6 +173,6 @@ enum hf_err command_s3_get(const struct lockfence_run *run)
     }
     if (target.path && target.fd >= 0)
         err = close_target(run, &target, err);
-    s3_close(&session);
+    s3_close(&remote);
     return err;
 }

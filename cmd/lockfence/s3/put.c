@@ -123,15 +123,15 @@ static enum hf_err raise_guard(const struct lockfence_run *run,
 enum hf_err command_s3_guard(const struct lockfence_run *run)
 {
     struct hf_fence_holder holder;
-    struct s3_session session;
+    struct s3_remote remote;
     enum hf_err err = frame_writer(run->options, &holder, run->error);
 
     if (!err)
-        err = s3_open(run, false, &session);
+        err = s3_open(run, false, &remote);
     if (err)
         return err;
-    err = raise_guard(run, session.s3, &session.name, &holder, true);
-    s3_close(&session);
+    err = raise_guard(run, remote.s3, &remote.name, &holder, true);
+    s3_close(&remote);
     return err;
 }
 
@@ -165,20 +165,20 @@ static enum hf_err add_stamp(const struct lockfence_run *run,
  * hf_s3_put checks the token again, and only that check is safe against races.
  */
 static enum hf_err precheck_token(const struct lockfence_run *run,
-                                  struct s3_session *session,
+                                  struct s3_remote *remote,
                                   const struct hf_fence_holder *holder)
 {
     struct hf_s3_object object;
     enum hf_err err =
-        hf_s3_read_mark(session->s3, &session->name, &object, run->error);
+        hf_s3_read_mark(remote->s3, &remote->name, &object, run->error);
 
     if (err)
         return err;
-    return hf_fence_check(&object.mark, holder, session->url, run->error);
+    return hf_fence_check(&object.mark, holder, remote->url, run->error);
 }
 
 static enum hf_err put_bytes(const struct lockfence_run *run,
-                             struct s3_session *session,
+                             struct s3_remote *remote,
                              const struct hf_fence_holder *holder,
                              struct hf_s3_bytes *bytes)
 {
@@ -188,7 +188,7 @@ static enum hf_err put_bytes(const struct lockfence_run *run,
     struct hf_s3_name guard;
     char id[HF_S3_PUT_ID_SIZE];
     struct hf_s3_put put = {
-        .name = &session->name,
+        .name = &remote->name,
         .holder = holder,
         .bytes = bytes,
         .headers = &headers,
@@ -204,9 +204,9 @@ static enum hf_err put_bytes(const struct lockfence_run *run,
     if (!err && options->s3.guard)
         err = hf_s3_name_parse(options->s3.guard, false, &guard, run->error);
     if (!err && options->s3.guard)
-        err = raise_guard(run, session->s3, &guard, holder, false);
+        err = raise_guard(run, remote->s3, &guard, holder, false);
     if (!err)
-        err = hf_s3_put(session->s3, &put, &result, run->error);
+        err = hf_s3_put(remote->s3, &put, &result, run->error);
     hf_s3_headers_clear(&headers);
     if (err)
         return err;
@@ -218,7 +218,7 @@ enum hf_err command_s3_put(const struct lockfence_run *run)
 {
     const char *path = run->operand_count > 1 ? run->operands[1] : "-";
     struct hf_fence_holder holder;
-    struct s3_session session;
+    struct s3_remote remote;
     struct hf_s3_bytes bytes;
     enum hf_err err = frame_writer(run->options, &holder, run->error);
 
@@ -230,17 +230,17 @@ enum hf_err command_s3_put(const struct lockfence_run *run)
         err = hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errno,
                                  "%.300s", path);
     if (!err)
-        err = s3_open(run, false, &session);
+        err = s3_open(run, false, &remote);
     if (err)
         return err;
-    err = precheck_token(run, &session, &holder);
+    err = precheck_token(run, &remote, &holder);
     if (!err)
         err = hf_s3_bytes_open(run->sys, path, getenv("TMPDIR"), &bytes,
                                run->error);
     if (!err) {
-        err = put_bytes(run, &session, &holder, &bytes);
+        err = put_bytes(run, &remote, &holder, &bytes);
         hf_s3_bytes_clear(run->sys, &bytes);
     }
-    s3_close(&session);
+    s3_close(&remote);
     return err;
 }

@@ -15,7 +15,7 @@
 const char s3_user_agent[] = "holdfast-lockfence/" PACKAGE_VERSION;
 
 enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
-                    struct s3_session *session)
+                    struct s3_remote *remote)
 {
     const struct lockfence_options *options = run->options;
     const struct hf_s3_choices choices = {
@@ -24,29 +24,29 @@ enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
         .endpoint = options->s3.endpoint,
     };
     enum hf_err err = hf_s3_name_parse(run->operands[0], key_may_be_empty,
-                                       &session->name, run->error);
+                                       &remote->name, run->error);
 
     if (err)
         return err;
-    snprintf(session->url, sizeof(session->url), "s3://%s/%s",
-             session->name.bucket, session->name.key);
-    err = hf_s3_config_find(run->sys, &choices, environ, &session->config,
+    snprintf(remote->url, sizeof(remote->url), "s3://%s/%s",
+             remote->name.bucket, remote->name.key);
+    err = hf_s3_config_find(run->sys, &choices, environ, &remote->config,
                             run->error);
     if (err)
         return err;
     if (options->s3.style.is_given)
-        session->config.style = (enum hf_s3_style)options->s3.style.index;
-    err = hf_s3_new(run->sys, &session->config, s3_user_agent, &session->s3,
+        remote->config.style = (enum hf_s3_style)options->s3.style.index;
+    err = hf_s3_new(run->sys, &remote->config, s3_user_agent, &remote->s3,
                     run->error);
     if (err)
-        hf_s3_config_clear(&session->config);
+        hf_s3_config_clear(&remote->config);
     return err;
 }
 
-void s3_close(struct s3_session *session)
+void s3_close(struct s3_remote *remote)
 {
-    hf_s3_free(session->s3);
-    hf_s3_config_clear(&session->config);
+    hf_s3_free(remote->s3);
+    hf_s3_config_clear(&remote->config);
 }
 
 /* ---- status ------------------------------------------------------------- */
@@ -98,20 +98,20 @@ static void print_status_json(const struct hf_s3_name *name,
 enum hf_err command_s3_status(const struct lockfence_run *run)
 {
     struct hf_s3_object object;
-    struct s3_session session;
-    enum hf_err err = s3_open(run, false, &session);
+    struct s3_remote remote;
+    enum hf_err err = s3_open(run, false, &remote);
 
     if (err)
         return err;
-    err = hf_s3_read_mark(session.s3, &session.name, &object, run->error);
+    err = hf_s3_read_mark(remote.s3, &remote.name, &object, run->error);
     if (!err) {
         if (run->options->json)
-            print_status_json(&session.name, &object, run->out);
+            print_status_json(&remote.name, &object, run->out);
         else
-            print_status(&session.name, &object, run->out);
+            print_status(&remote.name, &object, run->out);
         err = frame_print(run);
     }
-    s3_close(&session);
+    s3_close(&remote);
     return err;
 }
 
@@ -162,14 +162,14 @@ static void print_check_json(const struct hf_s3_check *check, bool is_fence,
 
 enum hf_err command_s3_check(const struct lockfence_run *run)
 {
-    struct s3_session session;
+    struct s3_remote remote;
     struct hf_s3_check check;
-    enum hf_err err = s3_open(run, true, &session);
+    enum hf_err err = s3_open(run, true, &remote);
 
     if (err)
         return err;
-    err = hf_s3_check_run(session.s3, &session.config, s3_user_agent,
-                          &session.name, &check, run->error);
+    err = hf_s3_check_run(remote.s3, &remote.config, s3_user_agent,
+                          &remote.name, &check, run->error);
     if (!err || err == HF_ERR_UNFENCED) {
         struct hf_error finding = *run->error;
 
@@ -186,6 +186,6 @@ enum hf_err command_s3_check(const struct lockfence_run *run)
         else if (frame_print(run))
             *run->error = finding;
     }
-    s3_close(&session);
+    s3_close(&remote);
     return err;
 }

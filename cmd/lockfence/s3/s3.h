@@ -8,7 +8,7 @@
 #include "fence/s3_object.h"
 
 /* One store, and the object that the first operand names. */
-struct s3_session {
+struct s3_remote {
     struct hf_s3_config config;
     struct hf_s3_name name;
     /* `name` as an s3:// URL, for messages. */
@@ -24,8 +24,8 @@ extern const char s3_user_agent[];
  * CONFIG, NOMEM, UNAVAILABLE. After success, call s3_close.
  */
 enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
-                    struct s3_session *session);
+                    struct s3_remote *remote);
 /* Free the client and the credentials. */
-void s3_close(struct s3_session *session);
+void s3_close(struct s3_remote *remote);
 
 #endif

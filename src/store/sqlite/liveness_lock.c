@@ -156,7 +156,7 @@ uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above, uint64_t end)
  * The state of a search in /proc for the highest n < end for which a process of
  * our user has locked the byte at + n.
  */
-struct search {
+struct proc_search {
     uint64_t at;
     uint64_t end;
     uint64_t most; /* the highest n that any process has locked */
@@ -173,7 +173,7 @@ struct search {
  * such as ssh-agent. After EACCES the process is ignored, unless its name
  * contains "lockrun" or cannot be read.
  */
-static void handle_search_error(struct search *search, int errnum)
+static void handle_search_error(struct proc_search *search, int errnum)
 {
     struct hf_proc_about about;
 
@@ -188,7 +188,7 @@ static void handle_search_error(struct search *search, int errnum)
  * Return the next numeric entry of a directory in /proc, or -1 if there is none
  * or the search is finished.
  */
-static long next_number(struct search *search, DIR *folder)
+static long next_number(struct proc_search *search, DIR *folder)
 {
     while (search->found < search->most) {
         const struct dirent *entry;
@@ -205,7 +205,7 @@ static long next_number(struct search *search, DIR *folder)
     return -1;
 }
 
-static bool is_our_folder(const struct search *search, long pid, long fd)
+static bool is_our_folder(const struct proc_search *search, long pid, long fd)
 {
     struct stat about;
     char path[64];
@@ -214,7 +214,7 @@ static bool is_our_folder(const struct search *search, long pid, long fd)
     return stat(path, &about) ? errno != ENOENT : about.st_ino == search->ino;
 }
 
-static void search_descriptor(struct search *search, long pid, long fd)
+static void search_descriptor(struct proc_search *search, long pid, long fd)
 {
     char path[64];
     char text[512];
@@ -248,7 +248,7 @@ static void search_descriptor(struct search *search, long pid, long fd)
     }
 }
 
-static void search_process(struct search *search, long pid)
+static void search_process(struct proc_search *search, long pid)
 {
     struct stat about;
     char path[64];
@@ -280,9 +280,9 @@ static void search_process(struct search *search, long pid)
 static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
                                 uint64_t at, uint64_t end)
 {
-    struct search search = {.at = base_of(sq, level) + at,
-                            .end = end,
-                            .most = highest_locked(sq, level, at, end)};
+    struct proc_search search = {.at = base_of(sq, level) + at,
+                                 .end = end,
+                                 .most = highest_locked(sq, level, at, end)};
     struct stat about;
     DIR *folder;
 

@@ -340,7 +340,7 @@ struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint)
     other->is_side = true;
     other->member = grpc->dialer->endpoints.at[endpoint];
     other->probe_key = grpc->probe_key;
-    if (hf_grpc_set_token(other, grpc->token ? grpc->token : ""))
+    if (hf_grpc_set_auth_token(other, grpc->auth_token ? grpc->auth_token : ""))
         return other;
     hf_grpc_close(other);
     return NULL;
@@ -355,7 +355,7 @@ void hf_grpc_close(struct hf_grpc *grpc)
     hf_rpc_clear(&grpc->probe);
     if (!grpc->is_side)
         grpc->dialer->ops->close(grpc->dialer);
-    free(grpc->token);
+    free(grpc->auth_token);
     free(grpc);
 }
 
@@ -385,11 +385,11 @@ void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now)
         grpc->until = hf_time_add(now, hf_span_ms(RETRY_MS));
 }
 
-bool hf_grpc_set_token(struct hf_grpc *grpc, const char *token)
+bool hf_grpc_set_auth_token(struct hf_grpc *grpc, const char *auth_token)
 {
-    free(grpc->token);
-    grpc->token = strdup(token);
-    return grpc->token != NULL;
+    free(grpc->auth_token);
+    grpc->auth_token = strdup(auth_token);
+    return grpc->auth_token != NULL;
 }
 
 int hf_grpc_fd(const struct hf_grpc *grpc)
@@ -407,7 +407,7 @@ void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
     call_append(grpc, call);
     if (grpc->state == UP && !call->out.failed) {
         if (grpc->channel->ops->start(grpc->channel, call,
-                                      grpc->token ? grpc->token : ""))
+                                      grpc->auth_token ? grpc->auth_token : ""))
             return;
         /*
          * The channel could not start the call, so start no more calls on it.

@@ -73,7 +73,7 @@ void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now);
  * Set the token from etcd's Authenticate call, which all later calls present.
  * The token is copied. Returns false if memory ran out.
  */
-bool hf_grpc_set_token(struct hf_grpc *grpc, const char *token);
+bool hf_grpc_set_auth_token(struct hf_grpc *grpc, const char *auth_token);
 
 /*
  * Start a call that is initialized and has its messages in `out`. If the call

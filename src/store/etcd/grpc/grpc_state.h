@@ -55,7 +55,7 @@ struct hf_grpc {
     struct hf_time pinged; /* when a ping was sent, if `has_pinged` */
     bool has_pinged;
     char why[400];
-    char *token;
+    char *auth_token;
 
     /* When the member last showed that it has a quorum. If it has not shown
      * that on this connection, when the attempt to connect began. */

@@ -209,7 +209,7 @@ void hf_etcd_round_start(struct hf_etcd *etcd)
     if (hf_etcd_read_password(etcd, &error))
         snprintf(etcd->notice, sizeof(etcd->notice),
                  "kept the old password: %.300s", error.text);
-    (void)hf_grpc_set_token(etcd->grpc, "");
+    (void)hf_grpc_set_auth_token(etcd->grpc, "");
     hf__authenticate_request__init(&message);
     message.name = etcd->user;
     message.password = etcd->password;
@@ -327,7 +327,7 @@ static void check_version(struct hf_etcd *etcd,
 static void handle_login(struct hf_etcd *etcd,
                          const Hf__AuthenticateResponse *answer)
 {
-    if (answer && hf_grpc_set_token(etcd->grpc, answer->token))
+    if (answer && hf_grpc_set_auth_token(etcd->grpc, answer->token))
         ask_status(etcd, HF_STEP_VERSION);
     else
         abort_round(etcd, "no answer to the password");
@@ -448,14 +448,14 @@ static void conclude_round(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
      * false alarm. */
     etcd->log_ahead = round->applied - answer->header->revision;
     switch (hf_etcd_evaluate_round(etcd, hf_etcd_last_read(answer), &error)) {
-    case HF_VERDICT_ERROR:
+    case HF_ETCD_VERDICT_ERROR:
         abort_round(etcd, error.text);
         return;
-    case HF_VERDICT_WRITE:
+    case HF_ETCD_VERDICT_WRITE:
         etcd->is_ready = false;
         ask_txn(etcd, HF_STEP_BIND);
         return;
-    case HF_VERDICT_USE:
+    case HF_ETCD_VERDICT_USE:
         break;
     }
     round->refusal.code = HF_ERR_OK;

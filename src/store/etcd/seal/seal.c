@@ -501,21 +501,21 @@ static enum hf_etcd_verdict evaluate_record(struct hf_etcd *etcd,
     if (memory->failed[0] &&
         record->identity.epoch_min < memory->identity.epoch_min) {
         plan_seal(etcd);
-        return HF_VERDICT_WRITE;
+        return HF_ETCD_VERDICT_WRITE;
     }
     if (!failed && !memory->failed[0])
         failed = check_memory(etcd, record);
     if (failed) {
         remember_seal(etcd, failed, record->identity.epoch_min);
         plan_seal(etcd);
-        return HF_VERDICT_WRITE;
+        return HF_ETCD_VERDICT_WRITE;
     }
     if (sign_roster(etcd) || (etcd->round.needs_barrier && !etcd->has_alarm) ||
         record->member_count != etcd->member_count ||
         common_members(etcd, record) != etcd->member_count)
-        return HF_VERDICT_WRITE;
+        return HF_ETCD_VERDICT_WRITE;
     accept_record(etcd, record, kv);
-    return HF_VERDICT_USE;
+    return HF_ETCD_VERDICT_USE;
 }
 
 enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
@@ -530,12 +530,12 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
     if (kv) {
         if (decode_record(kv, &record, error)) {
             etcd->is_unusable = true;
-            return HF_VERDICT_ERROR;
+            return HF_ETCD_VERDICT_ERROR;
         }
         forget_unused_store(etcd, &record);
         if (check_other_store(etcd, &record, error)) {
             etcd->is_unusable = true;
-            verdict = HF_VERDICT_ERROR;
+            verdict = HF_ETCD_VERDICT_ERROR;
         } else {
             verdict = evaluate_record(etcd, &record, kv);
         }
@@ -546,7 +546,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
                           sizeof(round->identity.id))) {
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
                            "no random bytes for a new store");
-        return HF_VERDICT_ERROR;
+        return HF_ETCD_VERDICT_ERROR;
     }
     forget_unused_store(etcd, NULL);
     round->identity.epoch_min = HF_FIRST_EPOCH_ETCD;
@@ -561,7 +561,7 @@ enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
         plan_seal(etcd);
     else
         (void)sign_roster(etcd);
-    return HF_VERDICT_WRITE;
+    return HF_ETCD_VERDICT_WRITE;
 }
 
 bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch)

@@ -26,15 +26,15 @@ struct hf_etcd_seal {
 
 enum hf_etcd_verdict {
     /* The store record is up to date, whether it is sealed or not. */
-    HF_VERDICT_USE,
-    HF_VERDICT_WRITE, /* the store record must be written first */
-    HF_VERDICT_ERROR
+    HF_ETCD_VERDICT_USE,
+    HF_ETCD_VERDICT_WRITE, /* the store record must be written first */
+    HF_ETCD_VERDICT_ERROR
 };
 /*
  * Run the checks on the answers in etcd->round and on the store record `kv`,
- * which is NULL if the cluster has none. With HF_VERDICT_WRITE, etcd->round has
- * the record to write. With HF_VERDICT_ERROR, `error` says why the cluster
- * cannot be used.
+ * which is NULL if the cluster has none. With HF_ETCD_VERDICT_WRITE,
+ * etcd->round has the record to write. With HF_ETCD_VERDICT_ERROR, `error` says
+ * why the cluster cannot be used.
  */
 enum hf_etcd_verdict hf_etcd_evaluate_round(struct hf_etcd *etcd,
                                             const Hf__KeyValue *kv,
@@ -55,7 +55,7 @@ bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch);
 /*
  * Build the value of the store record. If `epoch_min` is not 0, the record has
  * that epoch and no seal; this is for a transaction that starts the epoch. With
- * 0, it is the record that HF_VERDICT_WRITE asks for.
+ * 0, it is the record that HF_ETCD_VERDICT_WRITE asks for.
  */
 ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
                                            uint32_t epoch_min);
