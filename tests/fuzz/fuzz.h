@@ -20,6 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 /* Check a condition. If it is false, print it and abort. */
 #define must(condition)                                                        \
     ((condition) ? (void)0 : fuzz_broken(__FILE__, __LINE__, #condition))
+/* Print the place and the text of a failed `must`, and abort. */
 void fuzz_broken(const char *file, int line, const char *condition)
     __attribute__((noreturn));
 

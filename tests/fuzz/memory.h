@@ -26,6 +26,7 @@ struct fuzz_memory {
  */
 void fuzz_memory_init(struct fuzz_memory *memory, const void *bytes,
                       size_t size);
+/* Free the bytes of the file. */
 void fuzz_memory_clear(struct fuzz_memory *memory);
 
 #endif

@@ -35,7 +35,15 @@ struct load {
     struct load_counts counts;
 };
 
+/*
+ * Initialize `load` with a new simulated store and a core. Free them with
+ * load_close.
+ */
 void load_open(struct load *load);
+/*
+ * Free the simulated world. Also close the store and free the core, unless
+ * load_weigh has already done so.
+ */
 void load_close(struct load *load);
 /*
  * Close the store and free the core. Returns the number of bytes that the core
@@ -53,13 +61,16 @@ void load_pass(struct load *load, struct hf_span span);
  */
 void load_acquire(struct load *load, struct load_client *client,
                   const char *key, int64_t wait_ms);
+/* Return whether the client's acquire was granted. */
 bool load_has_key(const struct load_client *client);
+/* Release the key, which the client must have, and check that this succeeds. */
 void load_release(struct load *load, struct load_client *client);
 /*
  * Tell the core that a waiting client has disconnected. This performs only one
  * step of the core; call load_pass to complete the work.
  */
 void load_leave(struct load *load, struct load_client *client);
+/* Free what the client's requests own. This does not release its key. */
 void load_clear(struct load_client *client);
 
 #endif

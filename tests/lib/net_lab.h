@@ -23,6 +23,7 @@ struct net_lab {
 void net_lab_init(struct net_lab *lab);
 /* Start the server on a Unix socket. */
 void net_lab_start(struct net_lab *lab);
+/* Close the server, and remove the fixture's directory. */
 void net_lab_stop(struct net_lab *lab);
 
 /* Connect to the Unix socket, and return a nonblocking descriptor. */
@@ -38,6 +39,7 @@ int net_lab_connect_port(uint16_t port, char address[64]);
 uint16_t net_lab_port(const struct hf_server *server);
 /* Return a new socket that listens on lab->path, replacing the server's. */
 int net_lab_listener(struct net_lab *lab);
+/* Send `text` on `fd`, and check that all of it was sent. */
 void net_lab_send(int fd, const char *text);
 
 /* Run the server, and return the next exchange that it reports, or NULL. */
@@ -53,6 +55,7 @@ void net_lab_quiet(struct net_lab *lab);
 void net_lab_pass(struct net_lab *lab, int64_t ms);
 /* Return the number of milliseconds until the server's next timer. */
 int64_t net_lab_wakes_in_ms(struct net_lab *lab);
+/* Answer the exchange with status 200 and this body. */
 void net_lab_answer(struct net_lab *lab, struct hf_exchange *exchange,
                     const char *body);
 

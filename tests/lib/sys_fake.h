@@ -87,6 +87,10 @@ struct sys_fake {
     int errnum;
 };
 
+/*
+ * Initialize the fake with fixed clocks, a fixed boot id and the seed 1. No
+ * failure is scheduled.
+ */
 void sys_fake_init(struct sys_fake *fake);
 
 /* Advance both clocks by `span`. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The simulated operator who advances the epoch; see control.h.
+ * The simulated operator who advances the epoch; see admin.h.
  *
  * The epoch is a counter that forms the high part of every fencing token. An
  * advance raises the epoch and ends all holds. It normally waits until the
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "service/service.h"
-#include "tests/sim/control.h"
+#include "tests/sim/admin.h"
 #include "tests/sim/tap.h"
 
 #define CHECK_EVERY hf_span_ms(5000)

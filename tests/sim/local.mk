@@ -5,6 +5,7 @@
 check_PROGRAMS += tests/sim/simulate
 tests_sim_simulate_SOURCES = \
 	tests/sim/admin.c \
+	tests/sim/admin.h \
 	tests/sim/audit.c \
 	tests/sim/audit.h \
 	tests/sim/client.c \

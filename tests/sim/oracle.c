@@ -15,7 +15,7 @@
 
 #include "api/token.h"
 #include "base/hex.h"
-#include "tests/sim/control.h"
+#include "tests/sim/admin.h"
 #include "tests/sim/oracle_state.h"
 
 static const char *const row_names[] = {"hold", "share", "wait", "floor"};

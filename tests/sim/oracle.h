@@ -22,7 +22,9 @@ struct sim_run;
 struct sim_process;
 struct sim_oracle;
 
+/* Create an oracle that has seen no commits. Free it with sim_oracle_free. */
 struct sim_oracle *sim_oracle_new(struct sim_run *run);
+/* Free the oracle. `oracle` may be NULL. */
 void sim_oracle_free(struct sim_oracle *oracle);
 
 /* Check everything that was committed since the last call. */
@@ -32,13 +34,16 @@ void sim_oracle_drain(struct sim_run *run);
  * snapshot of the store, and restore the two together.
  */
 struct sim_oracle_copy;
+/* Copy the oracle's current view. Free the copy with sim_oracle_copy_free. */
 struct sim_oracle_copy *sim_oracle_copy_take(const struct sim_run *run);
+/* Replace the oracle's view with `copy`, which the caller still owns. */
 void sim_oracle_copy_restore(struct sim_run *run,
                              const struct sim_oracle_copy *copy);
 /*
  * Return the epoch in the copy's epoch record, or 0 if it has no such record.
  */
 uint32_t sim_oracle_copy_epoch(const struct sim_oracle_copy *copy);
+/* Free the copy. `copy` may be NULL. */
 void sim_oracle_copy_free(struct sim_oracle_copy *copy);
 
 /* ---- what the clients report, at the moment when it happens ---- */

@@ -87,7 +87,7 @@ struct sim_plan {
     struct hf_time faults_end_at;
     /*
      * One clock per client, and a last one for the simulated operator
-     * (control.h) and the auditor (audit.h).
+     * (admin.h) and the auditor (audit.h).
      */
     struct hf_sim_clock clocks[SIM_CLIENTS_MAX + 1];
     struct hf_sim_options store;

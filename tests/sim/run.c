@@ -8,6 +8,7 @@
 
 #include "core/record.h"
 #include "service/service.h"
+#include "tests/sim/admin.h"
 #include "tests/sim/audit.h"
 #include "tests/sim/client.h"
 #include "tests/sim/control.h"

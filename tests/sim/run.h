@@ -124,6 +124,7 @@ void sim_violation(struct sim_run *run, const char *format, ...)
 
 /* Returns a random span from 0 to `most`. */
 struct hf_span sim_random_span(struct sim_run *run, struct hf_span most);
+/* Return true with a probability of `in_65536` in 65536. */
 bool sim_random_chance(struct sim_run *run, uint32_t in_65536);
 /* Return the name of key number `key`, such as "sim/n/k1". */
 const char *sim_key_name(int key);
@@ -135,6 +136,7 @@ static inline bool sim_faults_have_ended(const struct sim_run *run)
 {
     return hf_time_reached(run->plan.faults_end_at, run->now);
 }
+/* Return the simulated wall time: a fixed date plus run->now. */
 struct hf_wall sim_wall(const struct sim_run *run);
 
 #endif

@@ -78,13 +78,19 @@ struct kit {
     struct hf_store *b;
 };
 
+/* Setup for cmocka: *state becomes a struct kit with a new store. */
 int kit_setup(void **state);
+/*
+ * Teardown for cmocka: close each handle that is not NULL, drop the store, and
+ * free the kit.
+ */
 int kit_teardown(void **state);
 /* Run all suites on the adapter's store. Returns the number of failed tests. */
 int kit_main(const struct adapter *adapter);
 
 /* ---- time ---- */
 
+/* Let `ms` milliseconds pass on the store's clock. */
 void kit_pass_ms(struct kit *kit, int64_t ms);
 /*
  * Advance the clock until a lease of `ttl_ms` has expired, and the store has
@@ -94,6 +100,7 @@ void kit_pass_lapse(struct kit *kit, int64_t ttl_ms);
 
 /* ---- requests ---- */
 
+/* Submit a request at the current time, without waiting for its answer. */
 void kit_submit(struct kit *kit, struct hf_store *store,
                 struct hf_store_request *request);
 /* Return the next answered request of a handle. The wait is limited. */
@@ -106,6 +113,10 @@ void kit_silent(struct kit *kit, struct hf_store *store);
  */
 void kit_run(struct kit *kit, struct hf_store *store,
              struct hf_store_request *request);
+/*
+ * Like kit_run, but it needs no kit and aborts if the answer does not come, so
+ * it also works in a child process.
+ */
 void kit_run_on_bench(const struct adapter *adapter, struct bench *bench,
                       struct hf_store *store, struct hf_store_request *request);
 
@@ -122,6 +133,7 @@ struct txn {
     struct hf_action otherwise[TXN_BRANCHES][TXN_ACTIONS];
 };
 
+/* Return the bytes of `text` without its NUL. They are not copied. */
 struct hf_bytes bytes_of(const char *text);
 /*
  * Begin a transaction with one empty branch. `txn` must be new, or have been
@@ -130,8 +142,11 @@ struct hf_bytes bytes_of(const char *text);
 void txn_begin(struct txn *txn);
 /* Start the next branch. */
 void txn_branch(struct txn *txn);
+/* Add the condition that `key` does not exist. */
 void txn_if_absent(struct txn *txn, const char *key);
+/* Add the condition that `key` was last changed at `revision`. */
 void txn_if_unchanged(struct txn *txn, const char *key, uint64_t revision);
+/* Add the condition that no key begins with `prefix`. */
 void txn_if_prefix_absent(struct txn *txn, const char *prefix);
 /*
  * Add an action to the `then` list of the current branch. The functions whose
@@ -163,6 +178,7 @@ void txn_refuse(struct kit *kit, struct hf_store *store, struct txn *txn);
  * NULL if it found none.
  */
 const struct hf_record *txn_record(const struct txn *txn, size_t place);
+/* Free the transaction's answer, including the records that it has read. */
 void txn_end(struct txn *txn);
 
 /* ---- requests with one step ---- */
@@ -170,7 +186,9 @@ void txn_end(struct txn *txn);
 /* Put one key, and return the revision of the commit. */
 uint64_t put(struct kit *kit, struct hf_store *store, const char *key,
              const char *value, hf_lease_id lease);
+/* Delete one key, and return the revision of the commit. */
 uint64_t delete_key(struct kit *kit, struct hf_store *store, const char *key);
+/* Return the store's current revision, read through the handle kit->b. */
 uint64_t revision_now(struct kit *kit);
 
 /* The result of a GET, copied so that it outlives the request. */
@@ -181,12 +199,18 @@ struct seen {
     uint64_t changed;
     hf_lease_id lease;
 };
+/* Read one key. If it exists, its value must fit into struct seen. */
 struct seen get(struct kit *kit, struct hf_store *store, const char *key);
+/* Return whether `key` exists. */
 bool exists(struct kit *kit, struct hf_store *store, const char *key);
 /* Put `key` if it does not exist yet, and return whether it was put. */
 bool take(struct kit *kit, struct hf_store *store, const char *key,
           hf_lease_id lease);
 
+/*
+ * Request a lease, check that it is granted for at least `ttl_ms`, and return
+ * its id.
+ */
 hf_lease_id grant(struct kit *kit, struct hf_store *store, int64_t ttl_ms);
 /*
  * Renew or revoke a lease. Returns false if the request is REFUSED because the
@@ -197,6 +221,10 @@ bool revoke_lease(struct kit *kit, struct hf_store *store, hf_lease_id lease);
 
 /* ---- watches ---- */
 
+/*
+ * Initialize `request` as a watch for changes under `prefix` after the revision
+ * `after`. This neither submits the request nor copies `prefix`.
+ */
 void watch_begin(struct hf_store_request *request, const char *prefix,
                  uint64_t after);
 /*

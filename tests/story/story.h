@@ -65,11 +65,16 @@ void story_wrong(struct story *story, const char *what, const char *got);
  * Return word number `at` of the current line, or "" if there are fewer words.
  */
 const char *story_word(const struct story *story, size_t at);
+/* Return whether one of the words of the current line equals `text`. */
 bool story_has(const struct story *story, const char *text);
 /*
  * Copy the words after "->" in the current line to `to`, separated by spaces.
  */
 void story_expected(const struct story *story, char to[LINE_MAX_]);
+/*
+ * Parse `text` as a duration, and return it in milliseconds. Invalid text is
+ * reported with story_wrong.
+ */
 int64_t story_duration_ms(struct story *story, const char *text);
 
 /*
@@ -77,11 +82,19 @@ int64_t story_duration_ms(struct story *story, const char *text);
  * Returns NULL if `name` is not the name of a client.
  */
 struct client *story_client_of(struct story *story, const char *name);
+/*
+ * Clear the client, and close its service unless another client uses it. Does
+ * nothing if the client has no service.
+ */
 void story_close_client(const struct story *story, struct client *client);
 /*
  * Run the service of every client, so that waiting acquires get their answers.
  */
 void story_run_services(struct story *story);
+/*
+ * Advance the simulated time by `ms`, in steps of at most 10 ms, and run the
+ * services after each step.
+ */
 void story_pass(struct story *story, int64_t ms);
 /*
  * Submit a request, and wait for its answer. Returns false, and cancels the
@@ -92,6 +105,10 @@ bool story_ask(struct story *story, struct client *client,
 
 /* ---- client.c ---- */
 
+/*
+ * Initialize `request` with this kind, the class "default", and the client's
+ * session and identity. This does not submit the request.
+ */
 void story_start_request(struct client *client, struct hf_request *request,
                          enum hf_request_kind kind);
 /* Execute the current line, which begins with the name of `client`. */

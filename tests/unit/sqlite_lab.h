@@ -30,6 +30,10 @@ struct lab {
 
 /* Setup for cmocka: *state becomes a struct lab. */
 int lab_setup(void **state);
+/*
+ * Teardown for cmocka: remove the directory, and free the fixture. This closes
+ * no handles.
+ */
 int lab_teardown(void **state);
 #define LAB_TEST(name)                                                         \
     cmocka_unit_test_setup_teardown(name, lab_setup, lab_teardown)
@@ -37,6 +41,7 @@ int lab_teardown(void **state);
 /* If the condition is false, print the file and the line, and abort. */
 #define must(condition)                                                        \
     ((condition) ? (void)0 : must_failed(__FILE__, __LINE__, #condition))
+/* Print the place and the text of a failed `must`, and abort. */
 void must_failed(const char *file, int line, const char *condition)
     __attribute__((noreturn));
 
@@ -44,9 +49,11 @@ void must_failed(const char *file, int line, const char *condition)
 
 /* Open a handle. Returns NULL on failure, with the reason in lab->error. */
 struct hf_store *lab_try_open(struct lab *lab);
+/* Like lab_try_open, but abort on failure. Close the handle with lab_close. */
 struct hf_store *lab_open(struct lab *lab);
 /* Open a read-only handle. */
 struct hf_store *lab_open_read_only(struct lab *lab);
+/* Close a handle, which must not be NULL. */
 void lab_close(struct hf_store *store);
 
 /* ---- requests ---- */
@@ -57,17 +64,28 @@ void lab_close(struct hf_store *store);
  */
 enum hf_outcome lab_run(struct lab *lab, struct hf_store *store,
                         struct hf_store_request *request);
+/* Request a lease, which must be granted, and return its id. */
 hf_lease_id lab_grant(struct lab *lab, struct hf_store *store, int64_t ttl_ms);
 /* Like lab_grant, but also set *fd to the descriptor of the session file. */
 hf_lease_id lab_grant_fd(struct lab *lab, struct hf_store *store,
                          int64_t ttl_ms, int *fd);
+/* Renew a lease, and return the outcome. */
 enum hf_outcome lab_renew(struct lab *lab, struct hf_store *store,
                           hf_lease_id lease);
+/* Revoke a lease, and return the outcome. */
 enum hf_outcome lab_revoke(struct lab *lab, struct hf_store *store,
                            hf_lease_id lease);
+/*
+ * Tell the store the phase and the cgroup of the lease's job, and return the
+ * outcome.
+ */
 enum hf_outcome lab_phase(struct lab *lab, struct hf_store *store,
                           hf_lease_id lease, enum hf_lease_phase phase,
                           const char *cgroup);
+/*
+ * Return what the store can prove about whether the lease's holder lives. The
+ * request must succeed.
+ */
 enum hf_lease_proof lab_proof(struct lab *lab, struct hf_store *store,
                               hf_lease_id lease);
 
@@ -88,12 +106,16 @@ bool lab_take(struct lab *lab, struct hf_store *store, const char *key,
 /* Put `key`, which must be absent, and return the revision of the put. */
 uint64_t lab_put(struct lab *lab, struct hf_store *store, const char *key,
                  hf_lease_id lease);
+/* Delete `key`, and return the outcome. */
 enum hf_outcome lab_release(struct lab *lab, struct hf_store *store,
                             const char *key);
 /* Returns the revision of the last put of a key, or 0 if it does not exist. */
 uint64_t lab_changed(struct lab *lab, struct hf_store *store, const char *key);
+/* Return whether `key` exists. */
 bool lab_exists(struct lab *lab, struct hf_store *store, const char *key);
+/* Return the store's identity, read with an empty transaction. */
 struct hf_store_identity lab_identity(struct lab *lab, struct hf_store *store);
+/* Return the store's revision, read with an empty transaction. */
 uint64_t lab_revision(struct lab *lab, struct hf_store *store);
 /*
  * Put the key "epoch" in a transaction that raises the store's epoch_min to
@@ -130,11 +152,16 @@ void lab_expect_notice(struct hf_store *store, const char *part);
  * calls.
  */
 const char *lab_file(const struct lab *lab, const char *suffix);
+/*
+ * Copy the file `from` to `to`. If `to` exists, it is overwritten in place and
+ * keeps its inode.
+ */
 void lab_copy(const char *from, const char *to);
 /* Replace the database with a copy of lab_file(suffix), by a rename. */
 void lab_put_back(const struct lab *lab, const char *suffix);
 /* Overwrite part of a file. A negative offset `at` counts from the end. */
 void lab_scribble(const char *path, off_t at, const void *bytes, size_t size);
+/* Remove the directory `path` and everything in it. */
 void lab_remove_tree(const char *path);
 /* The number of files in the store's directory whose name contains `part`. */
 unsigned int lab_count_files(const struct lab *lab, const char *part);
@@ -154,6 +181,7 @@ void lab_die(struct lab *lab, lab_script *script, void *argument);
 pid_t lab_start(struct lab *lab, lab_script *script, void *argument);
 /* Called by the script: notify the parent, and sleep until killed. */
 void lab_ready(struct lab *lab);
+/* Kill a child from lab_start with SIGKILL, and wait for it. */
 void lab_end(pid_t pid);
 
 #endif

@@ -439,7 +439,7 @@ static void a_call_is_answered(void **state)
     const uint8_t *data;
     size_t size;
 
-    assert_true(hf_grpc_set_token(bench->grpc, "secret"));
+    assert_true(hf_grpc_set_auth_token(bench->grpc, "secret"));
     for (int i = 0; i < 100; i++) {
         struct hf_rpc call;
 

@@ -33,6 +33,7 @@ struct generator {
  * generate or generator_clear.
  */
 struct etcd_request generate(struct generator *generator);
+/* Free the message of the last generated request. */
 void generator_clear(struct generator *generator);
 
 #endif

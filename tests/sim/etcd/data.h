@@ -51,6 +51,7 @@ struct etcd_status {
 
 /* Return the method that has this gRPC path, or ETCD_METHODS if none has. */
 enum etcd_method etcd_method_of(const char *path);
+/* Return the gRPC path of the method, in static storage. */
 const char *etcd_path_of(enum etcd_method method);
 /*
  * Decode one request message. `bytes` must not include the five bytes of gRPC's
@@ -58,6 +59,7 @@ const char *etcd_path_of(enum etcd_method method);
  */
 struct etcd_request etcd_request_decode(enum etcd_method method,
                                         const void *bytes, size_t size);
+/* Free the message of a request from etcd_request_decode. */
 void etcd_request_clear(struct etcd_request *request);
 /* Return what a member has to do before it can answer this request. */
 enum etcd_access etcd_access_of(const struct etcd_request *request);
@@ -68,12 +70,14 @@ void etcd_frame(const ProtobufCMessage *message, struct hf_buf *to);
 
 /* Create the data of an empty cluster, at revision 1. */
 struct etcd_data *etcd_data_new(void);
+/* Free the data. `data` may be NULL. */
 void etcd_data_free(struct etcd_data *data);
 /*
  * Copy the data, as a snapshot does. If `bump` is above 0, also change the copy
  * as etcdutl's options --bump-revision and --mark-compacted do.
  */
 struct etcd_data *etcd_data_copy(const struct etcd_data *data, int64_t bump);
+/* Return the current revision. */
 int64_t etcd_data_revision(const struct etcd_data *data);
 /* Set the time of the requests that follow, in milliseconds from any origin. */
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
@@ -83,6 +87,7 @@ void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
 void etcd_data_restart_leases(struct etcd_data *data, int64_t from_ms);
 /* Raise or disarm the alarm NOSPACE. */
 void etcd_data_set_alarm(struct etcd_data *data, bool is_raised);
+/* Return whether the alarm NOSPACE is raised. */
 bool etcd_data_has_alarm(const struct etcd_data *data);
 
 /*
@@ -99,7 +104,9 @@ struct etcd_status etcd_data_execute(struct etcd_data *data,
 /* The state of one Watch stream, which can carry several watches. */
 struct etcd_watch_stream;
 
+/* Create a stream without watches. Free it with etcd_watch_stream_free. */
 struct etcd_watch_stream *etcd_watch_stream_new(void);
+/* Free the stream and its watches. `stream` may be NULL. */
 void etcd_watch_stream_free(struct etcd_watch_stream *stream);
 /*
  * Process a message that the client has sent on the stream, and append the

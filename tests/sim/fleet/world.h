@@ -128,6 +128,7 @@ struct hf_wall machine_wall(const struct machine *machine);
  * `reading`. A reading in the past yields the current time.
  */
 int64_t machine_when(const struct machine *machine, struct hf_time reading);
+/* Return whether the machine is paused at the current simulated time. */
 bool machine_is_paused(const struct machine *machine);
 /* Keep all tasks of the machine from running for `duration`, from now on. */
 void machine_pause(struct machine *machine, int64_t duration);

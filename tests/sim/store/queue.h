@@ -58,7 +58,9 @@ struct sim_heap {
     uint64_t numbered;
 };
 
+/* Add `op` to the heap, and give it the next number. It is not copied. */
 void sim_heap_push(struct sim_heap *heap, struct sim_op *op);
+/* Remove `op`, which must be in the heap, without freeing it. */
 void sim_heap_remove(struct sim_heap *heap, struct sim_op *op);
 /*
  * Return the earliest event without removing it, or NULL if the heap is empty.
@@ -71,6 +73,7 @@ struct sim_op *sim_heap_first(const struct sim_heap *heap);
  * Free the copy with sim_request_free.
  */
 struct hf_store_request *sim_request_copy(const struct hf_store_request *from);
+/* Free a copy from sim_request_copy, and its answer. */
 void sim_request_free(struct hf_store_request *request);
 
 #endif

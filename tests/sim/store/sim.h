@@ -102,6 +102,7 @@ struct hf_sim_world;
  * before you free it.
  */
 struct hf_sim_world *hf_sim_world_new(const struct hf_sim_options *options);
+/* Free the world, whose handles must all be closed. `world` may be NULL. */
 void hf_sim_world_free(struct hf_sim_world *world);
 /* Change the faults. Outstanding requests are not affected. */
 void hf_sim_world_faults(struct hf_sim_world *world,
@@ -173,10 +174,19 @@ enum hf_sim_restore {
     HF_SIM_RESTORE_NEW_LIFE
 };
 struct hf_sim_snapshot;
+/*
+ * Copy the world's keys, leases, revision and epoch_min. Free the snapshot with
+ * hf_sim_snapshot_free.
+ */
 struct hf_sim_snapshot *hf_sim_snapshot_take(struct hf_sim_world *world);
+/*
+ * Replace the world's keys and leases with those of the snapshot, in the way
+ * that `how` says. The caller still owns the snapshot.
+ */
 void hf_sim_snapshot_restore(struct hf_sim_world *world,
                              const struct hf_sim_snapshot *snapshot,
                              enum hf_sim_restore how);
+/* Free the snapshot. `snapshot` may be NULL. */
 void hf_sim_snapshot_free(struct hf_sim_snapshot *snapshot);
 
 /*
@@ -187,7 +197,9 @@ void hf_sim_snapshot_free(struct hf_sim_snapshot *snapshot);
 const struct hf_change *hf_sim_world_committed(struct hf_sim_world *world);
 /* The number of all commits, including those undone by a restore. */
 uint64_t hf_sim_world_commits(const struct hf_sim_world *world);
+/* Return the store's current revision. */
 uint64_t hf_sim_world_revision(const struct hf_sim_world *world);
+/* Return the store's current identity. */
 struct hf_store_identity
 hf_sim_world_identity(const struct hf_sim_world *world);
 

@@ -121,26 +121,46 @@ void *sim_memory(void *memory);
  */
 void *sim_grow(void *array, size_t count, size_t *room, size_t size);
 
+/*
+ * Return a new blob with one reference. It holds a copy of `bytes`, followed by
+ * a NUL that its size does not count.
+ */
 struct sim_blob *sim_blob_new(struct hf_bytes bytes);
+/* Add a reference to the blob, and return the blob. */
 struct sim_blob *sim_blob_keep(struct sim_blob *blob);
+/* Drop a reference, and free the blob if that was the last one. */
 void sim_blob_drop(struct sim_blob *blob);
+/* Return the blob's bytes, which are valid as long as the blob is. */
 struct hf_bytes sim_blob_bytes(const struct sim_blob *blob);
 
+/* Initialize an empty store, with an id that is derived from options->seed. */
 void sim_state_init(struct sim_state *state,
                     const struct hf_sim_options *options);
+/* Free everything that the state owns, and zero the state. */
 void sim_state_clear(struct sim_state *state);
 
 /* Index of the first key that is not less than `key`. */
 size_t sim_key_place(const struct sim_state *state, struct hf_bytes key);
+/* Return the key with these bytes, or NULL if it does not exist. */
 struct sim_key *sim_key_find(const struct sim_state *state,
                              struct hf_bytes key);
+/* Return whether `key` begins with `prefix`, which may be empty. */
 bool sim_has_prefix(struct hf_bytes key, struct hf_bytes prefix);
+/* Return the key as a record, whose bytes point into the key's blobs. */
 struct hf_record sim_key_record(const struct sim_key *key);
 /* Allocate the next revision. Call this only if the data really changes. */
 uint64_t sim_next_revision(struct sim_state *state);
+/*
+ * Create or overwrite a key at `revision`, and log the change. The bytes are
+ * copied. `lease` becomes the key's lease, and may be NULL.
+ */
 void sim_key_put(struct sim_state *state, struct hf_bytes key,
                  struct hf_bytes value, struct sim_lease *lease,
                  uint64_t revision);
+/*
+ * Delete and free `key`, and log the change at `revision`. `by_lease` says
+ * whether the end of its lease is the cause.
+ */
 void sim_key_delete(struct sim_state *state, struct sim_key *key,
                     uint64_t revision, bool by_lease);
 /* Insert a key as it is, without logging it; for restores. */
@@ -154,15 +174,28 @@ const struct sim_entry *sim_log_entry(const struct sim_log *log,
 /* Hide all changes up to now from watches. */
 void sim_log_compact(struct sim_state *state);
 
+/* Return the lease with this id, or NULL if it does not exist. */
 struct sim_lease *sim_lease_find(const struct sim_state *state, hf_lease_id id);
+/*
+ * Grant a lease to `process`, and return it. The state owns the lease. A TTL
+ * below the option ttl_min_ms is raised to that minimum.
+ */
 struct sim_lease *sim_lease_new(struct sim_state *state, uint32_t process,
                                 int64_t ttl_ms);
 /* Restart the TTL of the lease from the current time. */
 void sim_lease_renew(struct sim_state *state, struct sim_lease *lease);
 /* Remove a lease and its keys. If it has keys, that takes a new revision. */
 void sim_lease_end(struct sim_state *state, struct sim_lease *lease);
+/*
+ * Return what the store can prove about whether the lease's holder lives. A
+ * store that is not local always yields HF_PROOF_NONE.
+ */
 enum hf_lease_proof sim_lease_proof(const struct sim_state *state,
                                     const struct sim_lease *lease);
+/*
+ * Return the milliseconds until the lease expires, by the store's clock. The
+ * result is negative if the lease has expired.
+ */
 int64_t sim_lease_remaining_ms(const struct sim_state *state,
                                const struct sim_lease *lease);
 /*
