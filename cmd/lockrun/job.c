@@ -404,9 +404,9 @@ static void begin_leftovers(struct job *job, struct hf_time now)
     if (job->is_terminating || job->is_killed ||
         job->leftover == LEFTOVER_LEAVE)
         return;
-    /* A signal to the process group can end the command while we still hold
-     * our copy back. release_held will pass that copy on to the other
-     * processes, so we must wait for them in this case too. */
+    /* A signal to the process group can end the command while we are still
+     * holding that signal back. release_held will then signal the other
+     * processes, so only note here that they are being ended. */
     job->ends_leftovers = holds_ending_signal(job);
     if (!died_of_forwarded && !job->was_told_to_end)
         return;

@@ -87,8 +87,9 @@ struct job {
      * postponed under cron if all leftovers have left the job's POSIX session.
      */
     struct hf_time report_at;
-    /* A signal told lockrun to end, and lockrun has therefore signalled the
-     * processes that outlived the command. */
+    /* A signal told lockrun to end. The processes that outlived the command
+     * have been signalled or soon will be, so lockrun waits for all of them,
+     * even for those that look like daemons. */
     bool ends_leftovers;
     struct daemons daemons;
     /* When to check again whether all leftovers are daemons. */

@@ -17,7 +17,7 @@ s3_clean() {
     export AWS_SHARED_CREDENTIALS_FILE=/nonexistent/credentials
 }
 
-# Sets $peers to the directory of tests/peers, or skips the test.
+# Sets $peers to the directory into which tests/peers/build has installed, or skips the test.
 need_peers() {
     peers=$("$HF_SRC/tests/peers/build" --where) ||
         skip 'no S3 server installed: run ./dev deps --peers'

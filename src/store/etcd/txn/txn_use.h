@@ -49,7 +49,8 @@ struct hf_etcd_use {
  * one of its leases, or because memory ran out.
  */
 bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task);
-/* Mark each lease in task->uses as used by a transaction in flight. */
+/* Mark the leases in task->uses as used by a transaction in flight. A use of
+ * the kind HF_USE_DISTURB is not counted as in flight. */
 void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_task *task);
 /*
  * Update the leases after the transaction has ended. `answer` is etcd's answer
