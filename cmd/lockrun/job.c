@@ -7,7 +7,7 @@
  * *guardian* is a helper process between lockrun and the command: it reports
  * the command's state changes, and ends the job if lockrun cannot. A *held*
  * signal is one that lockrun has received, but delays for a moment before
- * forwarding it (see HELD_FOR).
+ * forwarding it (job/held_signals.h).
  */
 #include "cmd/lockrun/job.h"
 
@@ -38,19 +38,6 @@
  * RETRY_STUCK_AFTER once the surviving processes have been reported. */
 #define RETRY_AFTER hf_span_ms(20)
 #define RETRY_STUCK_AFTER hf_span_ms(1000)
-/*
- * A signal to lockrun may have been sent to the job as well, and the job must
- * not get it twice. So we wait for HELD_FOR before we forward the signal, and
- * then ask our two helper processes whether they received it too, at most
- * SAME_SIGNAL_WITHIN ago.
- *
- * If the guardian did, we assume that the sender signalled every process, and
- * forward nothing. If only the sentinel (an idle process in our process group)
- * did, the sender signalled that group, and we do not forward the signal to
- * members of the group.
- */
-#define HELD_FOR hf_span_ms(50)
-#define SAME_SIGNAL_WITHIN hf_span_ms(1000)
 /* After lockrun was resumed, it waits this long for the guardian to report that
  * the command was resumed too. */
 #define RESUME_AFTER hf_span_ms(50)
@@ -80,8 +67,6 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
         .events_fd = -1,
         .guardian = {.stopped_at = HF_TIME_NEVER},
     };
-    for (size_t i = 0; i < NSIG; i++)
-        job->held[i].at = HF_TIME_NEVER;
     tree_init(&job->tree);
 }
 
@@ -175,16 +160,16 @@ static void note_stop(struct job *job, int number, struct hf_time now)
     job->has_plain_stop = false;
 }
 
-static void note_delivered(struct job *job, int number)
+/* Records a signal that has reached the command, or is about to. */
+static void note_delivered(struct job *job, int number, enum signal_reach reach)
 {
-    job->last_forwarded = number;
-    job->was_told_to_end =
-        job->was_told_to_end || number == SIGTERM || number == SIGINT;
+    job->reach[number] = reach;
+    if (number == SIGTERM || (number == SIGINT && !job->told_to_end_by))
+        job->told_to_end_by = number;
 }
 
 static void forward_signal(struct job *job, int number)
 {
-    note_delivered(job, number);
     if (!tree_signal_job(&job->tree, number)) {
         struct pids refused = {.list = NULL};
 
@@ -193,32 +178,60 @@ static void forward_signal(struct job *job, int number)
     }
 }
 
-/*
- * Returns the entry in which signal `number` is held back, or NULL if that
- * signal is forwarded immediately.
- *
- * Only the signals of job control are forwarded immediately (see HELD_FOR for
- * the others). A stop signal and SIGCONT cancel each other, so one that we
- * delayed or wrongly took for a duplicate could leave the job stopped.
+/* Returns the signal of which the command has died, or 0. A shell reports such
+ * a death of its child as an exit status of 128+n, so that status counts too.
  */
-static struct held *held_of(struct job *job, int number)
+static int fatal_signal(const struct job *job)
 {
-    if (number == SIGCONT || signal_stops(number))
-        return NULL;
-    return &job->held[number];
+    int number = job->status - 128;
+
+    return number > 0 && number < NSIG && signal_ends(number) ? number : 0;
 }
 
-/* Returns the held signal that is due first. Its time is HF_TIME_NEVER if no
- * signal is held. */
-static struct held *first_held(struct job *job)
+/* Whether signal `number` is meant to end the whole job. The command must have
+ * exited. */
+static bool ends_job(const struct job *job, int number)
 {
-    struct held *first = &job->held[0];
+    return number == SIGTERM || number == SIGINT || number == fatal_signal(job);
+}
 
-    for (size_t i = 1; i < NSIG; i++) {
-        if (job->held[i].at.ns < first->at.ns)
-            first = &job->held[i];
+/*
+ * Sends signal `number` to the leftovers that lie outside of `reach`, and makes
+ * lockrun wait for all leftovers.
+ *
+ * Processes that have left our POSIX session get SIGTERM instead. They often
+ * survive other signals: daemons reload at SIGHUP, and the background commands
+ * of a script ignore SIGINT. lockrun would then wait for them for ever.
+ */
+static void end_leftovers(struct job *job, int number, enum signal_reach reach)
+{
+    bool has_reached_group = reach == REACHED_GROUP;
+
+    job->ends_leftovers = true;
+    if (reach == REACHED_ALL)
+        return;
+    if (number == SIGTERM) {
+        signal_all(job, SIGTERM,
+                   has_reached_group ? TREE_OTHER_GROUPS : TREE_ALL);
+        return;
     }
-    return first;
+    signal_all(job, number,
+               has_reached_group ? TREE_OWN_SESSION_OTHER_GROUPS
+                                 : TREE_OWN_SESSION);
+    signal_all(job, SIGTERM, TREE_OTHER_SESSIONS);
+}
+
+/* Forwards a signal after the command has exited, to the leftovers that lie
+ * outside of `reach`. */
+static void forward_to_leftovers(struct job *job, int number,
+                                 enum signal_reach reach)
+{
+    if (ends_job(job, number))
+        end_leftovers(job, number, reach);
+    else if (reach == REACHED_GROUP)
+        signal_all(job, number, TREE_OTHER_GROUPS);
+    else if (reach != REACHED_ALL)
+        signal_all(job, number, TREE_ALL);
 }
 
 /*
@@ -231,54 +244,112 @@ static bool is_in_group(const struct job *job)
     return getpgid(job->pid) == getpgrp();
 }
 
-/* Forwards a held signal to the processes that have not received it from the
- * sender directly. */
-static void release_held(struct job *job, struct held *held)
+/*
+ * Finds out whom the sender of a held signal has signalled, by asking our two
+ * helper processes. If the guardian has received the signal too, we assume that
+ * the sender signalled every process. If only the sentinel (an idle process in
+ * our process group) has, the sender signalled that group.
+ */
+static enum signal_reach reach_of(struct job *job,
+                                  const struct held_signal *held)
 {
     int number = held->arrived.number;
     pid_t sender = held->arrived.sender;
-    struct hf_time since = hf_time_sub(held->at, SAME_SIGNAL_WITHIN);
-    bool reached_all =
-        guardian_received_signal(&job->guardian, number, sender, since);
-    bool reached_group =
-        sentinel_received_signal(&job->sentinel, number, sender, since);
+    /* Ask both helpers in any case, because asking uses up their records. */
+    bool has_reached_guardian = guardian_received_signal(
+        &job->guardian, number, sender, held->same_since);
+    bool has_reached_sentinel = sentinel_received_signal(
+        &job->sentinel, number, sender, held->same_since);
+
+    if (has_reached_guardian)
+        return REACHED_ALL;
+    return has_reached_sentinel ? REACHED_GROUP : REACHED_COMMAND;
+}
+
+/* Forwards a held signal to the processes that have not received it from the
+ * sender directly. */
+static void release_held(struct job *job, const struct held_signal *held)
+{
+    int number = held->arrived.number;
+    enum signal_reach reach = reach_of(job, held);
     char name[16];
 
-    held->at = HF_TIME_NEVER;
-    job->was_sent_to_group = reached_group && !reached_all;
-    if (reached_all) {
+    if (reach == REACHED_ALL)
         say_step(job->say,
                  "SIG%s was sent to all processes of the job: not forwarded",
                  signal_name(number, name));
-    } else if (job->has_ended) {
+    if (job->has_ended) {
         for (unsigned int i = 0; i < held->copies; i++)
-            signal_all(job, number,
-                       job->was_sent_to_group ? TREE_OTHER_GROUPS : TREE_ALL);
-    } else if (job->was_sent_to_group && is_in_group(job)) {
+            forward_to_leftovers(job, number, reach);
+        return;
+    }
+    note_delivered(job, number, reach);
+    if (reach == REACHED_GROUP && is_in_group(job)) {
         say_step(job->say, "SIG%s was sent to the process group: not forwarded",
                  signal_name(number, name));
-        note_delivered(job, number);
-    } else {
+    } else if (reach != REACHED_ALL) {
         for (unsigned int i = 0; i < held->copies; i++)
             forward_signal(job, number);
     }
 }
 
-/* Forwards the held signals that are due by `at`, in the order in which they
+/* Forwards the held signals that are due by `until`, in the order in which they
  * came. */
-static void release_held_until(struct job *job, struct hf_time at)
+static void release_held_until(struct job *job, struct hf_time until)
 {
-    struct held *held;
+    struct held_signal held;
 
-    while ((held = first_held(job))->at.ns != INT64_MAX &&
-           hf_time_reached(held->at, at))
-        release_held(job, held);
+    while (held_signals_take(&job->held, until, &held))
+        release_held(job, &held);
+}
+
+/*
+ * Whether signal `number` belongs to job control. Such a signal is never held
+ * back. A stop signal and SIGCONT cancel each other, so one that we delayed or
+ * wrongly took for a duplicate could leave the job stopped.
+ */
+static bool is_job_control(int number)
+{
+    return number == SIGCONT || signal_stops(number);
+}
+
+static void hold_signal(struct job *job, const struct arrived *arrived,
+                        struct hf_time now)
+{
+    sentinel_resume(&job->sentinel);
+    held_signals_add(&job->held, arrived, now);
+    /* Do not leave daemons running while this signal is still on its way. */
+    if (job->has_ended && ends_job(job, arrived->number))
+        job->ends_leftovers = true;
+}
+
+/* Handles a signal that is not held back: one of job control, or one from the
+ * terminal. */
+static void handle_at_once(struct job *job, const struct arrived *arrived,
+                           struct hf_time now)
+{
+    int number = arrived->number;
+    enum signal_reach reach =
+        arrived->reached_group ? REACHED_GROUP : REACHED_COMMAND;
+
+    if (job->has_ended) {
+        forward_to_leftovers(job, number, reach);
+        return;
+    }
+    note_stop(job, number, now);
+    if (arrived->reached_group && is_in_group(job)) {
+        job->reach[number] = REACHED_GROUP;
+    } else if (number == SIGCONT) {
+        forward_continue(job, now);
+    } else {
+        note_delivered(job, number, reach);
+        forward_signal(job, number);
+    }
 }
 
 void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now)
 {
-    struct held *held = held_of(job, arrived->number);
     bool has_reached_job = arrived->reached_group && is_in_group(job);
     int number = arrived->number;
     char name[16];
@@ -287,51 +358,21 @@ void job_signal(struct job *job, const struct arrived *arrived,
         return;
     say_step(job->say, "got SIG%s%s", signal_name(number, name),
              has_reached_job ? ", as did the job" : "");
-    /*
-     * A repeat of a held signal from the same sender is merged with that
-     * signal. timeout(1) signals lockrun first and then the process group, so
-     * lockrun gets its signal twice. Programs may count real-time signals, so
-     * we count their repeats, and forward either all copies or none.
-     */
-    if (held && held->at.ns != INT64_MAX && !arrived->reached_group &&
-        held->arrived.sender == arrived->sender) {
-        if (number >= SIGRTMIN)
-            held->copies++;
+    if (held_signals_merge(&job->held, arrived))
         return;
-    }
     /*
-     * Earlier signals may still be held back. The job should get signals in the
-     * order in which they came, so we normally release the held ones now,
-     * before their time is up. However, the guardian and the sentinel may not
-     * have received them yet, and we may then forward a signal that the job
-     * also gets directly.
-     *
-     * So we keep holding the earlier signals in two cases. First, the new
-     * signal is SIGCONT. A service manager sends SIGCONT right after its
-     * SIGTERM, which would otherwise always be released early. Second, the new
-     * signal is itself of a kind that we hold back, and its entry in job->held
-     * is free. It then waits behind the others, unless it came from the
-     * terminal.
+     * Earlier signals may still be held back. Releasing them before their time
+     * is up risks a duplicate, because our helpers may not have received them
+     * yet. So we do that only in two cases: if a stop signal would overtake
+     * them, and if a signal of this number is held already. SIGCONT may
+     * overtake them, because a service manager sends it right after SIGTERM.
      */
-    if (number != SIGCONT && (!held || held->at.ns != INT64_MAX))
+    if (signal_stops(number) || held_signals_has(&job->held, number))
         release_held_until(job, HF_TIME_NEVER);
-    if (held && !arrived->reached_group) {
-        *held = (struct held){
-            .arrived = *arrived, .copies = 1, .at = hf_time_add(now, HELD_FOR)};
-        return;
-    }
-    if (job->has_ended) {
-        signal_all(job, number,
-                   arrived->reached_group ? TREE_OTHER_GROUPS : TREE_ALL);
-        return;
-    }
-    note_stop(job, number, now);
-    if (has_reached_job)
-        return;
-    if (number == SIGCONT)
-        forward_continue(job, now);
+    if (is_job_control(number) || arrived->reached_group)
+        handle_at_once(job, arrived, now);
     else
-        forward_signal(job, number);
+        hold_signal(job, arrived, now);
 }
 
 /* ---- state changes ------------------------------------------------------ */
@@ -369,14 +410,10 @@ static void command_changed(struct job *job, const struct tree_change *change,
     }
 }
 
-/* Whether we hold back SIGTERM, SIGINT, or the signal of which the command has
- * died. */
 static bool holds_ending_signal(const struct job *job)
 {
     for (int number = 1; number < NSIG; number++) {
-        if (job->held[number].at.ns != INT64_MAX &&
-            (number == SIGTERM || number == SIGINT ||
-             job->status == 128 + number))
+        if (held_signals_has(&job->held, number) && ends_job(job, number))
             return true;
     }
     return false;
@@ -386,18 +423,17 @@ static bool holds_ending_signal(const struct job *job)
  * Called when the command has exited but other processes of the job are
  * running. While the command ran, we forwarded signals only to the command,
  * even those that were meant to end the whole job. So we now signal the other
- * processes in two cases. If the command died of the last forwarded signal,
- * they get that signal. If it exited in another way after SIGTERM or SIGINT
- * (see `was_told_to_end`), they get SIGTERM.
+ * processes in two cases. If the command died of a signal that lockrun has
+ * received, they get that signal. If it exited in another way after SIGTERM or
+ * SIGINT (see `told_to_end_by`), they get SIGTERM.
  *
  * No signal is sent with --leftover=leave, or if the job is already being
  * ended.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
-    bool died_of_forwarded =
-        job->last_forwarded && job->status == 128 + job->last_forwarded;
-    int number = died_of_forwarded ? job->last_forwarded : SIGTERM;
+    int number = fatal_signal(job);
+    enum signal_reach reach = job->reach[number];
 
     if (job->tree.cgroup.fd >= 0)
         job->events_fd = cgroup_events_fd(&job->tree.cgroup);
@@ -408,15 +444,18 @@ static void begin_leftovers(struct job *job, struct hf_time now)
      * holding that signal back. release_held will then signal the other
      * processes, so only note here that they are being ended. */
     job->ends_leftovers = holds_ending_signal(job);
-    if (!died_of_forwarded && !job->was_told_to_end)
-        return;
-    job->ends_leftovers = true;
-    if (job->was_sent_to_group)
-        signal_all(job, number, TREE_OTHER_GROUPS);
-    else if (number == SIGTERM)
+    if (reach == REACHED_NOBODY) {
+        if (!job->told_to_end_by)
+            return;
+        number = SIGTERM;
+        reach = job->reach[job->told_to_end_by];
+    }
+    if (number == SIGTERM && reach == REACHED_COMMAND) {
+        job->ends_leftovers = true;
         begin_termination(job, job->grace, now);
-    else
-        signal_all(job, number, TREE_ALL);
+    } else {
+        end_leftovers(job, number, reach);
+    }
 }
 
 /* Handles the exit of the guardian. If the guardian was killed, we end the job,
@@ -550,8 +589,7 @@ struct hf_time job_wake_at(const struct job *job)
     at = hf_time_min(at, job->sentinel_at);
     at = hf_time_min(at, job->stop_check_at);
     at = hf_time_min(at, termination_wake_at(&job->termination));
-    for (size_t i = 0; i < NSIG; i++)
-        at = hf_time_min(at, job->held[i].at);
+    at = hf_time_min(at, held_signals_due_at(&job->held));
     if (job->is_terminating && !job->is_killed)
         at = hf_time_min(at, job->kill_at);
     if (job->is_killed) {
@@ -582,8 +620,8 @@ int job_hangup_fd(const struct job *job)
  * If only daemons have outlived the command, stops waiting for them. The key is
  * then released while the daemons keep running.
  *
- * This exception for daemons does not apply if begin_leftovers has passed a
- * signal on to the remaining processes. A worker that has called setsid(2) can
+ * This exception for daemons does not apply if a signal has told the
+ * remaining processes to end. A worker that has called setsid(2) can
  * look like a daemon, and it may still be shutting down in response to that
  * signal. It must exit before the key is released.
  */

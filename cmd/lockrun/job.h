@@ -20,24 +20,21 @@
 #include "cmd/lockrun/say.h"
 #include "job/daemons.h"
 #include "job/guardian.h"
+#include "job/held_signals.h"
 #include "job/signal_sentinel.h"
 #include "job/signals.h"
 #include "job/spawn.h"
 #include "job/termination.h"
 #include "job/tree.h"
 
-/*
- * A signal that lockrun holds back for a moment before forwarding it, because
- * the sender may have sent it to the job as well. There is one entry for each
- * signal number.
- */
-struct held {
-    struct arrived arrived;
-    /* How often to forward the signal. This exceeds 1 only for real-time
-     * signals, whose copies the kernel queues instead of merging them. */
-    unsigned int copies;
-    /* When to forward the signal; HF_TIME_NEVER if the entry is unused. */
-    struct hf_time at;
+/* The processes of the job that have received a signal. */
+enum signal_reach {
+    REACHED_NOBODY,
+    /* The signal was sent to lockrun alone, which forwards it to the command
+     * while the command is running. */
+    REACHED_COMMAND,
+    REACHED_GROUP, /* also all processes in lockrun's process group */
+    REACHED_ALL
 };
 
 struct job {
@@ -98,19 +95,18 @@ struct job {
     struct hf_span daemons_pause;
     /* The cgroup's event file while we wait for leftovers, or -1. */
     int events_fd;
-    struct held held[NSIG];
+    struct held_signals held;
     struct sentinel sentinel;
     /* When to start the sentinel, an idle helper process by which we detect
      * signals that are sent to our whole process group. */
     struct hf_time sentinel_at;
-    int last_forwarded; /* the last signal forwarded to the command */
-    /* SIGTERM or SIGINT has reached the command, because lockrun forwarded it
-     * or a process sent it to our process group. A ^C at the terminal does not
-     * set this. */
-    bool was_told_to_end;
-    /* The last signal whose forwarding we delayed turned out to have been sent
-     * to our whole process group. */
-    bool was_sent_to_group;
+    /* For each signal number, whom the latest such signal has reached while the
+     * command was running. */
+    enum signal_reach reach[NSIG];
+    /* SIGTERM if that has reached the command, else SIGINT if that has, else 0.
+     * A ^C that the terminal sent to the command does not count, because
+     * interactive programs handle it and go on. */
+    int told_to_end_by;
 
     bool is_stopped; /* The command was stopped by job control, as by ^Z. */
     /* The command was stopped by a SIGSTOP that did not follow a ^Z or a

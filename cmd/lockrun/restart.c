@@ -36,8 +36,10 @@ static bool is_permanent_failure(const char *cause)
  */
 static bool was_ended_by_signal(const struct run *run)
 {
-    return run->was_told_to_end || run->late_signal ||
-           (run->ended_by && (run->cause || run->ended_by == run->last_signal));
+    if (run->has_arrived[SIGTERM] || run->has_arrived[SIGINT] ||
+        run->late_signal)
+        return true;
+    return run->ended_by && (run->cause || run->has_arrived[run->ended_by]);
 }
 
 /* Returns the signal that ended the sleep, or 0. */

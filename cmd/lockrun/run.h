@@ -70,12 +70,10 @@ struct run {
     char key[HF_KEY_SIZE];
     /* The rules of the lock's class. Their name is "" until they are known. */
     struct hf_class rules;
-    bool is_unlocked;     /* the job runs without a lock (unlocked.c) */
-    bool is_stopping;     /* the job is being ended because of its lease */
-    bool was_told_to_end; /* SIGTERM or SIGINT arrived while the job ran. */
-    /* The last signal that arrived while the job ran and that would end a
-     * process by default, or 0. */
-    int last_signal;
+    bool is_unlocked; /* the job runs without a lock (unlocked.c) */
+    bool is_stopping; /* the job is being ended because of its lease */
+    /* For each signal number, whether it has arrived while the job ran. */
+    bool has_arrived[NSIG];
     /* The key was refused because it is taken, an operator has frozen it, or a
      * quota is used up. The flag stays false if the run was refused as a
      * duplicate: another host or user is running the same job, or has just run

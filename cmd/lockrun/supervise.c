@@ -360,10 +360,7 @@ static void handle_signals(struct run *run)
     bool has_sigchld = false;
 
     while (signals_next(&run->signals, &arrived)) {
-        if (arrived.number == SIGTERM || arrived.number == SIGINT)
-            run->was_told_to_end = true;
-        if (signal_ends(arrived.number))
-            run->last_signal = arrived.number;
+        run->has_arrived[arrived.number] = true;
         if (arrived.number == SIGCHLD)
             has_sigchld = true;
         else

@@ -65,6 +65,12 @@ void sentinel_stop(struct sentinel *sentinel)
     *sentinel = (struct sentinel){.received = NULL};
 }
 
+void sentinel_resume(const struct sentinel *sentinel)
+{
+    if (sentinel->received)
+        (void)kill(sentinel->pid, SIGCONT);
+}
+
 bool sentinel_received_signal(struct sentinel *sentinel, int number,
                               pid_t sender, struct hf_time since)
 {

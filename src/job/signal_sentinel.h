@@ -33,6 +33,12 @@ void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys);
 /* Kills and reaps the sentinel, if one is running. */
 void sentinel_stop(struct sentinel *sentinel);
 /*
+ * Resumes the sentinel, in case SIGSTOP has stopped it. A signal would stay
+ * pending for a stopped sentinel, and so would hide all later signals of that
+ * number. Call this a moment before sentinel_received_signal.
+ */
+void sentinel_resume(const struct sentinel *sentinel);
+/*
  * Whether `sender` has sent signal `number` to the process group since `since`.
  * A signal that the sentinel has recorded is reported only once. While the
  * signal is still pending for the sentinel, every call returns true, whoever

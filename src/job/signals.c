@@ -60,6 +60,19 @@ bool signals_capture(struct signals *signals)
     return signals->fd >= 0;
 }
 
+void signals_allow_job_control(const struct signals *signals)
+{
+    sigset_t taken;
+
+    sigprocmask(SIG_BLOCK, NULL, &taken);
+    sigdelset(&taken, SIGTSTP);
+    sigdelset(&taken, SIGTTIN);
+    sigdelset(&taken, SIGTTOU);
+    sigdelset(&taken, SIGCONT);
+    (void)signalfd(signals->fd, &taken, 0);
+    sigprocmask(SIG_SETMASK, &taken, NULL);
+}
+
 static bool is_from_own_write(const struct signalfd_siginfo *info)
 {
     bool is_known = false;

@@ -4,6 +4,8 @@
  * each signal it reports the sender, and whether the kernel sent the signal to
  * the job as well. It also remembers the signal mask and the dispositions with
  * which lockrun was started, because the job must get the same ones.
+ *
+ * `lockfence pg run` uses this module in the same way for its command.
  */
 #ifndef HF_JOB_SIGNALS_H
 #define HF_JOB_SIGNALS_H
@@ -50,6 +52,11 @@ void signals_restore(const struct signals *signals);
  * opened.
  */
 bool signals_capture(struct signals *signals);
+/*
+ * Exempts SIGTSTP, SIGTTIN, SIGTTOU and SIGCONT from signals_capture, so that
+ * they stop and resume this process as usual and are not reported.
+ */
+void signals_allow_job_control(const struct signals *signals);
 /*
  * Reads the next signal into *arrived, without blocking. Returns false if none
  * has arrived. Signals that were ignored when lockrun was started are not

@@ -384,30 +384,46 @@ static bool has_guardians(struct tree *tree)
     return is_found;
 }
 
+static bool is_selected(pid_t pid, enum tree_whom whom)
+{
+    switch (whom) {
+    case TREE_ALL:
+        break;
+    case TREE_OTHER_GROUPS:
+        return getpgid(pid) != getpgrp();
+    case TREE_OWN_SESSION:
+        return getsid(pid) == getsid(0);
+    case TREE_OWN_SESSION_OTHER_GROUPS:
+        return getsid(pid) == getsid(0) && getpgid(pid) != getpgrp();
+    case TREE_OTHER_SESSIONS:
+        return getsid(pid) != getsid(0);
+    case TREE_NO_GUARDIANS:
+        return !is_guardian(pid);
+    }
+    return true;
+}
+
 void tree_signal(struct tree *tree, int number, enum tree_whom whom,
                  struct pids *refused)
 {
     struct pids all = {.list = NULL};
-    pid_t group = getpgrp();
     size_t selected = 0;
 
     /*
      * Without a /proc for our pid namespace, we cannot list processes. If we
      * are pid 1 there, the other processes are our descendants, and kill(-1)
-     * reaches all of them.
+     * reaches all of them. We cannot tell their sessions then, and assume that
+     * they are all in ours.
      */
-    if (!tree_can_walk(tree) && getpid() == 1 && whom == TREE_ALL) {
+    if (!tree_can_walk(tree) && getpid() == 1 &&
+        (whom == TREE_ALL || whom == TREE_OWN_SESSION)) {
         (void)kill(-1, number);
         return;
     }
     tree_collect(tree, &all);
     for (size_t i = 0; i < all.count; i++) {
-        pid_t pid = all.list[i];
-
-        if ((whom == TREE_OTHER_GROUPS && getpgid(pid) == group) ||
-            (whom == TREE_NO_GUARDIANS && is_guardian(pid)))
-            continue;
-        all.list[selected++] = pid;
+        if (is_selected(all.list[i], whom))
+            all.list[selected++] = all.list[i];
     }
     all.count = selected;
     tree_signal_each(tree, &all, number, refused);

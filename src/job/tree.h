@@ -119,6 +119,10 @@ void tree_list(struct tree *tree, struct pids *to);
 enum tree_whom {
     TREE_ALL,
     TREE_OTHER_GROUPS, /* all except those in our own process group */
+    TREE_OWN_SESSION,  /* those in our own POSIX session */
+    /* Those in our own POSIX session, but not in our own process group. */
+    TREE_OWN_SESSION_OTHER_GROUPS,
+    TREE_OTHER_SESSIONS, /* all except those in our own POSIX session */
     /* All except the guardians of lockruns that run inside the job. */
     TREE_NO_GUARDIANS
 };

@@ -111,34 +111,22 @@ END
     done
 }
 
-@test "a signal to the process group that ends the command also ends a detached worker" {
-    command -v python3 >/dev/null || skip 'no python3 here'
-    # The worker looks like a daemon, and needs a moment to clean up.
-    cat >worker.py <<'END'
-import os, signal, time
-wanted = {signal.SIGTERM, signal.SIGALRM}
-if os.fork() == 0:
-    os.setsid()
-    os.closerange(0, 1024)
-    signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
-    open("up", "w").close()
-    if signal.sigtimedwait(wanted, 20):
-        time.sleep(0.3)
-        open("cleaned", "w").close()
-    os._exit(0)
-time.sleep(300)
-END
-    for name in TERM ALRM; do
-        rm -f up cleaned
-        setsid lockrun --key t/n/k -- python3 worker.py 3>&- &
-        appears up
-        started=$(pgrep -x lockrun -s "$!")
-        within 10 has_sentinel "$started"
-        kill -"$name" -- "-$started"
-        ended "$!"
-        [ "$status" = $((128 + $(kill -l "$name"))) ]
-        [ -e cleaned ] || { echo "$name: the key was released too early"; false; }
-    done
+@test "after SIGSTOP to the group and SIGCONT to lockrun alone, signals still reach the job" {
+    recorder
+    setsid lockrun --key t/n/k --verbose -- python3 recorder.py 2>err 3>&- &
+    appears up
+    started=$(pgrep -x lockrun -s "$!")
+    within 10 has_sentinel "$started"
+    kill -STOP -- "-$started"
+    kill -CONT "$started"
+    within 10 has_got CONT
+    kill -ALRM -- "-$started"
+    within 10 grep -q 'SIGALRM was sent to the process group' err
+    within 10 has_got CONT ALRM
+    kill -ALRM "$started"
+    within 10 has_got CONT ALRM ALRM
+    touch stop
+    ended "$!"
 }
 
 @test "a signal to timeout(1) around lockrun reaches the job once" {

@@ -53,6 +53,16 @@ is_in_state() { [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat") == [$2] ]]; }
     is_free
 }
 
+@test "^C that ends the command also ends a detached worker" {
+    command -v python3 >/dev/null || skip 'no python3 here'
+    types "lockrun --key t/n/k -- python3 '$BATS_TEST_DIRNAME/detached-worker.py'"
+    appears up
+    presses '\003'
+    types 'echo status=$?'
+    shows status=130
+    [ "$(<cleaned)" = SIGTERM ]
+}
+
 @test "^C ends a job that does not handle it, and a lockrun that waits" {
     types 'lockrun --key t/n/k -- sh -c "touch up; exec sleep 300"'
     appears up

@@ -1,0 +1,113 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests that a signal which ends the command also ends the job's other processes before the
+# key is released, even a worker that looks like a daemon. This must hold whether the signal
+# is sent to lockrun, to its process group or to every process.
+load lockrun
+
+setup() {
+    lockrun_setup
+    command -v python3 >/dev/null || skip 'no python3 here'
+    WORKER=$BATS_TEST_DIRNAME/detached-worker.py
+}
+teardown() { lockrun_teardown; }
+
+# leads ARGUMENT...: starts lockrun in a process group of its own, and waits until it is
+# ready to tell who got a signal. Sets $started.
+leads() {
+    rm -f up cleaned
+    setsid env --default-signal=INT,QUIT lockrun --key t/n/k --verbose "$@" 2>err 3>&- &
+    started=$!
+    pids+=("$started")
+    appears up
+    within 10 pgrep -P "$started" -x holdfast-group
+}
+
+# Prints the pid $1 and the pids of all its descendants.
+with_descendants() {
+    echo "$1"
+    for child in $(pgrep -P "$1"); do with_descendants "$child"; done
+}
+
+# ends_worker_first STATUS: lockrun exits with STATUS, after the worker has got one SIGTERM
+# and has cleaned up.
+ends_worker_first() {
+    ended "$started"
+    [ "$status:$(cat cleaned)" = "$1:SIGTERM" ] || { echo "status $status"; cat cleaned err; false; }
+}
+
+@test "a signal that kills the command ends a detached worker, through lockrun or its group" {
+    for target in '' -; do
+        for name in TERM INT HUP ALRM; do
+            leads -- python3 "$WORKER"
+            kill -s "$name" -- "$target$started"
+            ends_worker_first $((128 + $(kill -l "$name")))
+        done
+    done
+}
+
+@test "a command that handles SIGTERM or SIGINT, quickly or slowly, does not leave its worker behind" {
+    for target in '' -; do
+        for name in TERM INT; do
+            for seconds in 0 0.3; do
+                leads -- python3 "$WORKER" "$seconds"
+                kill -s "$name" -- "$target$started"
+                ends_worker_first 1
+            done
+        done
+    done
+}
+
+@test "after SIGTERM to every process, lockrun waits for a detached worker" {
+    leads -- python3 "$WORKER" 0.3
+    kill -TERM $(with_descendants "$started" | tac)
+    ends_worker_first 1
+}
+
+@test "a second signal does not hide the signal that killed the command" {
+    for second in WINCH URG; do
+        leads -- python3 "$WORKER"
+        # While lockrun is stopped both signals stay pending, so that they arrive together.
+        kill -STOP "$started"
+        kill -ALRM "$started"
+        kill -s "$second" "$started"
+        kill -CONT "$started"
+        ended "$started"
+        [ "$status" = 142 ]
+        grep -q SIGTERM cleaned || { echo "$second:"; cat err; false; }
+    done
+}
+
+@test "a later signal to the group does not keep SIGTERM from the workers in the group" {
+    leads -- sh -c 'trap "" ALRM; sleep 300 &
+        trap "touch told" TERM; touch up; until [ -e stop ]; do sleep 0.05; done; exit 1'
+    kill -TERM "$started"
+    appears told
+    kill -ALRM -- "-$started"
+    within 10 grep -q 'SIGALRM was sent to the process group' err
+    touch stop
+    within 10 gone "$started"
+}
+
+@test "SIGTERM while lockrun waits for a leftover process also ends a detached worker first" {
+    for target in '' -; do
+        leads -- sh -c 'python3 "$1" & echo $! >command; sleep 300 &
+            until [ -e stop ]; do sleep 0.05; done; kill -9 $(cat command); exit 3' x "$WORKER"
+        touch stop
+        within 10 grep -q 'still running' err
+        rm stop
+        kill -TERM -- "$target$started"
+        ends_worker_first 3
+    done
+}
+
+@test "--restart ends if a signal has killed the command, even if another signal followed" {
+    leads --restart -- sh -c 'trap "" USR2; touch up; exec sleep 300'
+    kill -STOP "$started"
+    kill -HUP "$started"
+    kill -USR2 "$started"
+    kill -CONT "$started"
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 129 ]
+}
