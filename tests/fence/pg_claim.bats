@@ -388,6 +388,46 @@ got_once() {
     got_once SIGTERM
 }
 
+@test "signals that the command has handled before it exits do not kill pg run" {
+    cat >"$T/both.py" <<'S'
+import signal, sys
+wanted = [signal.SIGUSR1, signal.SIGUSR2]
+signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
+open(sys.argv[1], "w").close()
+for number in wanted:
+    signal.sigwait([number])
+S
+    LOCK_TOKEN=5 setsid lockfence pg run -- python3 "$T/both.py" "$T/up" 3>&- &
+    tool=$!
+    wait_for test -e "$T/up"
+    kill -USR1 -- -$tool
+    kill -USR2 -- -$tool
+    wait $tool
+}
+
+@test "pg run forwards the signals of a terminal that the command has not received" {
+    cat >"$T/terminal.py" <<'S'
+import os, pty, signal, sys
+pid, terminal = pty.fork()
+if pid == 0:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    os.execvp(sys.argv[2], sys.argv[2:])
+os.read(terminal, 100)
+if sys.argv[1] == "hangup":
+    os.close(terminal)
+else:
+    os.write(terminal, b"\x03")
+print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+S
+    export LOCK_TOKEN=5
+    job=(sh -c 'echo up; exec sleep 20')
+    # A hangup reaches only the session leader.
+    [ "$(python3 "$T/terminal.py" hangup lockfence pg run -- "${job[@]}")" = 129 ]
+    # timeout(1) leaves the process group that gets ^C.
+    [ "$(python3 "$T/terminal.py" interrupt lockfence pg run -- timeout 60 "${job[@]}")" = 130 ]
+}
+
 @test "three real-time signals reach the command three times, through pg run or its group" {
     cat >"$T/count.py" <<'S'
 import signal, sys

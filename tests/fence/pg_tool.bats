@@ -73,6 +73,31 @@ S
     [ "$(rows)" = '1|old' ]
 }
 
+@test "a refused write gives 80 even if the command has carried on after a signal" {
+    cat >"$T/job" <<S
+trap 'touch $T/signalled' HUP TERM
+touch $T/ready
+until [ -e $T/go ]; do sleep 0.05; done
+psql -q -c "INSERT INTO t VALUES (1, 'old')"
+exit 0
+S
+    token=10
+    for signal in HUP TERM; do
+        rm -f "$T/ready" "$T/signalled" "$T/go"
+        LOCK_TOKEN=$((token + 1)) lockfence pg run -- sh "$T/job" 3>&- &
+        tool=$!
+        wait_for test -e "$T/ready"
+        kill -s $signal $tool
+        wait_for test -e "$T/signalled"
+        token=$((token + 2))
+        claim $token newer
+        touch "$T/go"
+        status=0
+        wait $tool || status=$?
+        [ "$status" = 80 ] || { echo "$signal: $status"; false; }
+    done
+}
+
 @test "a key that guards no table gives 85, before the command starts" {
     printf '%s\n' "INSERT INTO t VALUES (1, 'a');" >"$T/job.sql"
     LOCK_KEY=t/n/misspelt expect 85 lockfence pg run -- psql -q -f "$T/job.sql"

@@ -9,147 +9,157 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "job/held_signals.h"
 #include "job/signal_sentinel.h"
+#include "job/signals.h"
 
 enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };
 
-/*
- * We normally need not forward a signal that was sent to the whole job. To
- * detect that case we run an idle helper process, the sentinel
- * (job/signal_sentinel.h), and ask whether it got the same signal. A sender
- * that signals processes one by one may reach the sentinel after us, so we wait
- * HELD_MS before we ask. We also count a signal that the sentinel got up to
- * GOT_WITHIN_MS before we did.
- */
-enum { HELD_MS = 50, GOT_WITHIN_MS = 1000 };
-
 struct pg_child {
+    struct hf_sys *sys;
     pid_t pid;
+    struct signals signals;
+    struct held_signals held;
+    /* An idle helper process, by which we detect the signals that are sent to
+     * our process group or to all processes of the job. */
     struct sentinel sentinel;
-    /*
-     * Signals that arrived while the command was being started. The command may
-     * have missed them, so they are always forwarded.
-     */
-    sigset_t early;
+    bool was_told_to_end; /* SIGTERM or SIGHUP has arrived. */
 };
 
 /*
- * Fill the set with the signals to forward. The job control signals are left
- * out, because they must stop and continue this process too.
+ * Whether the command is still in our process group. A command that has left
+ * the group may have missed a signal that the sentinel got. So we forward every
+ * signal to such a command, at the risk of a duplicate.
  */
-static void fill_watched(sigset_t *watched)
+static bool is_in_group(const struct pg_child *child)
 {
-    sigfillset(watched);
-    sigdelset(watched, SIGTSTP);
-    sigdelset(watched, SIGTTIN);
-    sigdelset(watched, SIGTTOU);
-    sigdelset(watched, SIGCONT);
+    return getpgid(child->pid) == getpgrp();
 }
 
-/*
- * Whether the command has received this signal directly, so that we need not
- * forward it. We assume so in two cases. In the first, the kernel generated the
- * signal, as for ^C at a terminal. In the second, a process signalled our
- * process group or all processes of the job, as lockrun and systemd do.
- *
- * In the second case, a command that has left our process group may have missed
- * the signal. So we forward the signal to such a command, at the risk of a
- * duplicate.
- */
-static bool was_delivered(struct pg_child *child, struct hf_sys *sys,
-                          const siginfo_t *info)
+/* Read the next signal, other than SIGCHLD. Returns false if there is none. */
+static bool next_signal(struct pg_child *child, struct arrived *arrived)
 {
-    struct hf_time since =
-        hf_time_sub(sys->steady(sys), hf_span_ms(GOT_WITHIN_MS));
-
-    if (sigismember(&child->early, info->si_signo)) {
-        sigdelset(&child->early, info->si_signo);
-        return false;
+    while (signals_next(&child->signals, arrived)) {
+        if (arrived->number == SIGTERM || arrived->number == SIGHUP)
+            child->was_told_to_end = true;
+        if (arrived->number != SIGCHLD)
+            return true;
     }
-    if (info->si_code > 0)
-        return true;
-    poll(NULL, 0, HELD_MS);
-    return sentinel_received_signal(&child->sentinel, info->si_signo,
-                                    info->si_pid, since) &&
-           getpgid(child->pid) == getpgrp();
+    return false;
 }
 
-/*
- * Discard the pending repeats of `delivered`, a signal that the command has
- * received directly. The sentinel reports a series of equal signals only once,
- * so we would otherwise forward the repeats. A copy from another sender is no
- * repeat, and is forwarded.
- */
-static void discard_repeats(struct pg_child *child, const siginfo_t *delivered)
+/* Forward the held signals that are due by `until`, except those that the
+ * command has received directly. */
+static void forward_held_until(struct pg_child *child, struct hf_time until)
 {
-    const struct timespec no_wait = {0, 0};
-    sigset_t number;
-    siginfo_t info;
+    struct held_signal held;
 
-    sigemptyset(&number);
-    sigaddset(&number, delivered->si_signo);
-    while (sigtimedwait(&number, &info, &no_wait) > 0) {
-        if (info.si_pid != delivered->si_pid)
-            kill(child->pid, info.si_signo);
+    while (held_signals_take(&child->held, until, &held)) {
+        int number = held.arrived.number;
+
+        if (sentinel_received_signal(&child->sentinel, number,
+                                     held.arrived.sender, held.same_since) &&
+            is_in_group(child))
+            continue;
+        for (unsigned int i = 0; i < held.copies; i++)
+            kill(child->pid, number);
     }
+}
+
+static void handle_signal(struct pg_child *child, const struct arrived *arrived)
+{
+    if (arrived->reached_group) {
+        if (!is_in_group(child))
+            kill(child->pid, arrived->number);
+        return;
+    }
+    if (held_signals_merge(&child->held, arrived))
+        return;
+    /* Only one signal of each number can be held. */
+    if (held_signals_has(&child->held, arrived->number))
+        forward_held_until(child, HF_TIME_NEVER);
+    sentinel_resume(&child->sentinel);
+    held_signals_add(&child->held, arrived, child->sys->steady(child->sys));
+}
+
+/* Sleep until a signal arrives or a held signal is due. */
+static void wait_for_signal(struct pg_child *child)
+{
+    struct pollfd ready = {.fd = child->signals.fd, .events = POLLIN};
+    struct hf_time due_at = held_signals_due_at(&child->held);
+    struct hf_time now = child->sys->steady(child->sys);
+    struct timespec left;
+
+    if (hf_time_reached(due_at, now))
+        return;
+    left = hf_span_to_timespec(hf_time_since(due_at, now));
+    (void)ppoll(&ready, 1, due_at.ns == INT64_MAX ? NULL : &left, NULL);
 }
 
 /* Forward signals until the command exits, and return its wait status. */
-static int wait_for(struct pg_child *child, struct hf_sys *sys,
-                    const sigset_t *watched, bool *was_interrupted)
+static int wait_for_exit(struct pg_child *child)
 {
+    struct arrived arrived;
     int status = 0;
 
+    /* The command may have missed the signals that arrived while it was being
+     * started, so these are always forwarded. */
+    while (next_signal(child, &arrived))
+        kill(child->pid, arrived.number);
     while (waitpid(child->pid, &status, WNOHANG) != child->pid) {
-        siginfo_t info;
-        int number = sigwaitinfo(watched, &info);
-
-        if (number <= 0 || number == SIGCHLD)
-            continue;
-        if (was_delivered(child, sys, &info))
-            discard_repeats(child, &info);
-        else
-            kill(child->pid, number);
-        if (number == SIGTERM || number == SIGHUP)
-            *was_interrupted = true;
+        wait_for_signal(child);
+        while (next_signal(child, &arrived))
+            handle_signal(child, &arrived);
+        forward_held_until(child, child->sys->steady(child->sys));
     }
+    /* Signals that are still pending were meant for the command. Discard them,
+     * or they would kill us when we unblock them. */
+    while (next_signal(child, &arrived))
+        continue;
     return status;
 }
 
-/* Start the command with the signal mask `mask`. Returns 0 or an errno. */
-static int spawn(struct pg_child *child, char **command, const sigset_t *mask)
+/* Start the command with our original signal mask. Returns 0 or an errno. */
+static int spawn(struct pg_child *child, char **command)
 {
     posix_spawnattr_t attributes;
     int errnum;
 
     posix_spawnattr_init(&attributes);
-    posix_spawnattr_setsigmask(&attributes, mask);
+    posix_spawnattr_setsigmask(&attributes, &child->signals.given);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
     errnum = posix_spawnp(&child->pid, command[0], NULL, &attributes, command,
                           environ);
     posix_spawnattr_destroy(&attributes);
-    sigpending(&child->early);
+    return errnum;
+}
+
+/* Run the command, and store its wait status. Returns 0 or an errno. */
+static int supervise(struct pg_child *child, char **command, int *status)
+{
+    int errnum;
+
+    if (!signals_capture(&child->signals))
+        return errno;
+    sentinel_start(&child->sentinel, child->sys);
+    signals_allow_job_control(&child->signals);
+    errnum = spawn(child, command);
+    if (!errnum)
+        *status = wait_for_exit(child);
+    sentinel_stop(&child->sentinel);
+    close(child->signals.fd);
     return errnum;
 }
 
 int pg_child_run(const struct lockfence_run *run, bool *was_interrupted)
 {
-    struct pg_child child = {.pid = 0};
-    sigset_t watched;
-    sigset_t former;
+    struct pg_child child = {.sys = run->sys};
     int status = 0;
     int errnum;
 
-    sigfillset(&watched);
-    sigprocmask(SIG_SETMASK, &watched, &former);
-    sentinel_start(&child.sentinel, run->sys);
-    fill_watched(&watched);
-    sigprocmask(SIG_SETMASK, &watched, NULL);
-    errnum = spawn(&child, run->operands, &former);
-    if (!errnum)
-        status = wait_for(&child, run->sys, &watched, was_interrupted);
-    sentinel_stop(&child.sentinel);
-    sigprocmask(SIG_SETMASK, &former, NULL);
+    signals_begin(&child.signals);
+    errnum = supervise(&child, run->operands, &status);
+    signals_restore(&child.signals);
     if (errnum) {
         *was_interrupted = true;
         hf_error_set_errno(run->error, HF_ERR_USAGE, errnum, "cannot run %s",
@@ -157,7 +167,10 @@ int pg_child_run(const struct lockfence_run *run, bool *was_interrupted)
         frame_warn(run->error->text);
         return errnum == ENOENT ? NOT_FOUND : CANNOT_EXECUTE;
     }
-    *was_interrupted |= WIFSIGNALED(status);
-    return WIFSIGNALED(status) ? SIGNALLED + WTERMSIG(status)
-                               : WEXITSTATUS(status);
+    if (WIFSIGNALED(status)) {
+        *was_interrupted = true;
+        return SIGNALLED + WTERMSIG(status);
+    }
+    *was_interrupted = child.was_told_to_end && WEXITSTATUS(status) != 0;
+    return WEXITSTATUS(status);
 }

@@ -13,8 +13,8 @@
 /*
  * Run the command in run->operands and wait until it exits. Returns its exit
  * status as a shell would, and prints an error if it cannot be run. Sets
- * *was_interrupted if the command never ran, was killed by a signal, or was
- * asked to end with SIGTERM or SIGHUP.
+ * *was_interrupted if the command never ran, was killed by a signal, or failed
+ * after it was asked to end with SIGTERM or SIGHUP.
  */
 int pg_child_run(const struct lockfence_run *run, bool *was_interrupted);
 

@@ -387,9 +387,9 @@ enum hf_err command_pg_run(const struct lockfence_run *run)
         return err;
     *run->answer = pg_child_run(run, &was_interrupted);
     /*
-     * Skip the check if the command never ran, was killed by a signal, or was
-     * asked to end with SIGTERM or SIGHUP. The sender of a signal may be about
-     * to kill us, so we must not wait for the server.
+     * Skip the check if the command was interrupted: the sender of the signal
+     * may be about to kill us, and the exit status shows a failure already. An
+     * exit status of 0 is always checked, even after a signal.
      */
     if (!run->options->pg.no_check && !was_interrupted)
         err = check_after_command(run, &holder, &refusals, *run->answer);
