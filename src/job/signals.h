@@ -53,8 +53,9 @@ void signals_restore(const struct signals *signals);
  */
 bool signals_capture(struct signals *signals);
 /*
- * Exempts SIGTSTP, SIGTTIN, SIGTTOU and SIGCONT from signals_capture, so that
- * they stop and resume this process as usual and are not reported.
+ * Unblocks SIGTSTP, SIGTTIN, SIGTTOU and SIGCONT after signals_capture, so that
+ * they stop and resume this process as usual. From then on, signals_next
+ * reports exactly the signals that remain blocked.
  */
 void signals_allow_job_control(const struct signals *signals);
 /*

@@ -352,7 +352,7 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
 listener() {
     cat >"$T/listen.py" <<'S'
 import os, signal, sys
-wanted = {signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2, signal.SIGALRM}
+wanted = {signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2, signal.SIGALRM, signal.SIGTRAP}
 signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
 with open(sys.argv[1], "w", buffering=1) as got:
     print(os.getppid(), file=got)
@@ -375,7 +375,7 @@ got_once() {
     listener
     command=(lockfence pg run -- python3 "$T/listen.py" "$T/got")
     for target in '' -; do
-        for signal in SIGUSR1 SIGALRM SIGTERM; do
+        for signal in SIGUSR1 SIGALRM SIGTRAP SIGTERM; do
             LOCK_TOKEN=5 setsid "${command[@]}" 3>&- &
             tool=$!
             wait_for test -s "$T/got"
