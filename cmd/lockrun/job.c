@@ -160,14 +160,6 @@ static void note_stop(struct job *job, int number, struct hf_time now)
     job->has_plain_stop = false;
 }
 
-/* Records a signal that has reached the command, or is about to. */
-static void note_delivered(struct job *job, int number, enum signal_reach reach)
-{
-    job->reach[number] = reach;
-    if (number == SIGTERM || (number == SIGINT && !job->told_to_end_by))
-        job->told_to_end_by = number;
-}
-
 static void forward_signal(struct job *job, int number)
 {
     if (!tree_signal_job(&job->tree, number)) {
@@ -196,29 +188,30 @@ static bool ends_job(const struct job *job, int number)
 }
 
 /*
- * Sends signal `number` to the leftovers that lie outside of `reach`, and makes
- * lockrun wait for all leftovers.
+ * Tells the leftovers to end with signal `number`, and makes lockrun wait for
+ * all of them. The processes within `reach` were told by the sender.
  *
- * Processes that have left our POSIX session get SIGTERM instead. They often
- * survive other signals: daemons reload at SIGHUP, and the background commands
- * of a script ignore SIGINT. lockrun would then wait for them for ever.
+ * Processes that have left our POSIX session get SIGTERM instead of any other
+ * signal, which they often survive: daemons reload at SIGHUP, and the
+ * background commands of a script ignore SIGINT. lockrun would then wait for
+ * them for ever.
  */
 static void end_leftovers(struct job *job, int number, enum signal_reach reach)
 {
-    bool has_reached_group = reach == REACHED_GROUP;
-
-    job->ends_leftovers = true;
-    if (reach == REACHED_ALL)
-        return;
     if (number == SIGTERM) {
-        signal_all(job, SIGTERM,
-                   has_reached_group ? TREE_OTHER_GROUPS : TREE_ALL);
-        return;
+        if (reach == REACHED_COMMAND)
+            signal_all(job, SIGTERM, TREE_ALL);
+        else if (reach == REACHED_GROUP)
+            signal_all(job, SIGTERM, TREE_OTHER_GROUPS);
+    } else {
+        if (reach == REACHED_COMMAND)
+            signal_all(job, number, TREE_OWN_SESSION);
+        else if (reach == REACHED_GROUP)
+            signal_all(job, number, TREE_OWN_SESSION_OTHER_GROUPS);
+        if (!job->has_terminated_detached)
+            signal_all(job, SIGTERM, TREE_OTHER_SESSIONS);
     }
-    signal_all(job, number,
-               has_reached_group ? TREE_OWN_SESSION_OTHER_GROUPS
-                                 : TREE_OWN_SESSION);
-    signal_all(job, SIGTERM, TREE_OTHER_SESSIONS);
+    job->ends_leftovers = job->has_terminated_detached = true;
 }
 
 /* Forwards a signal after the command has exited, to the leftovers that lie
@@ -283,7 +276,7 @@ static void release_held(struct job *job, const struct held_signal *held)
             forward_to_leftovers(job, number, reach);
         return;
     }
-    note_delivered(job, number, reach);
+    job->reach[number] = reach;
     if (reach == REACHED_GROUP && is_in_group(job)) {
         say_step(job->say, "SIG%s was sent to the process group: not forwarded",
                  signal_name(number, name));
@@ -337,14 +330,13 @@ static void handle_at_once(struct job *job, const struct arrived *arrived,
         return;
     }
     note_stop(job, number, now);
-    if (arrived->reached_group && is_in_group(job)) {
-        job->reach[number] = REACHED_GROUP;
-    } else if (number == SIGCONT) {
+    job->reach[number] = reach;
+    if (arrived->reached_group && is_in_group(job))
+        return;
+    if (number == SIGCONT)
         forward_continue(job, now);
-    } else {
-        note_delivered(job, number, reach);
+    else
         forward_signal(job, number);
-    }
 }
 
 void job_signal(struct job *job, const struct arrived *arrived,
@@ -419,21 +411,33 @@ static bool holds_ending_signal(const struct job *job)
     return false;
 }
 
+/* Like end_leftovers with SIGTERM. But if only the command was told so far,
+ * the leftovers get the signal in the order of job/termination.h. */
+static void terminate_leftovers(struct job *job, enum signal_reach reach,
+                                struct hf_time now)
+{
+    if (reach != REACHED_COMMAND) {
+        end_leftovers(job, SIGTERM, reach);
+        return;
+    }
+    job->ends_leftovers = job->has_terminated_detached = true;
+    begin_termination(job, job->grace, now);
+}
+
 /*
  * Called when the command has exited but other processes of the job are
  * running. While the command ran, we forwarded signals only to the command,
- * even those that were meant to end the whole job. So we now signal the other
- * processes in two cases. If the command died of a signal that lockrun has
- * received, they get that signal. If it exited in another way after SIGTERM or
- * SIGINT (see `told_to_end_by`), they get SIGTERM.
+ * even those that were meant to end the whole job. So we now pass on SIGTERM,
+ * and the signal of which the command has died, if lockrun has received them.
+ * After a SIGINT that the command has handled, we send SIGTERM.
  *
  * No signal is sent with --leftover=leave, or if the job is already being
  * ended.
  */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
-    int number = fatal_signal(job);
-    enum signal_reach reach = job->reach[number];
+    const enum signal_reach *reach = job->reach;
+    int fatal = fatal_signal(job);
 
     if (job->tree.cgroup.fd >= 0)
         job->events_fd = cgroup_events_fd(&job->tree.cgroup);
@@ -444,18 +448,16 @@ static void begin_leftovers(struct job *job, struct hf_time now)
      * holding that signal back. release_held will then signal the other
      * processes, so only note here that they are being ended. */
     job->ends_leftovers = holds_ending_signal(job);
-    if (reach == REACHED_NOBODY) {
-        if (!job->told_to_end_by)
-            return;
-        number = SIGTERM;
-        reach = job->reach[job->told_to_end_by];
-    }
-    if (number == SIGTERM && reach == REACHED_COMMAND) {
-        job->ends_leftovers = true;
-        begin_termination(job, job->grace, now);
-    } else {
-        end_leftovers(job, number, reach);
-    }
+    if (reach[SIGTERM] != REACHED_NOBODY)
+        terminate_leftovers(job, reach[SIGTERM], now);
+    if (fatal != SIGTERM && reach[fatal] != REACHED_NOBODY)
+        end_leftovers(job, fatal, reach[fatal]);
+    if (job->has_terminated_detached || reach[SIGINT] == REACHED_NOBODY)
+        return;
+    if (reach[SIGINT] == REACHED_ALL)
+        end_leftovers(job, SIGINT, REACHED_ALL);
+    else
+        terminate_leftovers(job, reach[SIGINT], now);
 }
 
 /* Handles the exit of the guardian. If the guardian was killed, we end the job,

@@ -103,10 +103,8 @@ struct job {
     /* For each signal number, whom the latest such signal has reached while the
      * command was running. */
     enum signal_reach reach[NSIG];
-    /* SIGTERM if that has reached the command, else SIGINT if that has, else 0.
-     * A ^C that the terminal sent to the command does not count, because
-     * interactive programs handle it and go on. */
-    int told_to_end_by;
+    /* The leftovers that have left our POSIX session have got SIGTERM. */
+    bool has_terminated_detached;
 
     bool is_stopped; /* The command was stopped by job control, as by ^Z. */
     /* The command was stopped by a SIGSTOP that did not follow a ^Z or a

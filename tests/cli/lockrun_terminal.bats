@@ -53,14 +53,17 @@ is_in_state() { [[ $(sed 's/.*) \(.\).*/\1/' "/proc/$1/stat") == [$2] ]]; }
     is_free
 }
 
-@test "^C that ends the command also ends a detached worker" {
+@test "^C ends a detached worker too, whether the command dies of it or handles it" {
     command -v python3 >/dev/null || skip 'no python3 here'
-    types "lockrun --key t/n/k -- python3 '$BATS_TEST_DIRNAME/detached-worker.py'"
-    appears up
-    presses '\003'
-    types 'echo status=$?'
-    shows status=130
-    [ "$(<cleaned)" = SIGTERM ]
+    for seconds in '' 0.3; do
+        rm -f up cleaned
+        types "lockrun --key t/n/k -- python3 '$BATS_TEST_DIRNAME/detached-worker.py' $seconds"
+        appears up
+        presses '\003'
+        types "echo after-$seconds-\$?"
+        shows "after-$seconds-1"
+        [ "$(<cleaned)" = SIGTERM ]
+    done
 }
 
 @test "^C ends a job that does not handle it, and a lockrun that waits" {

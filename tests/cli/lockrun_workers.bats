@@ -29,6 +29,16 @@ with_descendants() {
     for child in $(pgrep -P "$1"); do with_descendants "$child"; done
 }
 
+# Sends the signal $1 to lockrun and its descendants. lockrun is stopped meanwhile, so that
+# the result does not depend on how quickly the signals follow each other.
+signal_every_process() {
+    local all
+    all=$(with_descendants "$started")
+    kill -STOP "$started"
+    kill -s "$1" $all
+    kill -CONT "$started"
+}
+
 # ends_worker_first STATUS: lockrun exits with STATUS, after the worker has got one SIGTERM
 # and has cleaned up.
 ends_worker_first() {
@@ -60,8 +70,27 @@ ends_worker_first() {
 
 @test "after SIGTERM to every process, lockrun waits for a detached worker" {
     leads -- python3 "$WORKER" 0.3
-    kill -TERM $(with_descendants "$started" | tac)
+    signal_every_process TERM
     ends_worker_first 1
+}
+
+@test "after another signal to every process, a detached worker that survives it gets SIGTERM" {
+    for name in INT HUP; do
+        leads -- python3 "$WORKER" 0.3
+        signal_every_process "$name"
+        ended "$started"
+        [ "$(<cleaned)" = "SIG$name SIGTERM" ]
+    done
+}
+
+@test "SIGTERM reaches the workers even if a SIGINT to the group then kills the command" {
+    # The background command of a script ignores SIGINT.
+    leads -- sh -c 'sleep 300 &
+        trap "touch told" TERM; touch up; while :; do sleep 0.05; done'
+    kill -TERM "$started"
+    appears told
+    kill -INT -- "-$started"
+    within 10 gone "$started"
 }
 
 @test "a second signal does not hide the signal that killed the command" {
