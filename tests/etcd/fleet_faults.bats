@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests two real arbiters under one ordinary fault at a time. The simulator also finds each
-# of these bugs; see tests/sim/fleet/mutants.
+# Tests two real arbiters under one ordinary fault at a time. The simulator also finds these
+# bugs; tests/sim/fleet/mutants plants most of them.
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd
@@ -80,6 +80,21 @@ teardown() { fleet_teardown; }
             serve $name
             within 30 is_ready $name
         done
+    done
+}
+
+@test "an arbiter that restarts every second does not keep the key of a killed arbiter's dead holder" {
+    fleet_start only
+    at only answers 201 POST /v1/locks/t/n/k '{"ttl_ms":8000}'
+    stop only KILL
+    SECONDS=0
+    while :; do
+        serve only
+        within 30 is_ready only
+        sleep 0.7 # too short to declare the killed arbiter dead and adopt its leases
+        ! at only lockrun --key=t/n/k -- true || break
+        ((SECONDS < 40))
+        stop only
     done
 }
 

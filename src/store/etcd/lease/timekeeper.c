@@ -458,6 +458,10 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
  * the write would be wasted. If that client is dead after all, the handle that
  * adopts the lease never sees a renewal. So that handle does not skip the lease
  * when it closes in its turn.
+ *
+ * The leases of a timekeeper that has missed its last heartbeat are handed over
+ * too. It takes about three seconds to declare a timekeeper dead, so if every
+ * handle closed sooner than that, no handle would ever adopt those leases.
  */
 static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)
@@ -470,6 +474,8 @@ static bool is_worth_handing_over(const struct hf_etcd *etcd,
         return false;
     if (lease->has_lapsed || lease->is_fixed || lease->has_remainder)
         return true;
+    if (lease->keeper)
+        return lease->keeper->missed > 0;
     return lease->own_revision &&
            (!lease->renewed_at.ns || hf_time_reached(overdue_at, etcd->now));
 }
@@ -493,6 +499,10 @@ static Hf__Op *build_hand_over(struct hf_build *build,
      * set to the TTL plus FIXED_STAGGER. So the time left may exceed the TTL.
      * Do not write more than the TTL into the record. */
     if (left.ns > hf_span_ms(lease->ttl_ms).ns)
+        left = hf_span_ms(lease->ttl_ms);
+    /* Another handle is the timekeeper, and may just have renewed the lease. So
+     * the full TTL counts, as for an adoption (rule 5). */
+    if (lease->keeper)
         left = hf_span_ms(lease->ttl_ms);
     lease->own_revision = 0;
     hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
