@@ -47,7 +47,7 @@ struct hf_etcd_lease {
     /* While this handle is the timekeeper, the revision at which it wrote the
      * lease record. Otherwise 0. */
     uint64_t own_revision;
-    /* True if the timekeeper has shut down and has written the remaining time
+    /* True if a closing handle has written the remaining time
      * of the lease into the lease record. Every handle then counts that time
      * down. */
     bool has_remainder;

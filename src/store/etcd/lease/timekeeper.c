@@ -5,8 +5,8 @@
  * write and a timer, and it expires the lease when that timer runs out. If the
  * timekeeper dies, another handle adopts the lease by writing the record. Two
  * kinds of lease have no timekeeper, and any handle may expire them. The first
- * is a lease that is never renewed. The second is a lease whose timekeeper
- * wrote the remaining time into the record when it shut down (the hand-over).
+ * is a lease that is never renewed. The second is a lease into whose record a
+ * closing handle has written the remaining time (the hand-over).
  * The comments below refer to the numbered rules in
  * docs/internals/etcd-store.md. If any of rules 1 to 5 is left out, two clients
  * can hold the same key.
@@ -64,7 +64,7 @@ struct record {
     /* The name of the timekeeper. It is 0 for a lease that is never renewed,
      * for which every handle runs a timer. */
     uint64_t keeper;
-    /* The time that was left when the timekeeper shut down, or 0. See
+    /* The time that was left at the hand-over, or 0. See
      * build_hand_over. */
     int64_t left_ms;
 };
@@ -453,15 +453,16 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
  * the lease and restarts its timer with the full TTL. If the arbiters kept
  * restarting in turn, a dead holder could then keep its key for ever.
  *
- * A lease that was renewed less than half a TTL ago is skipped all the same.
+ * A lease that was renewed here less than half a TTL ago is skipped even so.
  * Its client is probably alive and will renew the lease at another arbiter, so
  * the write would be wasted. If that client is dead after all, the handle that
  * adopts the lease never sees a renewal. So that handle does not skip the lease
  * when it closes in its turn.
  *
- * The leases of a timekeeper that has missed its last heartbeat are handed over
- * too. It takes about three seconds to declare a timekeeper dead, so if every
- * handle closed sooner than that, no handle would ever adopt those leases.
+ * The leases of another timekeeper are handed over too, if the latest query has
+ * shown no heartbeat of that timekeeper. A new handle needs about two seconds
+ * to declare a timekeeper dead. So if every handle closed sooner than that, no
+ * handle would ever adopt those leases.
  */
 static bool is_worth_handing_over(const struct hf_etcd *etcd,
                                   const struct hf_etcd_lease *lease)

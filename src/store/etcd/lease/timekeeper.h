@@ -74,8 +74,9 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /*
  * Before the handle closes, write the remaining time of its leases into their
- * records. A recently renewed lease is skipped. Returns true when no such write
- * is in flight any more. This is the function `hand_over` of struct
+ * records, except for those that were renewed recently. Also hand over the
+ * leases of any timekeeper whose heartbeat has stopped. Returns true when no
+ * such write is in flight any more. This is the function `hand_over` of struct
  * hf_store_traits. `context` is the handle.
  */
 bool hf_etcd_hand_over(void *context);
