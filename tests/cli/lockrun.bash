@@ -40,13 +40,7 @@ ended() {
 exists() { [ -e "$1" ]; }
 appears() { within 20 exists "$1"; }
 # running TEXT: the pids of processes that have this text in their command line.
-running() {
-    local file words
-    for file in /proc/[0-9]*/cmdline; do
-        mapfile -d '' words <"$file"
-        [[ ${words[*]} != *"$1"* ]] || echo "${file//[^0-9]/}"
-    done 2>/dev/null
-}
+running() { pgrep -f -- "$(sed 's/[][\\.*^$+?(){}|]/\\&/g' <<<"$1")" || [ $? = 1 ]; }
 none_runs() { [ -z "$(running "$1")" ]; }
 children_of() { cat "/proc/$1"/task/*/children 2>/dev/null; }
 is_free() { lockrun -n --key t/n/k --skip -- touch "$D/was_free" && [ -e "$D/was_free" ]; }
