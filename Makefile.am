@@ -74,18 +74,21 @@ include examples/local.mk
 
 # --- tests -----------------------------------------------------------------
 
-# This file has one line for each suite, with the name of the suite, the number of its tests
-# that may run in parallel, and those tests.
-tests/suites.list: Makefile
-	$(AM_V_GEN)$(MKDIR_P) tests && { $(foreach s,$(SUITES) $(RELEASE_SUITES),\
-	    echo '$(s) $(or $(jobs_$(s)),0) $(suite_$(s))';) } >$@
+# This file has one line for each suite, with its name and its items. Some suites find their
+# items with wildcards, so the file is always written anew.
+.PHONY: tests/suites.list
+tests/suites.list:
+	@$(MKDIR_P) tests && { $(foreach s,$(SUITES) $(RELEASE_SUITES),\
+	    echo '$(s) $(suite_$(s))';) } >$@
 
 RUN_TESTS = $(top_srcdir)/tests/run -b .
 
 check-local: all-am tests/suites.list
-	$(RUN_TESTS) $(CHECK_SUITES)
+	$(RUN_TESTS) $(or $(CHECK_SUITES),$(QUICK_SUITES))
 
-# The suites of ./dev check --all.
+# The suites of ./dev check, and of ./dev check --all.
+print-quick-suites:
+	@echo $(QUICK_SUITES)
 print-ci-suites:
 	@echo $(SUITES)
 
@@ -123,8 +126,8 @@ format:
 	find $(addprefix $(top_srcdir)/,arbiter src cmd tests) \
 	    -name '*.[ch]' -exec clang-format-14 -i {} +
 
-.PHONY: bench check-build format print-ci-suites print-sanitized print-valgrind \
-	$(QUALITY)
+.PHONY: bench check-build format print-ci-suites print-quick-suites print-sanitized \
+	print-valgrind $(QUALITY)
 
 # "make distcheck" only has to show that the tarball is complete: run quick suites.
 AM_DISTCHECK_CONFIGURE_FLAGS = CHECK_SUITES='$(DISTCHECK_SUITES)'

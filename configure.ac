@@ -61,7 +61,7 @@ AC_ARG_ENABLE([sanitizer],
     [AS_HELP_STRING([--enable-sanitizer=LIST],
                     [compile with -fsanitize=LIST; disables the static lockrun])],
     [], [enable_sanitizer=no])
-AC_ARG_VAR([CHECK_SUITES], [suites that "make check" runs; all by default])
+AC_ARG_VAR([CHECK_SUITES], [suites that "make check" runs; the quick ones by default])
 
 # A static program can use neither sanitizers nor shared libraries.
 AS_IF([test "$enable_sanitizer" != no || test "$with_shared_libs" != no],

@@ -3,16 +3,15 @@
 #
 # To add a suite, write SUITES += NAME, and list its items in suite_NAME. CI then runs it. A
 # suite that is slow and seldom fails goes into RELEASE_SUITES instead, which only `./dev
-# check --release` and `make check` run; its .bats files are in a folder release/.
+# check --release` runs; its .bats files are in a folder release/.
 #
 # An item is a script, a directory of .bats files, or a test program. A test program is also
 # listed in check_PROGRAMS, and either uses cmocka or prints "N passed, N failed" as its
 # last line. needs_NAME lists the programs that the items call.
 #
-# jobs_NAME says how the items run. The value 1 runs them one at a time. The value "waits"
-# is for items that mostly wait, and runs two for each processor. The value "idle" runs the
-# suite at idle priority beside the other suites; use it only if no delay can make the suite
-# fail.
+# The items of all suites run from one queue, so an item must be able to run beside any
+# other: it uses a temporary directory, and ports from tests/lib/port.bash. tests/SCHEDULE
+# lists the exceptions.
 #
 # `make check-NAME` runs one suite. See also the top of tests/run. Unit tests are listed in
 # tests/unit/local.mk.
@@ -48,14 +47,17 @@ HF_CLIENT_LIBS = $(HF_LOCAL_LIBS)
 endif
 HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
 
-EXTRA_DIST += tests/run tests/BUDGET \
+EXTRA_DIST += tests/run tests/runner tests/SCHEDULE tests/TIMES \
 	tests/arch tests/fence tests/peers tests/quality
+
+# The suites of `make check` and `./dev check`. They need no root, and no servers of others.
+QUICK_SUITES = $(filter arch unit store story man cli arbiter,$(SUITES))
 
 # The suite "arch" checks rules for the sources that no compiler checks.
 SUITES += arch
 suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
 	tests/arch/programs tests/arch/selftest \
-	tests/arch/runner tests/arch/security tests/arch/cycles
+	tests/arch/runner tests/arch/schedule tests/arch/security tests/arch/cycles
 
 include tests/unit/local.mk
 include tests/fence/local.mk
@@ -86,13 +88,11 @@ include tests/pods/local.mk
 include tests/sanitizers/local.mk
 
 SUITES += format
-jobs_format = idle
 suite_format = tests/quality/check-format
 
 # Slow: checks of the sources, and special builds (see QUALITY in Makefile.am).
 RELEASE_SUITES += lint quality
-jobs_lint = idle
-suite_lint = tests/quality/analyzer tests/quality/cppcheck tests/quality/builds
+suite_lint = tests/quality/analyzer tests/quality/cppcheck
 suite_quality = tests/quality/valgrind tests/quality/asan \
 	tests/quality/distcheck
 

@@ -4,9 +4,12 @@
 EXTRA_DIST += tests/arbiter
 if HAVE_OPENSSL
 SUITES += arbiter
-jobs_arbiter = waits
-suite_arbiter = tests/arbiter tests/cli/through-arbiter-sample
+suite_arbiter = tests/arbiter $(patsubst %,tests/cli/through-arbiter:tests/cli/%.bats,\
+	lockrun_environment lockrun_exit lockctl_ls lockctl_queue)
 RELEASE_SUITES += through
-suite_through = tests/cli/through-arbiter
+THROUGH_FILES = cli/lockrun_* cli/lockctl_* cli/completion cli/examples \
+	cases/cgroups cases/crowd cases/late cases/screen
+suite_through = $(patsubst $(top_srcdir)/%,tests/cli/through-arbiter:%,\
+	$(wildcard $(THROUGH_FILES:%=$(top_srcdir)/tests/%.bats)))
 needs_through = $(needs_cli)
 endif

@@ -3,6 +3,5 @@
 # tests/cases reproduces problems that users have reported with similar tools.
 EXTRA_DIST += tests/cli tests/cases
 SUITES += cli
-jobs_cli = waits
 suite_cli = tests/cli tests/cases
 needs_cli = tests/guardian/in_vfork

@@ -4,7 +4,6 @@ EXTRA_DIST += tests/compat
 if HAVE_ETCD
 if HAVE_CURL
 SUITES += compat
-jobs_compat = waits
 suite_compat = tests/compat
 endif
 endif

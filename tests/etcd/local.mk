@@ -4,7 +4,6 @@
 EXTRA_DIST += tests/etcd
 if HAVE_ETCD
 SUITES += etcd
-jobs_etcd = waits
 suite_etcd = tests/etcd/conform tests/etcd
 needs_etcd = tests/store/conform_etcd tests/store/timekeeper tests/etcd/model/compare
 RELEASE_SUITES += etcd_versions

@@ -94,21 +94,25 @@ guide() {
     on "${guide_host:-s1}" "set -x; $block" </dev/null
 }
 
+# build_root FOLDER: build a root that has the dependencies of our packages, but not the
+# packages themselves.
+build_root() {
+    local needed
+    needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
+        dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
+    rm -rf "$1"
+    debian "$1" --include="$needed,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
+        --include=procps,python3,systemd-sysv
+}
+
 setup_file() {
     [ "$(id -u)" = 0 ] || return 0
     D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-hosts.XXXXXX")
     export D root=$D/root
     need_packages
-    # Build a root that has the dependencies of our packages, but not the packages
-    # themselves. HF_ROOT can name such a root that already exists.
-    needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
-        dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
-    if [ -n "${HF_ROOT-}" ]; then
-        cp -a "$HF_ROOT" "$root"
-    else
-        debian "$root" --include="$needed,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
-            --include=procps,python3,systemd-sysv
-    fi
+    # HF_ROOT can name a root that already exists.
+    [ -n "${HF_ROOT-}" ] || once root build_root "$run_tmp/root"
+    cp -a "${HF_ROOT:-$run_tmp/root}" "$root"
     mkdir -p "$root/root/packages" "$root/root/.ssh"
     cp "$packages"/holdfast{,-arbiter,-etcd}_*.deb "$root/root/packages/"
     rm -f "$root/etc/machine-id" "$root/usr/sbin/policy-rc.d"

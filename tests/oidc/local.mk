@@ -5,7 +5,6 @@ EXTRA_DIST += tests/oidc
 if HAVE_OPENSSL
 if HAVE_CURL
 SUITES += oidc
-jobs_oidc = waits
 suite_oidc = tests/oidc
 RELEASE_SUITES += keycloak
 suite_keycloak = tests/oidc/release

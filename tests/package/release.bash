@@ -2,15 +2,17 @@
 # Helpers for the suites that install our packages. The packages are built only once in a
 # run of tests/run.
 
+run_tmp=${HF_RUN_TMP:-$BATS_RUN_TMPDIR}
+
 # once NAME COMMAND...: run COMMAND, unless a call with the same NAME has already succeeded
 # in this run of tests/run. If such a call is in progress, wait for it first.
 once() (
-    local stamp=$HF_BUILD/tests/$1.made lock
+    local stamp=$run_tmp/$1.made lock
     exec {lock}>"$stamp.lock"
     flock "$lock"
-    [ -z "${HF_RUN_MARK-}" ] || [ "$(cat "$stamp" 2>/dev/null)" != "$HF_RUN_MARK" ] || return 0
+    [ ! -e "$stamp" ] || return 0
     "${@:2}" {lock}>&-
-    echo "${HF_RUN_MARK-}" >"$stamp"
+    touch "$stamp"
 )
 
 # Builds the packages if necessary, and sets $packages to their directory. HF_PACKAGES can

@@ -4,19 +4,27 @@
 EXTRA_DIST += tests/sanitizers
 if HAVE_ETCD
 if HAVE_CURL
+# CI runs a selection that reaches each part of the daemon, and that prefers hostile input
+# and connections that break.
 SUITES += sanitizers
-jobs_sanitizers = 1
-suite_sanitizers = tests/sanitizers tests/sanitizers/asan tests/sanitizers/tsan
+ASAN_FILES = audit/trail oidc/tokens \
+	$(addprefix etcd/,trouble watch shards policy stolen force repeated kinds) \
+	$(addprefix arbiter/,openapi overload enroll serve settings systemd)
+suite_sanitizers = tests/sanitizers/planted_asan.bats \
+	$(ASAN_FILES:%=tests/sanitizers/asan:tests/%.bats)
 needs_sanitizers = tests/bench/cycles
 
-# Compiles while the other suites wait, so that both arbiters are ready when needed.
-SUITES += prebuild
-jobs_prebuild = idle
-suite_prebuild = tests/sanitizers/build
-
 RELEASE_SUITES += sanitizers_all
-jobs_sanitizers_all = 1
-suite_sanitizers_all = tests/sanitizers/release/asan tests/sanitizers/release/tsan
+# Every file that starts an arbiter through arbiter.bash.
+ASAN_ALL_FILES = $(shell cd $(top_srcdir) && grep -lE '^load (.*/)?arbiter$$' \
+	tests/audit/trail.bats tests/etcd/*.bats tests/arbiter/*.bats tests/oidc/*.bats)
+# The files that keep the threads of the arbiter busy: the writer and the reader of the
+# trail, the resolver, the writers of the policy and of the state file, and the log.
+TSAN_FILES = audit/trail $(addprefix etcd/,network policy seal arbiter shards) \
+	$(addprefix arbiter/,policy systemd overload reports restart)
+suite_sanitizers_all = tests/sanitizers/planted_tsan.bats \
+	$(ASAN_ALL_FILES:%=tests/sanitizers/asan:%) \
+	$(TSAN_FILES:%=tests/sanitizers/tsan:tests/%.bats)
 needs_sanitizers_all = $(needs_sanitizers) tests/etcd/model/compare
 
 # The arbiter with the faults of planted.c, for the builds of tests/sanitizers/build.

@@ -38,10 +38,10 @@ print-link-tests/sim:
 
 EXTRA_DIST += tests/sim/check tests/sim/mutants tests/sim/plant
 SUITES += sim
-RELEASE_SUITES += mutants
-jobs_sim = idle
-jobs_mutants = idle
+RELEASE_SUITES += sim_long mutants
 suite_sim = tests/sim/check
 needs_sim = tests/sim/simulate
+suite_sim_long = tests/sim/check:20001-100000
+needs_sim_long = tests/sim/simulate
 suite_mutants = tests/sim/mutants/run
 needs_mutants = tests/sim/simulate
