@@ -5,11 +5,12 @@
 load ../arbiter/arbiter
 load etcd
 
+setup_file() { "$HF_SRC/tests/lib/certificates" "$BATS_FILE_TMPDIR"; }
 setup() {
     arbiter_setup
     etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
     etcd_cluster one 1 --unsafe-no-fsync
-    "$HF_SRC/tests/lib/certificates" "$D"
+    cp "$BATS_FILE_TMPDIR"/*.pem "$D"
 }
 teardown() {
     arbiter_teardown

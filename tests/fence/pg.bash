@@ -28,6 +28,8 @@ pg_start() {
     PG_BIN=$(pg_bin)
     PG_DIR=$(mktemp -d)
     export PG_BIN PG_DIR
+    # Debian's /usr/bin/psql is a Perl script that takes longer to start than psql itself.
+    PATH=$PG_BIN:$PATH
     chmod 755 "$PG_DIR"
     [ "$(id -u)" != 0 ] || chown postgres "$PG_DIR"
     export PGHOST=$PG_DIR PGUSER=postgres PGDATABASE=postgres PGTZ=UTC
