@@ -23,8 +23,7 @@ ARBITER_OBJS = $(call objects,$(addprefix arbiter/,\
 ARBITER_LIBS = obj/libhf_node.a obj/libhf_net.a src/audit/libhf_audit.a \
 	src/client/libhf_client.a src/client/libhf_https_other.a \
 	src/service/libhf_service.a src/core/libhf_core.a \
-	$(HF_API_LIBS) src/store/libhf_sqlite.a $(ARBITER_ETCD_LIBS) $(HF_STORE_LIBS)
-$(ARBITER_OBJS): private AM_CPPFLAGS += $(ARBITER_ETCD_FLAG)
+	$(HF_API_LIBS) src/store/libhf_sqlite.a src/store/libhf_etcd.a $(HF_STORE_LIBS)
 $(ARBITER_OBJS): config.status
 sbin_PROGRAMS = sbin/arbiter
 sbin_arbiter_SOURCES =
@@ -36,16 +35,10 @@ sbin_arbiter_LDADD = $(sbin_arbiter_DEPENDENCIES) $(JEMALLOC_LIBS) \
 all-local: sbin/arbiter
 	@test -d arbiter || test arbiter -ef sbin/arbiter || ln -f sbin/arbiter arbiter
 
-if HAVE_CURL
 helper_PROGRAMS += arbiter-keys
 arbiter_keys_SOURCES =
 arbiter_keys_LDADD = obj/arbiter/daemon/keys_main.o src/client/libhf_https.a \
 	src/http/libhf_http.a $(HF_BASE_LIBS) $(CURL_LIBS) $(JANSSON_LIBS)
-endif
-if HAVE_ETCD
-ARBITER_ETCD_LIBS = src/store/libhf_etcd.a
-ARBITER_ETCD_FLAG = -DARBITER_HAS_ETCD
-endif
 
 endif
 

@@ -46,6 +46,9 @@ else
 HF_CLIENT_LIBS = $(HF_LOCAL_LIBS)
 endif
 HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
+if PORTABLE
+HF_EXTERN_LIBS += obj/cmd/lockrun/noload.o
+endif
 
 EXTRA_DIST += tests/run tests/runner tests/SCHEDULE tests/TIMES \
 	tests/arch tests/fence tests/peers tests/quality

@@ -177,7 +177,6 @@ enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
     return check_state_files(options, dirname(database), error);
 }
 
-#ifdef ARBITER_HAS_ETCD
 /* Return the path of the cluster's state file, or NULL if no folder is
  * configured. A path that is too long is truncated, and fails when it is
  * opened. */
@@ -241,32 +240,6 @@ int64_t arbiter_cluster_certificate_expires(const struct hf_store *store)
 {
     return hf_etcd_certificate_expires(hf_batch_inner(store));
 }
-#else
-enum hf_err arbiter_cluster_reload(struct hf_store *store,
-                                   struct hf_error *error)
-{
-    (void)store;
-    (void)error;
-    return HF_ERR_OK;
-}
-
-int64_t arbiter_cluster_certificate_expires(const struct hf_store *store)
-{
-    (void)store;
-    return 0;
-}
-
-static enum hf_err open_cluster(struct hf_sys *sys,
-                                const struct arbiter_options *options,
-                                struct hf_store **store, struct hf_error *error)
-{
-    (void)sys;
-    (void)options;
-    (void)store;
-    return hf_error_set(error, HF_ERR_USAGE,
-                        "store: this arbiter was built without etcd");
-}
-#endif
 
 /* An empty marker file NAME.used shows that the database NAME has existed. One
  * marker is next to the database. A second marker is in the CA's folder,
@@ -379,13 +352,11 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
 void arbiter_store_notice(bool is_cluster, const char *label,
                           struct hf_store *store)
 {
-    const char *notice = NULL;
+    const char *notice;
 
-#ifdef ARBITER_HAS_ETCD
     if (is_cluster)
         notice = hf_etcd_notice(hf_batch_inner(store));
-#endif
-    if (!is_cluster)
+    else
         notice = hf_sqlite_notice(store);
     if (notice)
         arbiter_log(ARBITER_WARNING, "%s%s", label, notice);
@@ -397,7 +368,6 @@ enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
 {
     if (!is_cluster)
         return hf_secret_need(store, sys, to->session_key, error);
-#ifdef ARBITER_HAS_ETCD
     _Static_assert(sizeof(to->session_key) == HF_ETCD_SECRET_SIZE, "key size");
     to->session_key_at = hf_etcd_secret(hf_batch_inner(store));
     if (!hf_secret_wait(store, sys, error))
@@ -406,17 +376,14 @@ enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
         return error->code;
     arbiter_log(ARBITER_ERROR, "%s; starting anyway, and trying again",
                 error->text);
-#endif
     return HF_ERR_OK;
 }
 
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)
 {
-#ifdef ARBITER_HAS_ETCD
     if (is_cluster)
         return hf_etcd_commits(hf_batch_inner(store));
-#endif
-    return is_cluster ? 0 : hf_owner_commits(store);
+    return hf_owner_commits(store);
 }
 
 static enum hf_err open_policy_file(const char *folder, const char *name,

@@ -159,14 +159,10 @@ static enum hf_err find_etcd(struct join *join, struct hf_error *error)
                   : strstr(join->output.data, "etcd Version: ");
     if (version)
         version += strlen("etcd Version: ");
-/* A build without etcd support skips the version check. Such an arbiter refuses
- * to start on etcd anyway. */
-#ifdef ARBITER_HAS_ETCD
     if (version && !hf_etcd_is_safe_version(version))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "etcd %.*s can grant a lock twice; %s",
                             (int)strcspn(version, "\n"), version, remedy);
-#endif
     if (!version || !join->etcd_folder[0])
         return hf_error_set(error, HF_ERR_CONFIG,
                             "etcd, etcdctl and etcdutl are not all in PATH; %s",

@@ -6,6 +6,7 @@ lockctl_SOURCES = cmd/lockctl/shell/line_edit.c
 else
 lockctl_SOURCES = cmd/lockctl/shell/line_none.c
 endif
+lockctl_LDFLAGS = $(HF_TOOL_LDFLAGS)
 lockctl_LDADD = $(call objects,cmd/lockctl/*.c cmd/lockctl/*/*.c,line_edit.c line_none.c) \
 	src/audit/libhf_audit.a src/blob/libhf_blob.a \
 	$(HF_CLIENT_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)

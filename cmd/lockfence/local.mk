@@ -3,12 +3,13 @@
 # need one are in a helper, which is installed in libexec.
 bin_PROGRAMS += lockfence
 lockfence_SOURCES =
-lockfence_LDFLAGS = $(HF_LOCKRUN_LDFLAGS)
+lockfence_LDFLAGS = $(HF_TOOL_LDFLAGS)
 lockfence_LDADD = $(call objects,cmd/lockfence/*.c,helper_main.c) \
 	$(HF_FENCE_LIBS) $(JANSSON_LIBS)
 
 helper_PROGRAMS += lockfence-helper
 lockfence_helper_SOURCES = cmd/lockfence/helper_main.c
+lockfence_helper_LDFLAGS = $(HF_TOOL_LDFLAGS)
 lockfence_helper_LDADD = obj/cmd/lockfence/frame.o obj/cmd/lockfence/options.o \
 	$(lockfence_parts) src/fence/libhf_fence.a $(HF_CLIENT_LIBS) $(PQ_LIBS) $(HF_EXTERN_LIBS)
 lockfence_parts =

@@ -1,13 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockrun is linked statically, which makes it start fast (docs/decisions.md);
-# configure can change that.
 bin_PROGRAMS += lockrun
 lockrun_shared = $(call objects,cmd/lockrun/*.c,noload.c) src/job/libhf_job.a
 lockrun_SOURCES =
-if STATIC_LOCKRUN
-lockrun_SOURCES += cmd/lockrun/noload.c
-endif
-lockrun_LDFLAGS = $(HF_LOCKRUN_LDFLAGS)
+lockrun_LDFLAGS = $(HF_TOOL_LDFLAGS)
 lockrun_LDADD = $(lockrun_shared) $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 
 if HAVE_CURL

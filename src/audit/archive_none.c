@@ -7,9 +7,10 @@ enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
 {
     (void)options;
     (void)sink;
-    return hf_error_set(error, HF_ERR_USAGE,
-                        "this lockaudit was configured --without-curl, so it "
-                        "cannot use archives");
+    return hf_error_set(
+        error, HF_ERR_USAGE,
+        "this lockaudit was configured --enable-portable, so it "
+        "cannot use archives");
 }
 
 enum hf_err hf_archive_verify(const struct hf_sink_options *options,

@@ -8,6 +8,6 @@ struct hf_blob_store *hf_blob_bucket_open(struct hf_sys *sys, const char *url,
     (void)sys;
     (void)url;
     hf_error_set(error, HF_ERR_UNAVAILABLE,
-                 "this build was configured --without-curl; use a folder");
+                 "this build was configured --enable-portable; use a folder");
     return NULL;
 }

@@ -13,9 +13,10 @@ struct hf_user_name {
 };
 
 /*
- * Returns the user's name, such as "alice", or the uid as text if /etc/passwd
- * does not list the user. Other sources (NSS) are not consulted: a static
- * program cannot use them, and a directory service could hang.
+ * Returns the user's name, such as "alice", or the uid as text if the user is
+ * unknown. It asks NSS, and so blocks for as long as a directory service takes:
+ * do not call it while a job's lease must be renewed. The portable build cannot
+ * use NSS, and reads only /etc/passwd.
  */
 struct hf_user_name hf_user_name(uint32_t uid);
 

@@ -22,5 +22,5 @@ enum hf_err hf_renew_credentials(struct hf_sys *sys, struct hf_enrolled *result,
     (void)result;
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "this needs https, but Holdfast was configured "
-                        "--without-curl");
+                        "--enable-portable");
 }

@@ -3,7 +3,7 @@
 #include "http/curl.h"
 
 #if !CURL_AT_LEAST_VERSION(7, 87, 0)
-#error "Holdfast needs libcurl 7.87 or later, or ./configure --without-curl"
+#error "Holdfast needs libcurl 7.87 or later, or ./configure --enable-portable"
 #endif
 
 static size_t append_bytes(char *from, size_t size, size_t count, void *to)

@@ -57,13 +57,8 @@ teardown() { lockrun_teardown; }
 # resumed_by FILE COMMAND...: run COMMAND with a lockrun whose clock jumps when FILE
 # appears, as if the machine had resumed from suspend (see suspend.c).
 resumed_by() {
-    if mkdir bin 2>/dev/null; then
-        ${CC:-cc} -shared -fPIC -o suspend.so "$BATS_TEST_DIRNAME/suspend.c" -ldl
-        # LD_PRELOAD has no effect on the statically linked lockrun. lockrun-https is the
-        # same program, linked dynamically with libcurl.
-        ln -s "$HF_BUILD/lockrun-https" bin/lockrun
-    fi
-    PATH=$D/bin:$PATH LD_PRELOAD=$D/suspend.so SHIM_RESUMED=$D/$1 "${@:2}"
+    [ -e suspend.so ] || ${CC:-cc} -shared -fPIC -o suspend.so "$BATS_TEST_DIRNAME/suspend.c" -ldl
+    LD_PRELOAD=$D/suspend.so SHIM_RESUMED=$D/$1 "${@:2}"
 }
 
 @test "when --restart switches from an arbiter to a local store, an earlier suspension ends no lease" {

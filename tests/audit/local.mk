@@ -3,9 +3,7 @@
 # stores, and its copies in real ClickHouse servers of two versions.
 EXTRA_DIST += tests/audit
 if HAVE_ETCD
-if HAVE_CURL
 SUITES += audit
 suite_audit = tests/audit
 needs_audit = tests/bench/cycles
-endif
 endif

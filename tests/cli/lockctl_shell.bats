@@ -22,7 +22,7 @@ prompt() {
 
 # Without a line editor (--without-readline) there is no completion and no history.
 needs_editor() {
-    ! grep -q '^line_editor = none' "$HF_BUILD/Makefile" ||
+    ! grep -q '^with_readline = no' "$HF_BUILD/Makefile" ||
         skip 'configured without a line editor'
 }
 

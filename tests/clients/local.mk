@@ -3,8 +3,6 @@
 # for Go and Python.
 EXTRA_DIST += tests/clients clients
 if HAVE_ETCD
-if HAVE_CURL
-if HAVE_PQ
 SUITES += clients
 suite_clients = tests/clients/run tests/clients/packages.bats
 RELEASE_SUITES += clients_mutants
@@ -17,6 +15,4 @@ tests_clients_adapter_LDFLAGS = $(AM_LDFLAGS) -Wl,-rpath,$(abs_builddir)
 tests_clients_adapter_LDADD = libholdfast.so.0 $(PQ_LIBS)
 tests_clients_no_vdso_so_SOURCES = tests/clients/no_vdso.c
 tests_clients_no_vdso_so_LDFLAGS = $(filter-out -pie,$(AM_LDFLAGS)) -shared
-endif
-endif
 endif

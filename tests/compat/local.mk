@@ -2,8 +2,6 @@
 # The suite "compat" tests the promises of docs/stability.md against samples of each release.
 EXTRA_DIST += tests/compat
 if HAVE_ETCD
-if HAVE_CURL
 SUITES += compat
 suite_compat = tests/compat
-endif
 endif

@@ -64,7 +64,7 @@ token_is_above() {
 
 # set_clock FILE: from now on, programs see a clock that starts just after the time in FILE.
 # So nothing in the samples has expired, neither a `lockctl freeze` nor the history, however
-# old they are. Statically linked programs, such as lockrun, still see the real clock.
+# old they are.
 set_clock() {
     cc -shared -fPIC -o /run/shim.so "$HF_SRC/tests/audit/shim.c" -ldl
     export LD_PRELOAD=/run/shim.so SHIM_AHEAD=$(($(<"$1") + 2 - EPOCHSECONDS))

@@ -131,7 +131,8 @@ S
     [ "$(grep -cF "\"$output\"" trace)" = 1 ]
     [ "$(grep -c ' pread64(.*, 512, 0) = 512' trace)" = 1 ]
     ! grep -E 'socket|connect|flock|fcntl|write\(' trace || false
-    ! grep -E 'open.*(db|holdfast|classes|/etc/)' trace | grep -vF "\"$output\"" || false
+    ! grep -E 'open.*(db|holdfast|classes|/etc/)' trace |
+        grep -vF -e "\"$output\"" -e '"/etc/ld.so.cache"' || false
     # Few system calls keep the command fast.
     [ "$(wc -l <trace)" -lt 45 ]
 }

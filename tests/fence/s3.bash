@@ -6,7 +6,7 @@
 # has_s3 succeeds if the S3 fence was built, and need_s3 skips the test otherwise.
 # setup_file must use has_s3, because it cannot skip tests.
 has_s3() { [ -x "$HF_BUILD/lockrun-https" ]; }
-need_s3() { has_s3 || skip 'configured --without-curl'; }
+need_s3() { has_s3 || skip 'configured --enable-portable'; }
 
 # Removes this machine's settings for AWS and for proxies from the environment.
 s3_clean() {

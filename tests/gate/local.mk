@@ -6,11 +6,9 @@ SUITES += gate
 suite_gate = tests/gate/check
 RELEASE_SUITES += gate_mutants
 suite_gate_mutants = tests/gate/check-mutants
-if HAVE_CURL
 check_PROGRAMS += tests/gate/holder
 tests_gate_holder_SOURCES = tests/gate/library/holder.c
 tests_gate_holder_LDADD = libholdfast.so.0
-endif
 
 # A mutant is a program with a deliberate bug, which the tests must detect. To build it, one
 # source file is patched, and its object is linked before the library that has the original.

@@ -3,8 +3,6 @@
 # proxies and dead addresses.
 EXTRA_DIST += tests/network
 if HAVE_OPENSSL
-if HAVE_CURL
 RELEASE_SUITES += network
 suite_network = tests/network
-endif
 endif

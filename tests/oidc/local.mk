@@ -3,10 +3,8 @@
 # The suite "keycloak" tests lockctl login with a real Keycloak.
 EXTRA_DIST += tests/oidc
 if HAVE_OPENSSL
-if HAVE_CURL
 SUITES += oidc
 suite_oidc = tests/oidc
 RELEASE_SUITES += keycloak
 suite_keycloak = tests/oidc/release
-endif
 endif

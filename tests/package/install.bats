@@ -69,11 +69,11 @@ inside() {
     done
 }
 
-@test "a fence that was left out is reported, with its configure option" {
+@test "a fence that the portable build lacks is reported" {
     cd "$BATS_TEST_TMPDIR"
     tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
     run bin/lockfence pg status
-    [[ $status = 69 && $output == *'configured with --without-postgresql' ]]
+    [[ $status = 69 && $output == *'portable build lacks the PostgreSQL fence'* ]]
     run bin/lockfence s3 status s3://b/k
-    [[ $status = 69 && $output == *'configured with --without-curl' ]]
+    [[ $status = 69 && $output == *'portable build lacks the S3 fence'* ]]
 }

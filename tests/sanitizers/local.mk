@@ -3,7 +3,6 @@
 # sanitizers.
 EXTRA_DIST += tests/sanitizers
 if HAVE_ETCD
-if HAVE_CURL
 # CI runs a selection that reaches each part of the daemon, and that prefers hostile input
 # and connections that break.
 SUITES += sanitizers
@@ -31,5 +30,4 @@ needs_sanitizers_all = $(needs_sanitizers) tests/etcd/model/compare
 tests/sanitizers/planted/arbiter: obj/tests/sanitizers/planted.o sbin/arbiter
 	$(AM_V_at)$(MKDIR_P) $(@D) && \
 	    $(LINK) $(sbin_arbiter_OBJECTS) $< $(sbin_arbiter_LDADD) $(LIBS)
-endif
 endif

@@ -2,7 +2,7 @@
 /*
  * Describes a hold or a waiter for lockctl's commands: its state, age and
  * owner, as text and as JSON. All data comes from the store's answer, except
- * that user names are read from /etc/passwd.
+ * that user names are looked up.
  */
 #ifndef LOCKCTL_LOCKS_HOLD_H
 #define LOCKCTL_LOCKS_HOLD_H
@@ -46,7 +46,7 @@ void line_add(struct hf_buf *to, const char *name, const char *format, ...)
 /* Formats a duration for people, such as "41s", "3m12s", "5h07m" or "3d04h". */
 struct phrase age_print(int64_t ms);
 
-/* Formats a user as "1000 (alice)", or as "1000" if /etc/passwd does not list
+/* Formats a user as "1000 (alice)", or as "1000" if the system does not know
  * the user. */
 struct phrase user_print(uint32_t uid);
 

@@ -57,7 +57,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table, hf_holder_where(who));
         table_addf(&table, "%" PRIu32, who->pid);
         /* Look up the user's name only when the uid changes, because each
-         * lookup reads /etc/passwd. */
+         * lookup may ask a directory service. */
         if (i == 0 || who->uid != history->runs.list[i - 1].info.who.uid)
             user = hf_user_name(who->uid);
         table_add(&table, user.text);

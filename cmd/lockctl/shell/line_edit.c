@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Implements line.h with GNU readline, or with libedit, which has the same
- * interface. The library's callbacks take no context argument, so this file
- * needs static variables.
+ * Implements line.h with GNU readline. The library's callbacks take no context
+ * argument, so this file needs static variables.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,12 +9,8 @@
 
 #include "cmd/lockctl/shell/line.h"
 
-#ifdef HF_LIBEDIT
-#include <editline/readline.h>
-#else
 #include <readline/history.h>
 #include <readline/readline.h>
-#endif
 
 enum { LIST_LIMIT = 1 << 20 };
 
@@ -64,7 +59,6 @@ static char **complete(const char *text, int start, int end)
     return found;
 }
 
-#ifndef HF_LIBEDIT
 /* Called after ^C: discards the current line and starts a new one. */
 static int drop_line(void)
 {
@@ -74,7 +68,6 @@ static int drop_line(void)
     rl_redisplay();
     return 0;
 }
-#endif
 
 bool line_begin(line_offer_fn *offer, void *with)
 {
@@ -86,9 +79,7 @@ bool line_begin(line_offer_fn *offer, void *with)
     rl_attempted_completion_function = complete;
     rl_basic_word_break_characters = breaks;
     rl_completer_word_break_characters = breaks;
-#ifndef HF_LIBEDIT
     rl_signal_event_hook = drop_line;
-#endif
     using_history();
     return true;
 }

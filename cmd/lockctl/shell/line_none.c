@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Implements line.h without a line editor. This file is built if configure
- * found no editor library, or was given --without-readline.
+ * was given --without-readline or --enable-portable.
  */
 #include "cmd/lockctl/shell/line.h"
 
