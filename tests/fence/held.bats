@@ -133,8 +133,8 @@ S
     ! grep -E 'socket|connect|flock|fcntl|write\(' trace || false
     ! grep -E 'open.*(db|holdfast|classes|/etc/)' trace |
         grep -vF -e "\"$output\"" -e '"/etc/ld.so.cache"' || false
-    # Few system calls keep the command fast.
-    [ "$(wc -l <trace)" -lt 45 ]
+    # Few system calls keep the command fast. Those of the loader end with its last mprotect.
+    [ "$(awk '{ calls++ } / mprotect\(/ { calls = 0 } END { print calls }' trace)" -lt 30 ]
 }
 
 # snippet LANGUAGE: print the example code in docs/internals/state-file.md, unchanged.
