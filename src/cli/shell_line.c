@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the words and operators of a shell line; see shell_line.h. */
+#include "cli/shell_line.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/words.h"
+
+#define DIGITS "0123456789"
+#define NAME_BYTES                                                             \
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS
+#define SEPARATORS "|&;()\n"
+/* The words after which a program is still to come. */
+#define PREFIXES "! { if then elif else while until do exec"
+/* The commands that do not tell what a line is for. */
+#define PREPARATIONS                                                           \
+    ". source cd test command exit export set umask for case esac fi done"
+
+enum { NESTING_MAX = 32 };
+
+/* If a quotation or an expansion begins at `at`, return the byte that ends it.
+ * `closer` ends the one that we are in, or is 0. */
+static char opens(const char *word, const char *at, char closer)
+{
+    char before = at > word ? at[-1] : '\0';
+
+    if (*at == '"' || *at == '`' || (*at == '\'' && closer != '"'))
+        return *at;
+    if (*at == '{' && before == '$')
+        return '}';
+    if (*at == '(' &&
+        (before == '$' || closer == ')' || (before == '=' && !closer)))
+        return ')';
+    return '\0';
+}
+
+static size_t size_of_word(const char *word)
+{
+    char closers[NESTING_MAX + 1] = "";
+    size_t depth = 0;
+    const char *at;
+
+    for (at = word; *at && depth < NESTING_MAX; at++) {
+        char closer = closers[depth];
+
+        if (*at == closer)
+            depth--;
+        else if (closer == '\'')
+            continue;
+        else if (*at == '\\' && at[1])
+            at++;
+        else if (opens(word, at, closer))
+            closers[++depth] = opens(word, at, closer);
+        else if (!depth && strchr(" \t<>" SEPARATORS, *at))
+            return (size_t)(at - word);
+    }
+    return strlen(word);
+}
+
+/* Return the size of the redirection at `at`, or 0 if there is none. */
+static size_t size_of_redirection(const char *at)
+{
+    size_t size = *at == '&' ? 1 : strspn(at, DIGITS);
+
+    if (at[size] != '<' && at[size] != '>')
+        return 0;
+    return size + strspn(at + size, "<>&|");
+}
+
+static enum shell_token_kind kind_of_word(const struct shell_scan *scan)
+{
+    if (scan->kind == SHELL_REDIRECTION)
+        return SHELL_TARGET;
+    if (scan->has_program || shell_scan_is(scan, PREFIXES) ||
+        scan->text[strspn(scan->text, NAME_BYTES)] == '=')
+        return SHELL_WORD;
+    return SHELL_PROGRAM;
+}
+
+bool shell_scan_next(struct shell_scan *scan)
+{
+    const char *at = scan->rest + strspn(scan->rest, " \t");
+
+    if (!*at || *at == '#' || hf_begins_with(at + strspn(at, DIGITS), "<<"))
+        return false;
+    scan->text = at;
+    scan->size = size_of_redirection(at);
+    if (scan->size) {
+        scan->kind = SHELL_REDIRECTION;
+    } else if (strchr(SEPARATORS, *at)) {
+        scan->kind = SHELL_SEPARATOR;
+        scan->size = at[1] == at[0] ? 2 : 1;
+        scan->has_program = false;
+    } else {
+        scan->size = size_of_word(at);
+        scan->kind = kind_of_word(scan);
+        scan->has_program |= scan->kind == SHELL_PROGRAM;
+    }
+    scan->rest = at + scan->size;
+    return true;
+}
+
+struct name {
+    char text[64];
+};
+
+static struct name base_name(const struct shell_scan *scan)
+{
+    const char *slash = memrchr(scan->text, '/', scan->size);
+    const char *base = slash ? slash + 1 : scan->text;
+    struct name name;
+
+    snprintf(name.text, sizeof(name.text), "%.*s",
+             (int)(scan->text + scan->size - base), base);
+    return name;
+}
+
+bool shell_scan_is(const struct shell_scan *scan, const char *words)
+{
+    return hf_word_index(words, " ", base_name(scan).text) >= 0;
+}
+
+void shell_line_programs(const char *line, char *to, size_t size)
+{
+    struct shell_scan scan = {.rest = line};
+    size_t used = 0;
+
+    *to = '\0';
+    while (shell_scan_next(&scan)) {
+        struct name name = base_name(&scan);
+        size_t length = strlen(name.text);
+
+        if (scan.kind != SHELL_PROGRAM || shell_scan_is(&scan, PREPARATIONS) ||
+            !length || strspn(name.text, NAME_BYTES ".+-") < length)
+            continue;
+        if (used + strlen(", ") + length >= size)
+            return;
+        used += (size_t)snprintf(to + used, size - used, "%s%s",
+                                 used ? ", " : "", name.text);
+    }
+}

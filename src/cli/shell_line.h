@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds the words and operators of a line for sh(1), well enough to name its
+ * programs and to see its plain mistakes. This is no parser: nothing that runs
+ * or locks depends on it.
+ */
+#ifndef HF_CLI_SHELL_LINE_H
+#define HF_CLI_SHELL_LINE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum shell_token_kind {
+    SHELL_PROGRAM,     /* the first word of a command, after any assignments */
+    SHELL_WORD,        /* any other word */
+    SHELL_SEPARATOR,   /* such as |, && or ; */
+    SHELL_REDIRECTION, /* such as >, 2>> or 2>& */
+    SHELL_TARGET       /* the word after a redirection */
+};
+
+/* To begin, set `rest` to the line and all other members to zero. */
+struct shell_scan {
+    const char *rest;
+    bool has_program; /* The current command's program has been found. */
+    /* The current token. Its text points into the line, and has its quotes. */
+    enum shell_token_kind kind;
+    const char *text;
+    size_t size;
+};
+
+/* Go to the next token. Returns false at the end of the line, and at a comment
+ * or a here-document. */
+bool shell_scan_next(struct shell_scan *scan);
+
+/* Return whether the current token is one of `words`, which are separated by
+ * blanks. A directory before the token does not count. */
+bool shell_scan_is(const struct shell_scan *scan, const char *words);
+
+/*
+ * Write the names of the line's programs to `to`, as in "pg_dump, gzip", as far
+ * as they fit into `size` bytes. Arguments, assignments and computed names are
+ * left out, since they may contain passwords. So are commands that only prepare
+ * the work, such as cd. The result may be "".
+ */
+void shell_line_programs(const char *line, char *to, size_t size);
+
+#endif
