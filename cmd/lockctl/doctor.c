@@ -18,6 +18,7 @@
 #include "client/remote_open.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/move.h"
+#include "cmd/lockctl/cron/mistakes.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 
@@ -487,6 +488,22 @@ static void check_all(struct doctor *doctor)
         check_clusters(doctor);
 }
 
+static void report_cron_mistake(void *doctor, const char *where,
+                                const char *found, const char *remedy)
+{
+    report_check(doctor, WARNING, "crontab", where, remedy, "%s", found);
+}
+
+static void check_crontabs(struct doctor *doctor)
+{
+    unsigned count = cron_find_mistakes(report_cron_mistake, doctor);
+
+    if (count)
+        report_check(doctor, OK, "crontab", "this host", "",
+                     "checked %u line%s with lockrun", count,
+                     count == 1 ? "" : "s");
+}
+
 int lockctl_doctor(struct lockctl *ctl)
 {
     struct doctor doctor = {.ctl = ctl};
@@ -513,6 +530,7 @@ int lockctl_doctor(struct lockctl *ctl)
         check_all(&doctor);
         doctor.http->ops->close(doctor.http);
     }
+    check_crontabs(&doctor);
     hf_config_clear(&config);
     if (ctl->options.is_json) {
         hf_json_array_end(&doctor.json);

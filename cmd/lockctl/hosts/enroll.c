@@ -11,6 +11,7 @@
 
 #include "base/utc.h"
 #include "client/enroll.h"
+#include "cmd/lockctl/hosts/shared_jobs.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/main.h"
 
@@ -83,6 +84,32 @@ static void print_enrolled(struct lockctl *ctl, const char *name,
                              "to their group, with mode 640\n");
 }
 
+/* This goes to standard error, so that it is seen with --json too. */
+static void warn_of_shared_jobs(char *lines)
+{
+    lockctl_note("from now on, these jobs share their locks with all hosts, so "
+                 "only one host may run them:");
+    while (lines && *lines)
+        lockctl_note("  %s", strsep(&lines, "\n"));
+    lockctl_note("for a job that each host must run, such as its own backup, "
+                 "use --class=default and no --key");
+}
+
+static enum hf_err enroll(struct lockctl *ctl, const struct hf_join_line *token,
+                          const char *name, gid_t gid,
+                          struct hf_enrolled *result, struct hf_error *error)
+{
+    struct hf_buf shared = HF_BUF_INIT(1 << 20);
+    enum hf_err err;
+
+    shared_jobs_find(ctl, &shared);
+    err = hf_enroll(&ctl->sys, token, name, gid, result, error);
+    if (!err && result->has_changed && shared.size)
+        warn_of_shared_jobs(shared.data);
+    hf_buf_clear(&shared);
+    return err;
+}
+
 int lockctl_host_enroll(struct lockctl *ctl)
 {
     const char *group =
@@ -110,7 +137,7 @@ int lockctl_host_enroll(struct lockctl *ctl)
     if (!ctl->options.group && geteuid() != 0)
         gid = (gid_t)-1;
     if (choose_name(ctl, name, &error) ||
-        hf_enroll(&ctl->sys, &token, name, gid, &result, &error))
+        enroll(ctl, &token, name, gid, &result, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         print_json(ctl, &result);

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the jobs that enrolling will share; see shared_jobs.h. */
+#include "cmd/lockctl/hosts/shared_jobs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/escape.h"
+#include "base/words.h"
+#include "cli/shell_line.h"
+#include "client/open.h"
+#include "cmd/lockctl/call.h"
+#include "cmd/lockctl/cron/mistakes.h"
+#include "cmd/lockctl/report/history_reader.h"
+
+static void add_line(void *to, const struct crontab_line *line)
+{
+    char programs[HF_PROGRAM_SIZE];
+
+    if (!cron_line_is_for_fleet(line))
+        return;
+    shell_line_programs(line->command, programs, sizeof(programs));
+    hf_escape_line(to, "the line %s (%s)", line->where, programs);
+}
+
+/* A key stays with its host if it was derived from the command line, in a class
+ * other than batch. Such a key has several segments after the class. */
+static bool is_shared(const struct hf_hold_info *run)
+{
+    char prefix[HF_KEY_SIZE];
+
+    snprintf(prefix, sizeof(prefix), "local/%s/", run->who.class_name);
+    return strcmp(run->who.class_name, hf_class_batch.name) == 0 ||
+           !hf_begins_with(run->key, prefix) ||
+           !strchr(run->key + strlen(prefix), '/');
+}
+
+void shared_jobs_find(struct lockctl *ctl, struct hf_buf *to)
+{
+    struct history history = {.key = "",
+                              .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000};
+    const char *last_key = "";
+    struct hf_error ignored;
+
+    crontabs_visit(add_line, to);
+    if (hf_store_is_remote(&ctl->sys, ctl->options.store) ||
+        lockctl_open(ctl, true, &ignored))
+        return;
+    (void)history_read_all(ctl, &history, &ignored);
+    history_sort_by_job(&history.runs);
+    for (size_t i = 0; i < history.runs.count; i++) {
+        const struct hf_hold_info *run = &history.runs.list[i].info;
+
+        if (is_shared(run) && strcmp(run->key, last_key) != 0)
+            hf_escape_line(to, "the key %s (%s)", run->key, run->who.program);
+        last_key = run->key;
+    }
+    history_clear(&history);
+}
