@@ -345,7 +345,7 @@ enum hf_err admission_check_load(const struct admission *admission,
 
 enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,
-                            size_t operations, struct hf_request *request,
+                            size_t operations, const struct hf_request *request,
                             struct hf_error *error)
 {
     const struct account *account = ticket->account;
@@ -382,22 +382,26 @@ enum hf_err admission_check(struct admission *admission,
         limit = usage_check(&admission->usage, &account->usage, request);
     if (!limit)
         return HF_ERR_OK;
-    if (request->kind != HF_REQUEST_RELEASE)
-        return refuse_over_limit(admission, request->caller.identity, limit,
-                                 error);
-    /*
-     * The identity has reached its limit of records in the store. A RELEASE is
-     * never refused, but it would add a record that says how the job ended. So
-     * remove that outcome from the request: the key is then released, and no
-     * record is added.
-     */
-    request->in.hold.result.ending = HF_ENDING_UNKNOWN;
-    (void)hf_error_set(error, HF_ERR_OVERLOADED,
-                       "%s has reached its limit of records, so the outcome "
-                       "of %s is not recorded; raise --identity-records",
-                       request->caller.identity, request->key);
-    (void)count_refusal(admission, &admission->refusals.over_limit, error);
-    return HF_ERR_OK;
+    return refuse_over_limit(admission, request->caller.identity, limit, error);
+}
+
+const struct shard *admission_make_room(struct admission *admission,
+                                        const struct admission_ticket *ticket,
+                                        struct hf_request *request,
+                                        char key[HF_KEY_SIZE])
+{
+    const struct shard *shard = usage_make_room(
+        &admission->usage, &ticket->account->usage, request, key);
+    struct hf_error error;
+
+    if (request->is_at_job_limit) {
+        (void)hf_error_set(&error, HF_ERR_OVERLOADED,
+                           "%s has reached its limit of jobs, so %s gets no "
+                           "new record; raise --identity-records",
+                           request->caller.identity, request->key);
+        (void)count_refusal(admission, &admission->refusals.over_limit, &error);
+    }
+    return shard;
 }
 
 static void count_demand(struct admission *admission,
@@ -790,7 +794,7 @@ static void set_limits(struct admission *admission, unsigned int connections)
         "requests", (unsigned int)options->identity_requests.number};
     used[USAGE_SESSIONS] = (struct identity_limit){
         "sessions", (unsigned int)options->identity_sessions.number};
-    used[USAGE_RECORDS] = used[USAGE_RESULTS] = (struct identity_limit){
+    used[USAGE_RECORDS] = used[USAGE_JOBS] = (struct identity_limit){
         "records", (unsigned int)options->identity_records.number};
 }
 

@@ -76,14 +76,17 @@ bool admission_has_seats(const struct admission_ticket *ticket);
 /*
  * Check the load and the limits of the client's identity before the request
  * goes to the lock service. `operations` is the number of requests in progress.
- * A RELEASE always passes. But if its identity has reached the limit
- * --identity-records, the report of how the job ended is removed from the
- * request, because storing it would add a record. Error: OVERLOADED.
+ * A RELEASE always passes. Error: OVERLOADED.
  */
 enum hf_err admission_check(struct admission *admission,
                             const struct admission_ticket *ticket,
-                            size_t operations, struct hf_request *request,
+                            size_t operations, const struct hf_request *request,
                             struct hf_error *error);
+/* Call this when a request has passed admission_check; see usage_make_room. */
+const struct shard *admission_make_room(struct admission *admission,
+                                        const struct admission_ticket *ticket,
+                                        struct hf_request *request,
+                                        char key[HF_KEY_SIZE]);
 /* Report that the lock service of `shard` (one of the arbiter's stores) has
  * answered the request of this ticket. This updates the overload detection and
  * the usage of the identity. */

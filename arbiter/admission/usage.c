@@ -11,6 +11,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/job.h"
+
 enum {
     /* The TTL that we assume for a session that has not been renewed at this
      * arbiter yet. */
@@ -24,10 +26,10 @@ enum {
     /* How long a session or record that should have expired still counts
      * against its identity, if the store cannot tell whether it still exists.
      * See recheck_overdue. */
-    NO_COUNTS_MS = 30000
+    NO_COUNTS_MS = 30000,
+    /* How many jobs of a list one request examines to find one to evict. */
+    EVICTION_TRIES = 256
 };
-/* How long the outcome of a job stays in the store; see core/last_run.h. */
-#define RESULT_MS (INT64_C(64) * 86400000)
 
 /* One item that is charged to an identity: a session with its holds, or a
  * single other record. */
@@ -47,6 +49,19 @@ struct charge {
     /* The time from which the store's count of keys is reliable. This is LAG_MS
      * after this arbiter last changed the session's holds. */
     struct hf_time settled_at;
+    struct usage_job *job; /* allocated if the item is the record of a job */
+};
+
+/* What this arbiter has seen of a job. The core checks the job's record again
+ * before it evicts it. */
+struct usage_job {
+    TAILQ_ENTRY(usage_job) entry;
+    struct usage_jobs *list; /* NULL while the job is expected */
+    struct charge *charge;
+    const struct shard *shard;
+    struct hf_time period_ends_at;
+    bool is_expected;
+    char key[];
 };
 
 static void set_amount(struct charge *charge, enum usage_kind kind,
@@ -58,6 +73,20 @@ static void set_amount(struct charge *charge, enum usage_kind kind,
     charge->amounts[kind] = amount;
 }
 
+/* Move the job to the end of `list`, or take it off its list if that is NULL.
+ */
+static void move_job(struct usage_job *job, struct usage_jobs *list)
+{
+    if (job->list)
+        TAILQ_REMOVE(job->list, job, entry);
+    job->list = list;
+    if (!list)
+        return;
+    if (TAILQ_EMPTY(list))
+        TAILQ_INIT(list);
+    TAILQ_INSERT_TAIL(list, job, entry);
+}
+
 static void drop_charge(struct usage *usage, struct charge *charge)
 {
     if (!charge)
@@ -65,6 +94,9 @@ static void drop_charge(struct usage *usage, struct charge *charge)
     for (int i = 0; i < USAGES; i++)
         set_amount(charge, (enum usage_kind)i, 0);
     hf_timers_set(&usage->timers, &charge->timer, HF_TIME_NEVER);
+    if (charge->job)
+        move_job(charge->job, NULL);
+    free(charge->job);
     free(hf_table_remove(&usage->charges, charge->id));
 }
 
@@ -188,26 +220,120 @@ static struct charge *extend_charge(struct usage *usage,
     return charge;
 }
 
-/* This request stores the outcome of a job. Return the id of the charge for
- * that record. The id is derived from the lock key, the identity and the kind
- * of request. So a repetition of the request gets the same charge: the later
- * outcome overwrites the record, and does not add one. */
-static uint64_t record_id(const struct usage *usage,
-                          const struct usage_account *account,
-                          const struct hf_request *request)
+/* Return the id of the charge for the record of the request's job. */
+static uint64_t job_id(const struct usage *usage,
+                       const struct usage_account *account,
+                       const struct hf_request *request)
 {
     return hf_siphash(usage->context->hash_key, request->key,
                       strlen(request->key)) +
-           account->id + request->kind;
+           account->id;
 }
 
-/* Return 1 if the request records the outcome of a job, and 0 otherwise. An
- * outcome is stored as a record without a lease. */
-static uint64_t result_weight(const struct hf_request *request)
+static bool may_write_job(const struct hf_request *request)
 {
-    return request->kind == HF_REQUEST_NOT_STARTED ||
-           (request->kind == HF_REQUEST_RELEASE &&
-            request->in.hold.result.ending);
+    switch (request->kind) {
+    case HF_REQUEST_ACQUIRE:
+        return request->in.acquire.run.started_ms != 0;
+    case HF_REQUEST_RELEASE:
+        return request->in.hold.result.ending != HF_ENDING_UNKNOWN;
+    case HF_REQUEST_FORGET:
+        return !request->in.forget.dry_run;
+    case HF_REQUEST_NOT_STARTED:
+    case HF_REQUEST_EXPECT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Return the oldest job of the list whose period is over, or NULL. The jobs
+ * that are passed over go to the end, so that the next search looks at others.
+ */
+static struct usage_job *find_evictable(struct usage_jobs *list,
+                                        struct hf_time now)
+{
+    for (int i = 0; i < EVICTION_TRIES && !TAILQ_EMPTY(list); i++) {
+        struct usage_job *job = TAILQ_FIRST(list);
+
+        if (hf_time_reached(job->period_ends_at, now))
+            return job;
+        move_job(job, list);
+    }
+    return NULL;
+}
+
+const struct shard *usage_make_room(struct usage *usage,
+                                    struct usage_account *account,
+                                    struct hf_request *request,
+                                    char key[HF_KEY_SIZE])
+{
+    const struct shard *shard;
+    struct usage_job *job;
+
+    if (account->used[USAGE_JOBS] < usage->limits[USAGE_JOBS].most ||
+        !may_write_job(request) ||
+        hf_table_find(&usage->charges, job_id(usage, account, request)))
+        return NULL;
+    job = find_evictable(&account->succeeded_jobs, usage->context->now);
+    if (!job)
+        job = find_evictable(&account->other_jobs, usage->context->now);
+    request->is_at_job_limit = !job;
+    if (!job)
+        return NULL;
+    shard = job->shard;
+    memcpy(key, job->key, strlen(job->key) + 1);
+    drop_charge(usage, job->charge);
+    return shard;
+}
+
+/* Find or create the charge for the request's job. Returns NULL if out of
+ * memory. */
+static struct usage_job *charge_job(struct usage *usage,
+                                    struct usage_account *account,
+                                    const struct hf_request *request)
+{
+    struct charge *charge =
+        extend_charge(usage, account, job_id(usage, account, request),
+                      usage->context->now, HF_JOB_KEPT_MS);
+    size_t size = strlen(request->key) + 1;
+
+    if (!charge || charge->job)
+        return charge ? charge->job : NULL;
+    set_amount(charge, USAGE_JOBS, 1);
+    charge->job = calloc(1, sizeof(*charge->job) + size);
+    if (!charge->job)
+        return NULL;
+    charge->job->charge = charge;
+    charge->job->period_ends_at = usage->context->now;
+    memcpy(charge->job->key, request->key, size);
+    return charge->job;
+}
+
+static void update_job(struct usage *usage, struct usage_account *account,
+                       const struct shard *shard,
+                       const struct hf_request *request)
+{
+    struct usage_job *job = charge_job(usage, account, request);
+    const struct hf_job_run *run = &request->in.acquire.run;
+    enum hf_request_kind kind = request->kind;
+
+    if (!job)
+        return;
+    job->shard = shard;
+    if (kind == HF_REQUEST_ACQUIRE && run->period_ms)
+        job->period_ends_at = hf_time_add(
+            usage->context->now, hf_span_ms(hf_job_period_end_ms(run) -
+                                            usage->context->wall.ns / 1000000));
+    if (kind == HF_REQUEST_EXPECT || kind == HF_REQUEST_FORGET)
+        job->is_expected = kind == HF_REQUEST_EXPECT;
+    if (job->is_expected)
+        move_job(job, NULL);
+    else if (kind == HF_REQUEST_RELEASE &&
+             !hf_result_has_failed(&request->in.hold.result))
+        move_job(job, &account->succeeded_jobs);
+    else
+        move_job(job, &account->other_jobs);
 }
 
 bool usage_session_is_full(const struct usage *usage,
@@ -239,10 +365,7 @@ const struct identity_limit *usage_check(const struct usage *usage,
         (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_FORCE ||
          kind == HF_REQUEST_WITHDRAW))
         return &usage->limits[USAGE_RECORDS];
-    if (!is_full[USAGE_RESULTS] || !result_weight(request) ||
-        hf_table_find(&usage->charges, record_id(usage, account, request)))
-        return NULL;
-    return &usage->limits[USAGE_RESULTS];
+    return NULL;
 }
 
 static void add_holds(struct charge *session, int change, struct hf_time now)
@@ -255,11 +378,10 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
 }
 
 /*
- * Charge a record that has a lease of its own, such as a minimum hold (a record
- * that keeps a key taken for some time after its grant). Each such record gets
- * a new lease, even if its key is the same as before. So each record is a
- * separate charge. The charge is dropped after `ms`, or later if the store
- * still has the record then.
+ * Charge a record that has a lease of its own, as a WITHDRAW puts. Each such
+ * record gets a new lease, even if its key is the same as before. So each
+ * record is a separate charge. The charge is dropped after `ms`, or later if
+ * the store still has the record then.
  */
 static void add_fixed_lease(struct usage *usage, struct usage_account *account,
                             const struct shard *shard, hf_lease_id lease,
@@ -287,11 +409,8 @@ void usage_update(struct usage *usage, struct usage_account *account,
     if (request->answer != HF_ANSWER_DONE &&
         request->answer != HF_ANSWER_GRANTED)
         return;
-    if (result_weight(request))
-        set_amount(extend_charge(usage, account,
-                                 record_id(usage, account, request), now,
-                                 RESULT_MS),
-                   USAGE_RESULTS, result_weight(request));
+    if (may_write_job(request) && !request->is_at_job_limit)
+        update_job(usage, account, shard, request);
     switch (request->kind) {
     case HF_REQUEST_SESSION_OPEN:
         session =
@@ -305,8 +424,6 @@ void usage_update(struct usage *usage, struct usage_account *account,
         if (!session)
             session = extend_charge(usage, account, id, now, UNKNOWN_TTL_MS);
         add_holds(session, !request->out.acquire.is_repeat, now);
-        add_fixed_lease(usage, account, shard, request->fixed_lease,
-                        request->out.acquire.hold_min_ms);
         break;
     case HF_REQUEST_RELEASE:
         add_holds(session, -1, now);

@@ -9,6 +9,8 @@
 #ifndef ARBITER_ADMISSION_USAGE_H
 #define ARBITER_ADMISSION_USAGE_H
 
+#include <sys/queue.h>
+
 #include "arbiter/shard/shard.h"
 #include "base/hash_table.h"
 #include "base/timers.h"
@@ -20,13 +22,16 @@ struct identity_limit {
     unsigned int most;
 };
 
-enum usage_kind { USAGE_SESSIONS, USAGE_RECORDS, USAGE_RESULTS, USAGES };
+enum usage_kind { USAGE_SESSIONS, USAGE_RECORDS, USAGE_JOBS, USAGES };
 
 /* What one identity has in the store. The struct must not be moved or freed
  * while any of its counts is above zero. */
 struct usage_account {
     uint64_t id; /* a hash of the identity */
     uint64_t used[USAGES];
+    /* The jobs that are not expected, oldest first: those whose last run has
+     * succeeded, and the others. A list is initialized at its first use. */
+    TAILQ_HEAD(usage_jobs, usage_job) succeeded_jobs, other_jobs;
 };
 
 /* To initialize this struct, set the first three members and zero the
@@ -45,6 +50,17 @@ struct usage {
 const struct identity_limit *usage_check(const struct usage *usage,
                                          const struct usage_account *account,
                                          const struct hf_request *request);
+/*
+ * If the request may create the record of a job, and the identity has as many
+ * as it may, choose an old job whose record the caller must evict. Returns the
+ * shard of that job, and writes its key to `key`; it is no longer counted.
+ * Otherwise returns NULL. If room is needed and no job can make it, sets
+ * request->is_at_job_limit.
+ */
+const struct shard *usage_make_room(struct usage *usage,
+                                    struct usage_account *account,
+                                    struct hf_request *request,
+                                    char key[HF_KEY_SIZE]);
 /* Has the session with this lease reached HF_SESSION_HOLDS_MAX holds? */
 bool usage_session_is_full(const struct usage *usage,
                            const struct usage_account *account,

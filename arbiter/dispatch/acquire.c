@@ -422,21 +422,6 @@ void acquire_begin(struct dispatcher *dispatcher,
     submit_acquire(dispatcher, pending);
 }
 
-/* The client has cancelled its wait before it learned of the grant, so release
- * the key. Also end the grant's minimum hold, which would otherwise keep the
- * key taken for some time after the release. */
-static void release_grant(struct dispatcher *dispatcher,
-                          struct pending_request *pending)
-{
-    const struct hf_request *request = pending->box.request;
-
-    pending_submit_for(dispatcher, pending, HF_REQUEST_RELEASE,
-                       &request->session);
-    if (request->out.acquire.hold_min_ms)
-        pending_submit_for(dispatcher, pending, HF_REQUEST_END_MIN_HOLD,
-                           &request->session);
-}
-
 void acquire_withdraw(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
@@ -457,7 +442,8 @@ void acquire_withdraw(struct dispatcher *dispatcher,
          * instead, because a release would appear in the history as a job that
          * ran. */
         if (waiting->stage == PENDING_GRANTED && !waiting->has_own_session)
-            release_grant(dispatcher, waiting);
+            pending_submit_for(dispatcher, waiting, HF_REQUEST_RELEASE,
+                               &waiting->box.request->session);
         take_back_own_session(dispatcher, waiting, false);
         acquire_give_up(dispatcher, waiting);
     }

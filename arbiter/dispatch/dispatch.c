@@ -332,10 +332,6 @@ static void handle_answer(struct dispatcher *dispatcher,
         request->answer == HF_ANSWER_DONE)
         pending_submit_for(dispatcher, pending, HF_REQUEST_SESSION_CLOSE,
                            &request->session);
-    if (request->kind == HF_REQUEST_SESSION_CLOSE &&
-        request->in.close.ends_min_hold && !request->out.close.was_adopted)
-        pending_submit_for(dispatcher, pending, HF_REQUEST_END_MIN_HOLD,
-                           &request->session);
     pending_free(dispatcher, pending);
 }
 

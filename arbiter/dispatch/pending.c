@@ -54,14 +54,41 @@ void pending_free(struct dispatcher *dispatcher,
     free(pending);
 }
 
+/*
+ * If the request would give its identity more jobs than it may have, delete the
+ * record of an old one. If out of memory, that record expires in the end.
+ */
+static void make_room_for_job(struct dispatcher *dispatcher,
+                              struct pending_request *from)
+{
+    char key[HF_KEY_SIZE];
+    const struct shard *shard = admission_make_room(
+        dispatcher->admission, from->ticket, from->box.request, key);
+    struct pending_request *pending = shard ? pending_new(dispatcher) : NULL;
+    struct hf_request *request;
+
+    if (!pending)
+        return;
+    pending->shard = &dispatcher->shards->at[shard - dispatcher->shards->at];
+    request = pending->box.request;
+    request->kind = HF_REQUEST_FORGET;
+    request->caller =
+        (struct hf_caller){.sees_all = true, .identity = "arbiter"};
+    request->in.forget.evicts = true;
+    memcpy(request->key, key, strlen(key) + 1);
+    pending_submit(dispatcher, pending);
+}
+
 bool pending_admit(struct dispatcher *dispatcher,
                    struct pending_request *pending)
 {
     struct hf_error error;
 
     if (!admission_check(dispatcher->admission, pending->ticket,
-                         dispatcher->count, pending->box.request, &error))
+                         dispatcher->count, pending->box.request, &error)) {
+        make_room_for_job(dispatcher, pending);
         return true;
+    }
     pending_refuse(dispatcher, pending, 0, &error);
     pending_free(dispatcher, pending);
     return false;
@@ -109,13 +136,15 @@ new_follow_up(struct dispatcher *dispatcher, struct pending_request *from,
     request->caller.uid = asked->caller.uid;
     request->session = *session;
     memcpy(request->secret, asked->secret, sizeof(request->secret));
-    if (kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_END_MIN_HOLD)
-        memcpy(request->key, asked->key, sizeof(request->key));
     if (kind == HF_REQUEST_RELEASE) {
+        memcpy(request->key, asked->key, sizeof(request->key));
         memcpy(request->in.hold.grant, asked->out.acquire.grant,
                sizeof(request->in.hold.grant));
         request->in.hold.mode = asked->in.acquire.mode;
         request->in.hold.token = asked->out.acquire.token;
+        /* The client never learned of the grant, so give its period back. */
+        if (asked->in.acquire.run.period_ms)
+            request->in.hold.result.ending = HF_ENDING_NOT_STARTED;
     }
     return pending;
 }
@@ -136,7 +165,6 @@ void pending_take_back(struct dispatcher *dispatcher,
                        const struct hf_session_ref *session,
                        bool unless_adopted)
 {
-    const struct hf_request *acquire = from->box.request;
     struct pending_request *pending =
         new_follow_up(dispatcher, from, HF_REQUEST_SESSION_CLOSE, session);
     struct hf_request *close;
@@ -144,10 +172,8 @@ void pending_take_back(struct dispatcher *dispatcher,
     if (!pending)
         return;
     close = pending->box.request;
-    memcpy(close->key, acquire->key, sizeof(close->key));
     close->in.close.is_take_back = true;
     close->in.close.unless_adopted = unless_adopted;
-    close->in.close.ends_min_hold = acquire->in.acquire.holder.min_hold.ms != 0;
     pending_submit(dispatcher, pending);
 }
 

@@ -105,8 +105,8 @@ void pending_submit(struct dispatcher *dispatcher,
 void pending_cancel(struct dispatcher *dispatcher,
                     struct pending_request *pending);
 /*
- * Submit a follow-up request on behalf of the client of `from`: a RENEW,
- * SESSION_CLOSE or END_MIN_HOLD for `session`, or a RELEASE of the hold that
+ * Submit a follow-up request on behalf of the client of `from`: a RENEW or
+ * SESSION_CLOSE for `session`, or a RELEASE of the hold that
  * `from` was granted. The answer to the follow-up request is not sent to
  * anyone. The new request takes over the ticket of `from`. If out of memory,
  * nothing is submitted, and the lease eventually expires.
@@ -117,8 +117,7 @@ void pending_submit_for(struct dispatcher *dispatcher,
 
 /*
  * Like pending_submit_for, but submit a SESSION_CLOSE that undoes any grant to
- * the ACQUIRE `from`. This also ends the grant's minimum hold, which would
- * otherwise keep the key taken for some time. With `unless_adopted`, the
+ * the ACQUIRE `from`. With `unless_adopted`, the
  * session stays open if another arbiter has given that session to the client.
  */
 void pending_take_back(struct dispatcher *dispatcher,

@@ -27,11 +27,10 @@
 enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
 /*
  * The kinds of records that are scanned, in order. A client's records change in
- * the same order: a waiter becomes a holder, and a holder may leave behind a
- * minimum hold, which keeps the key taken for some time after the release. So
+ * the same order: a waiter becomes a holder. So
  * the scan cannot miss a client whose record changes its kind during the scan.
  */
-enum { WAITS, HOLDS, SHARES, MIN_HOLDS, AREAS };
+enum { WAITS, HOLDS, SHARES, AREAS };
 
 struct announcement {
     const struct arbiter_context *context;
@@ -143,8 +142,7 @@ static enum hf_err write_stamp(struct announcement *announcement,
 static void read_page(struct announcement *announcement)
 {
     const struct hf_paths *all = &announcement->prefixes;
-    const char *const prefixes[AREAS] = {all->waits, all->hold, all->shares,
-                                         all->min_hold};
+    const char *const prefixes[AREAS] = {all->waits, all->hold, all->shares};
 
     hf_txn_begin(&announcement->txn);
     hf_txn_range(&announcement->txn, HF_THEN, prefixes[announcement->area],

@@ -13,7 +13,12 @@
 
 /* Unknown fields in a class are an error. An older arbiter must not ignore a
  * rule that a newer arbiter has written. */
-static const struct hf_field class_fields[] = {HF_CLASS_FIELDS, HF_FIELD_END};
+static const struct hf_field class_fields[] = {
+    HF_CLASS_FIELDS,
+    HF_CLASS_MEMBER("hold_min_ms", retired.hold_min_ms, I64),
+    HF_CLASS_MEMBER("duplicate_window_ms", retired.duplicate_window_ms, I64),
+    HF_FIELD_END,
+};
 static const struct hf_field member_fields[] = {
     HF_FIELD(struct arbiter_member, identity, TEXT, ALWAYS),
     HF_FIELD(struct arbiter_member, person, TEXT, OPTIONAL),
@@ -169,6 +174,13 @@ static bool add_change(struct hf_policy_out *to, const char *kind,
     return true;
 }
 
+static const char *retired_field_of(const struct hf_class *class)
+{
+    const char *field = class ? hf_class_retired_field(class) : NULL;
+
+    return field ? field : "none";
+}
+
 /* Append the fields in which two versions of a class differ. `before` is NULL
  * for a new class, which is then compared with the default values. */
 static bool compare_class(const struct hf_class *before,
@@ -196,7 +208,9 @@ static bool compare_class(const struct hf_class *before,
         hf_buf_clear(&old);
         hf_buf_clear(&new);
     }
-    return is_complete;
+    return is_complete &&
+           add_change(to, "class", after->name, "retired field",
+                      retired_field_of(before), retired_field_of(after));
 }
 
 /* Append the changes to one identity. Either `before` or `after` may be

@@ -660,6 +660,8 @@ static enum hf_err decide_after_read(struct policy *policy,
                     !document->version))
         err = prepare_next(policy, request->caller.identity, &policy->next,
                            &out, error);
+    for (size_t i = 0; !err && i < policy->next.class_count; i++)
+        err = hf_class_check_retired(&policy->next.classes[i], error);
     if (out.count)
         document = &policy->next;
     else

@@ -27,7 +27,7 @@ static enum hf_err print_holdings(struct hf_sys *sys,
     struct hf_request list = {.kind = HF_REQUEST_LIST,
                               .in.list.limit = HF_STORE_LIST_MAX};
     const struct hf_records *page = &list.out.records;
-    size_t leased = 0, min_holds = 0, runs = 0;
+    size_t leased = 0, runs = 0;
     char similar[HF_IDENTITY_SIZE] = "";
     struct hf_spelling spelling;
 
@@ -45,8 +45,6 @@ static enum hf_err print_holdings(struct hf_sys *sys,
                 continue;
             if (list.in.list.ended)
                 runs++;
-            else if (info->kind == HF_MIN_HOLD)
-                min_holds++;
             else
                 leased++;
         }
@@ -57,11 +55,7 @@ static enum hf_err print_holdings(struct hf_sys *sys,
         memcpy(list.in.list.after, page->next, HF_CURSOR_SIZE);
     }
     printf("holds and waits: %zu; they end with their leases\n", leased);
-    if (min_holds)
-        printf("minimum holds: %zu; they stay until they run out or two people "
-               "force them, see lockctl ls\n",
-               min_holds);
-    if (!leased && !min_holds && !runs)
+    if (!leased && !runs)
         arbiter_log(
             ARBITER_WARNING,
             "no lock or last run is that of %s; check the spelling%s%s%s",

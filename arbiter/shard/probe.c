@@ -200,7 +200,7 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         probe->report.waiting = request->out.records.waiting;
         hf_request_clear(&probe->request);
         if (!trouble.code &&
-            probe->unlisted++ >= probe->report.expected.count / 100) {
+            probe->unlisted++ >= probe->report.expected.scanned / 500) {
             probe->unlisted = 0;
             submit_request(probe, HF_REQUEST_EXPECT_LIST);
         }

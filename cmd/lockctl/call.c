@@ -83,8 +83,6 @@ static void check_local_processes(struct hf_request *request)
         struct hf_hold_info *info = &request->out.records.infos[i];
         struct process_tree tree;
 
-        if (info->kind == HF_MIN_HOLD)
-            continue;
         process_tree_read(info, &tree);
         if (tree.count > 0 && !tree.has_lost_holder)
             info->proof = HF_PROOF_LIVES;

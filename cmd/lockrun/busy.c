@@ -20,15 +20,7 @@ static const char *const relations[] = {
     [HF_HOLD] = "is held by",
     [HF_SHARE] = "is held (shared) by",
     [HF_WAITER] = "is reserved for the waiter",
-    [HF_MIN_HOLD] = "is blocked by --hold-min of",
 };
-
-static const char *relation_of(const struct hf_hold_info *info)
-{
-    if (info->kind == HF_MIN_HOLD && info->who.min_hold.is_window)
-        return "has just been run by";
-    return relations[info->kind];
-}
 
 #define NS_PER_S INT64_C(1000000000)
 /*
@@ -107,7 +99,7 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
     uint64_t own = busy_pid_namespace();
     bool is_local = is_on_this_host(info);
 
-    (void)hf_buf_printf(to, "%s %s (pid %" PRIu32, relation_of(info),
+    (void)hf_buf_printf(to, "%s %s (pid %" PRIu32, relations[info->kind],
                         who->program[0] ? who->program : "a program", who->pid);
     if (is_local && who->pid_namespace && own && who->pid_namespace != own)
         (void)hf_buf_add_str(to, " in another pid namespace");

@@ -14,6 +14,7 @@
 #include "base/duration.h"
 #include "base/escape.h"
 #include "base/utc.h"
+#include "cli/date.h"
 #include "client/call.h"
 #include "client/deadline.h"
 #include "client/open.h"
@@ -22,6 +23,7 @@
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
 #include "cmd/lockrun/nested.h"
+#include "cmd/lockrun/once.h"
 #include "cmd/lockrun/slots.h"
 
 static void add_line(const char *name, const char *line, struct hf_buf *out)
@@ -89,8 +91,8 @@ static void add_mode(const struct lockrun_options *options, struct hf_buf *out)
             options->skips ? " and print nothing" : "");
 }
 
-/* Appends how long lockrun would wait for the key, how long the job may run,
- * and the time of --hold-min. */
+/* Appends how long lockrun would wait for the key, and how long the job may
+ * run. */
 static void add_times(const struct lockrun_options *options,
                       const struct hf_class *class, struct hf_buf *out)
 {
@@ -113,8 +115,22 @@ static void add_times(const struct lockrun_options *options,
     else if (class->hold_max_ms > 0)
         add_span("max-run ", hf_span_ms(class->hold_max_ms),
                  ", set by the class", out);
-    if (limits_hold_min(options, class).ns)
-        add_span("hold-min", limits_hold_min(options, class), "", out);
+}
+
+static void add_period(const struct lockrun_options *options,
+                       const struct hf_class *class, struct hf_sys *sys,
+                       struct hf_buf *out)
+{
+    struct hf_job_run run = {.started_ms = sys->wall(sys).ns / 1000000};
+
+    once_set_period(options, class, &run);
+    if (run.period_ms)
+        (void)hf_buf_printf(out,
+                            "once per %s: skipped if it has %s since %s%s\n",
+                            hf_period_print(run.period_ms).text,
+                            run.until_success ? "succeeded" : "been started",
+                            hf_date_print(run.period_start_ms).text,
+                            run.may_repeat ? " by another host or user" : "");
 }
 
 /*
@@ -234,6 +250,7 @@ static enum hf_err add_plan(struct hf_transport *transport, struct hf_sys *sys,
         add_class(options, rules, out);
         add_mode(options, out);
         add_times(options, rules, out);
+        add_period(options, rules, sys, out);
         add_line("key     ", key, out);
         hf_escape_line(out, "store    %s%s%s", transport->name,
                        name.from ? ", named by " : "",

@@ -17,9 +17,11 @@
 #include "client/refusals.h"
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/limits.h"
+#include "cmd/lockrun/mailed.h"
 #include "cmd/lockrun/naming.h"
 #include "cmd/lockrun/nested.h"
 #include "cmd/lockrun/not_started.h"
+#include "cmd/lockrun/once.h"
 #include "cmd/lockrun/run.h"
 #include "cmd/lockrun/run_event.h"
 #include "cmd/lockrun/unlocked.h"
@@ -114,6 +116,8 @@ static int request_key(struct run *run)
     memcpy(want.key, run->key, sizeof(want.key));
     want.wait_ms = run->spent_wait_ms ? wait_ms(run) : requested_wait_ms(run);
     want.digest = run->rules.digest;
+    once_set_period(run->options, &run->rules, &run->job_run);
+    want.run = run->job_run;
     run->asked_at = run->now;
     if (limits_slots(run->options, &run->rules))
         return begin_slots(run);
@@ -194,16 +198,11 @@ static bool has_waited(const struct run *run)
  * Returns the name of the lock for a message such as "NAME is held by ...". The
  * name is the key if the user chose the key. A key that was derived from the
  * command line contains unreadable hashes, so we return "this job's lock"
- * instead. If such a key is locked only by --hold-min or a similar rule, after
- * an earlier run has ended, we return "this job".
+ * instead.
  */
-static const char *name_of_lock(const struct run *run,
-                                const struct hf_hold_info *holder)
+static const char *name_of_lock(const struct run *run)
 {
-    if (run->options->key)
-        return run->key;
-    return holder && holder->kind == HF_MIN_HOLD ? "this job"
-                                                 : "this job's lock";
+    return run->options->key ? run->key : "this job's lock";
 }
 
 /*
@@ -221,33 +220,20 @@ static void say_refused(const struct run *run, const char *what)
         run->options->key ? "show " : "ls", run->options->key ? key : "");
 }
 
-static int report_busy(struct run *run)
+static void report_busy(struct run *run)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
     const struct lockrun_options *options = run->options;
     struct hf_hold_info *holder = first_blocker(run);
     uint64_t waiting = busy->out.acquire.blockers.waiting;
-    struct hf_hold_info outer;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
-    bool is_duplicate = busy->out.acquire.is_duplicate;
-    /*
-     * A duplicate means that another host or user is running this job or has
-     * just run it. Report a duplicate only on a terminal. If many hosts have
-     * the same cron line, all but one of them are refused as duplicates, and
-     * cron would mail our message from each of those hosts.
-     */
-    bool is_silent = options->skips || (is_duplicate && !isatty(STDERR_FILENO));
+    bool is_silent = options->skips;
     const char *what;
 
-    if (nested_find(run, &outer))
-        return nested_end(run, &outer);
-    if (!has_waited(run))
-        hf_count_refusal(run->transport, run->key);
-    run->cause = hf_err_name(HF_ERR_BUSY);
-    run->was_refused = !is_duplicate;
+    run->was_refused = true;
     if (run->slots.why_busy)
         (void)hf_buf_printf(&text, "%s: ", run->slots.why_busy);
-    (void)hf_buf_printf(&text, "%s ", name_of_lock(run, holder));
+    (void)hf_buf_printf(&text, "%s ", name_of_lock(run));
     if (holder &&
         (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
         busy_refresh(&run->store, run->key, run->sys, holder);
@@ -275,7 +261,58 @@ static int report_busy(struct run *run)
     run_event_busy(run, EVENT_BUSY, holder);
     hooks_busy(run, holder, what, busy_status(options));
     hf_buf_clear(&text);
-    return busy_status(options);
+}
+
+/*
+ * Report a duplicate only on a terminal. If many hosts have the same cron line,
+ * all but one of them are duplicates, and cron would mail our message from each
+ * of those hosts. But if the earlier run was that of another job, this job is
+ * not run anywhere, and somebody must be told.
+ */
+static void report_duplicate(struct run *run)
+{
+    const struct hf_acquire_out *answer =
+        &hf_session_busy(run->session)->out.acquire;
+    const struct lockrun_options *options = run->options;
+    struct hf_hold_info earlier = once_earlier_run(answer, run->wall);
+    struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
+    const char *what;
+
+    (void)hf_buf_printf(&text, "%s ", options->key ? run->key : "this job");
+    once_describe_duplicate(&run->job_run, answer, &text);
+    what = text.data ? text.data : run->key;
+    run_set_reason(run, what);
+    if (answer->is_other_job || (!options->skips && isatty(STDERR_FILENO)))
+        say(&run->say,
+            "%s; nothing was run; --once-per=off runs it all the same", what);
+    else
+        say_step(&run->say, "%s", what);
+    run_event_busy(run, EVENT_BUSY, &earlier);
+    hooks_busy(run, &earlier, what, busy_status(options));
+    hf_buf_clear(&text);
+}
+
+/* Ends a run that has not got its key. Returns the exit status. */
+static int skip_job(struct run *run)
+{
+    struct hf_hold_info outer;
+
+    if (nested_find(run, &outer))
+        return nested_end(run, &outer);
+    if (!has_waited(run))
+        hf_count_refusal(run->transport, run->key);
+    run->cause = hf_err_name(HF_ERR_BUSY);
+    if (hf_session_busy(run->session)->out.acquire.is_duplicate)
+        report_duplicate(run);
+    else
+        report_busy(run);
+    if (is_output_outside_lock())
+        say(&run->say,
+            "%s was skipped, but the rest of the line (after | or >) ran "
+            "without the lock, and may have emptied a file; lock the whole "
+            "line with lockrun -c 'LINE'",
+            run_name(run));
+    return busy_status(run->options);
 }
 
 static void leave_queue(struct run *run)
@@ -403,7 +440,7 @@ int run_get_key(struct run *run, bool *is_held)
             break;
         case HF_SESSION_BUSY:
             if (gives_up_when_busy(run))
-                return report_busy(run);
+                return skip_job(run);
             status = run_open_session(run);
             break;
         case HF_SESSION_PLACE_LOST:

@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "client/deadline.h"
+#include "cmd/lockrun/once.h"
 
 /* Checks that the duration of an option, if it was given, is between `least_ms`
  * and `most_ms`. "forever" is always accepted. */
@@ -59,15 +60,6 @@ static enum hf_err check_grace(const struct lockrun_options *options,
         hf_duration_print(ttl).text);
 }
 
-struct hf_span limits_hold_min(const struct lockrun_options *options,
-                               const struct hf_class *rules)
-{
-    struct hf_span least =
-        hf_span_ms(options->mode == HF_SHARED ? 0 : rules->hold_min_ms);
-
-    return hf_span_max(options->hold_min.span, least);
-}
-
 unsigned limits_slots(const struct lockrun_options *options,
                       const struct hf_class *rules)
 {
@@ -100,40 +92,6 @@ static enum hf_err check_slots(const struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
-/* For --cluster-cron and --require-arbiter, checks that the lock would really
- * keep other hosts from running the job. */
-static enum hf_err check_cluster_options(const struct lockrun_options *options,
-                                         const struct hf_class *rules,
-                                         bool is_one_host,
-                                         struct hf_error *error)
-{
-    struct hf_span hold_min = limits_hold_min(options, rules);
-
-    if (is_one_host && (options->is_cluster_cron || options->requires_arbiter))
-        return hf_error_set(
-            error, HF_ERR_CONFIG,
-            "%s needs an arbiter, but the store is a file, which other hosts "
-            "do not see; check lockctl config",
-            options->is_cluster_cron ? "--cluster-cron" : "--require-arbiter");
-    if (!options->is_cluster_cron)
-        return HF_ERR_OK;
-    if (!options->key && hf_key_template_is_per_host(rules->key))
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "--cluster-cron needs --key, or a class with "
-                            "scope: fleet, such as batch; "
-                            "otherwise each host has a lock of its own");
-    if (limits_slots(options, rules) > 1)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "--cluster-cron would run the job once for each "
-                            "slot; for that, use -n --skip --hold-min=30s");
-    if (options->jitter.span.ns >= hold_min.ns)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "--jitter must be shorter than --hold-min (%s); "
-                            "otherwise a late host runs the job again",
-                            hf_duration_print(hold_min).text);
-    return HF_ERR_OK;
-}
-
 enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error)
@@ -157,11 +115,14 @@ enum hf_err limits_check(const struct lockrun_options *options,
     if (!err)
         err = check_slots(options, rules, error);
     if (!err)
-        err = check_span(&options->hold_min, "--hold-min", rules->hold_min_ms,
-                         hf_class_min_hold_max_ms(rules), rules, error);
+        err = once_check(options, rules, error);
     if (!err && rules->hold_max_ms > 0)
         err = check_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);
-    return err ? err
-               : check_cluster_options(options, rules, is_one_host, error);
+    if (!err && is_one_host && options->requires_arbiter)
+        err = hf_error_set(
+            error, HF_ERR_CONFIG,
+            "--require-arbiter needs an arbiter, but the store is a file, "
+            "which other hosts do not see; check lockctl config");
+    return err;
 }

@@ -22,10 +22,6 @@ struct hf_span limits_ttl(const struct lockrun_options *options,
 enum hf_err limits_check(const struct lockrun_options *options,
                          const struct hf_class *rules, bool is_one_host,
                          struct hf_error *error);
-/* Returns the minimum time for which the key stays taken, from the options and
- * the class; 0 if there is no minimum. */
-struct hf_span limits_hold_min(const struct lockrun_options *options,
-                               const struct hf_class *rules);
 /* Returns the number of slots (jobs that may run at the same time), from
  * --slots or else from the class; 0 if the run uses no slots. */
 unsigned limits_slots(const struct lockrun_options *options,

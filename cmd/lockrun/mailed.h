@@ -12,4 +12,11 @@
  * deleted file, as they do under cron. */
 bool is_output_mailed(void);
 
+/*
+ * Whether standard error goes to cron, while the shell has connected standard
+ * output to a pipe or has truncated a file for it. That has happened before
+ * lockrun started, and so also if the job is skipped.
+ */
+bool is_output_outside_lock(void);
+
 #endif

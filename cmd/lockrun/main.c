@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cmd/lockrun/as_shell.h"
 #include "cmd/lockrun/dry_run.h"
 #include "cmd/lockrun/explain.h"
 #include "cmd/lockrun/options.h"
@@ -119,7 +120,8 @@ int main(int argc, char **argv)
             "capabilities), because the caller chooses the command"));
         return finish(&say_, &out, &error, status);
     }
-    if (options_read(argc, argv, &options, &opts, &error)) {
+    if (as_shell_prepare(argc, argv, &error) ||
+        options_read(argc, argv, &options, &opts, &error)) {
         status = hf_err_status(error.code);
     } else if (opts.action != HF_OPTS_RUN) {
         (void)hf_opts_answer(&lockrun_tool, &opts, &out);

@@ -13,6 +13,7 @@
 #include "base/hex.h"
 #include "base/siphash.h"
 #include "base/utf8.h"
+#include "cli/shell_line.h"
 #include "client/machine.h"
 #include "cmd/lockrun/busy.h"
 
@@ -146,7 +147,11 @@ void naming_holder(const struct lockrun_options *options,
      * itself. */
     holder->uid = geteuid();
     holder->pid_namespace = busy_pid_namespace();
-    program_describe(program, options->command, holder->program);
+    if (options->line)
+        shell_line_programs(options->line, holder->program,
+                            sizeof(holder->program));
+    if (!options->line || !holder->program[0])
+        program_describe(program, options->command, holder->program);
     if (options->note)
         snprintf(holder->note, sizeof(holder->note), "%s", options->note);
     hf_utf8_replace_invalid(holder->program);

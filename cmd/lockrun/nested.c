@@ -153,6 +153,10 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
 
+    /* The answer to a duplicate names no holder. Ask for the holders only
+     * inside a job, since most runs of a fleet are duplicates. */
+    if (busy->out.acquire.is_duplicate)
+        return getenv("LOCK_KEY") && nested_look_up(run, outer);
     if (busy->out.acquire.blockers.info_count == 0)
         return false;
     *outer = busy->out.acquire.blockers.infos[0];
@@ -164,7 +168,7 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
      * and the outer lockrun may be one of them. So ask the store for all
      * holders.
      */
-    if (outer->kind == HF_HOLD || outer->kind == HF_MIN_HOLD)
+    if (outer->kind == HF_HOLD)
         return false;
     return nested_look_up(run, outer);
 }
@@ -193,7 +197,7 @@ static void warn_of_ignored_options(const struct run *run,
     } rows[] = {
         {"--ttl", options->ttl.is_given},
         {"--grace", options->grace.is_given},
-        {"--hold-min", options->hold_min.is_given},
+        {"--once-per", options->once_per_ms > 0},
         {"--max-run", options->max_run.is_given},
         {"--restart", options->restarts},
         {"--leftover", options->leftover_word.is_given},

@@ -126,25 +126,6 @@ static enum hf_err read_command(struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
-static enum hf_err read_cluster_cron(struct lockrun_options *options,
-                                     struct hf_error *error)
-{
-    if (options->wait.is_given || options->restarts ||
-        options->mode == HF_SHARED)
-        return refuse(error, "--cluster-cron cannot be used with -w, "
-                             "--restart or -s: every host would run the job");
-    options->is_try = options->skips = true;
-    /*
-     * With --cluster-cron, --hold-min defaults to 30s, which is half of cron's
-     * shortest period of a minute. A host whose clock is up to 30s behind still
-     * finds the key taken, and so does not repeat this run. A host whose clock
-     * is up to 30s ahead finds the key free for the next run.
-     */
-    if (!options->hold_min.is_given)
-        options->hold_min.span = hf_span_ms(30000);
-    return HF_ERR_OK;
-}
-
 enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
                          struct hf_opts *opts, struct hf_error *error)
 {
@@ -162,11 +143,9 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
      * so that the workers of a crashed service do not keep the lock. */
     if (options->restarts && !options->leftover_word.is_given)
         options->leftover = LEFTOVER_KILL;
-    if (options->is_cluster_cron && read_cluster_cron(options, error))
-        return error->code;
-    if (options->hold_min.is_given && options->mode == HF_SHARED)
-        return refuse(error, "--hold-min keeps others out, and --shared lets "
-                             "them in: use only one of them");
+    if (options->once_per &&
+        hf_period_parse(options->once_per, &options->once_per_ms, error))
+        return hf_error_wrap(error, "--once-per");
     if (options->expect_every.is_given && options->joins)
         return refuse(error, "--expect-every must see the job end, so it "
                              "cannot be used with --nested=join");

@@ -28,7 +28,8 @@ struct lockrun_options {
     int mode; /* enum hf_mode */
     struct hf_opt_number conflict;
     bool skips;
-    bool is_cluster_cron;
+    const char *once_per;
+    bool is_until_success;
     bool requires_arbiter;
     struct hf_opt_number slots;
     bool is_one_per_host;
@@ -39,7 +40,6 @@ struct lockrun_options {
     const char *key;
     struct hf_opt_span ttl;
     struct hf_opt_span grace;
-    struct hf_opt_span hold_min;
     struct hf_opt_span max_run;
     const char *note;
     const char *store;
@@ -61,6 +61,7 @@ struct lockrun_options {
     struct hf_opt_number explained;
 
     /* ---- derived by options_read ---- */
+    int64_t once_per_ms;    /* as from hf_period_parse; 0 if not given */
     bool joins;             /* --nested=join */
     enum leftover leftover; /* --leftover */
     char **command;         /* the command to run, NULL-terminated */

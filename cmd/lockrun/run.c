@@ -179,7 +179,6 @@ static int get_random(struct run *run, void *to, size_t size)
 int run_open_session(struct run *run)
 {
     struct hf_session_options with = {
-        .hold_min = run->options->hold_min.span,
         .grace = {-1},
     };
     struct hf_error error;
@@ -314,7 +313,13 @@ static int run_once(struct run *run)
     int status;
     int number;
 
+    /* This moment decides the run's period, so nothing that waits comes first.
+     */
+    run->job_run.started_ms = run->sys->wall(run->sys).ns / 1000000;
+    run->job_run.is_expected = run->options->expect_every.is_given;
     status = open_events(run);
+    if (!status)
+        status = get_random(run, run->job_run.id, sizeof(run->job_run.id));
     if (!status)
         status = find_program(run);
     if (!status)
@@ -340,7 +345,10 @@ static int run_once(struct run *run)
         run_read_clocks(run);
         hf_session_free(run->session, run->now, run->wall);
     }
-    if ((is_held ? !status : run->was_refused) &&
+    /* The release records a success, unless the job held no key, or a slot:
+     * what is expected of all slots is in the record of the first. */
+    if ((is_held ? !status && (run->slots.count || run->is_unlocked)
+                 : run->was_refused) &&
         run->options->expect_every.is_given)
         run_expect(run, is_held);
     if (run->transport)

@@ -51,6 +51,8 @@ struct run {
     struct hf_open_options store;
     struct hf_transport *transport;
     struct hf_session *session;
+    /* What the service is told of this run. It is the same in all sessions. */
+    struct hf_job_run job_run;
     struct watch watch;
     /* The token of the job, or 0 before the grant. It is kept here because
      * --on-failure runs after the session has been freed. */
@@ -76,8 +78,7 @@ struct run {
     bool has_arrived[NSIG];
     /* The key was refused because it is taken, an operator has frozen it, or a
      * quota is used up. The flag stays false if the run was refused as a
-     * duplicate: another host or user is running the same job, or has just run
-     * it. */
+     * duplicate: the job has had its run in this period. */
     bool was_refused;
     /* We have waited for the job of a killed holder to end, and have asked for
      * the key again. */

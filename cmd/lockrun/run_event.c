@@ -10,7 +10,6 @@ static const char *const relations[] = {
     [HF_HOLD] = "holder",
     [HF_SHARE] = "holder",
     [HF_WAITER] = "waiter",
-    [HF_MIN_HOLD] = "kept",
 };
 
 void run_event(const struct run *run, enum event_kind kind)
@@ -46,8 +45,13 @@ void run_event_busy(const struct run *run, enum event_kind kind,
         hf_json_u64(&event.json, "place", busy->out.acquire.position);
         hf_json_u64(&event.json, "waiting", busy->out.acquire.blockers.waiting);
     }
-    if (holder)
+    if (busy->out.acquire.is_duplicate) {
+        hf_json_object(&event.json, "duplicate_of");
+        hf_hold_json_who(&event.json, holder);
+        hf_json_object_end(&event.json);
+    } else if (holder) {
         add_holder(&event.json, holder);
+    }
     event_end(&event);
 }
 

@@ -15,17 +15,7 @@
     .ttl_max_ms = 600000, .wait_max_ms = INT64_C(86400000), .shared = true,    \
     .key = "local/" word "/{command path}"
 
-/*
- * The duplicate window is the time after an exclusive grant in which other
- * hosts cannot repeat the job (core/min_hold.h). It makes a cron job that is
- * installed on many hosts run on only one of them. In the class `batch` the
- * window is 30 s, half of cron's shortest period. Suppose that one host has
- * started a cron job on time. Another host that starts the same run up to 30 s
- * late is then refused. But a host that starts the next minute's run up to 30 s
- * early still gets the key.
- */
-const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true,
-                                        .duplicate_window_ms = 30000};
+const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true};
 const struct hf_class hf_class_default = {BUILT_IN("default")};
 const struct hf_class *const hf_classes_built_in[] = {&hf_class_batch,
                                                       &hf_class_default, NULL};
@@ -39,12 +29,37 @@ const struct hf_class *hf_class_built_in(const char *name)
     return NULL;
 }
 
-int64_t hf_class_min_hold_max_ms(const struct hf_class *class)
+bool hf_class_has_default_period(const struct hf_class *class)
 {
-    if (!class->hold_max_ms || class->hold_max_ms > HF_TTL_MOST_MS)
-        return HF_TTL_MOST_MS;
-    return class->hold_max_ms > class->hold_min_ms ? class->hold_max_ms
-                                                   : class->hold_min_ms;
+    return !class->once_per_ms && strcmp(class->name, hf_class_batch.name) == 0;
+}
+
+const char *hf_class_retired_field(const struct hf_class *class)
+{
+    /* Version 0.9.0 stored this window for `batch` although no file set it. The
+     * default period has taken its place. */
+    bool is_built_in = hf_class_has_default_period(class) &&
+                       class->retired.duplicate_window_ms == 30000;
+
+    if (class->retired.hold_min_ms)
+        return "hold_min";
+    if (class->retired.duplicate_window_ms && !is_built_in)
+        return "duplicate_window";
+    return NULL;
+}
+
+enum hf_err hf_class_check_retired(const struct hf_class *class,
+                                   struct hf_error *error)
+{
+    const char *field = hf_class_retired_field(class);
+
+    if (!field)
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "class %s has the field %s, which once_per has "
+                        "replaced; change %s.yaml (see holdfast-class(5)), and "
+                        "on an arbiter run lockctl policy apply",
+                        class->name, field, class->name);
 }
 
 /*

@@ -55,16 +55,15 @@ struct hf_class {
     int64_t wait_max_ms;
     /* How long a job may hold a key; 0 means no limit. */
     int64_t hold_max_ms;
-    /* The minimum hold (core/min_hold.h): how long after an exclusive grant the
-     * key stays taken, even if the job ends sooner; or 0. */
-    int64_t hold_min_ms;
-    /*
-     * The duplicate window (core/min_hold.h): for this long after an exclusive
-     * grant, other hosts cannot get the key to repeat the job, but the client
-     * that got the grant can. So a cron job that is installed on many hosts
-     * runs on only one of them. 0 means no window.
-     */
-    int64_t duplicate_window_ms;
+    /* The period in which lockrun runs a job once (api/period.h),
+     * HF_PERIOD_OFF, or 0 if it is not set; see hf_class_has_default_period. */
+    int64_t once_per_ms;
+    /* Fields of version 0.9.0, which a file or a stored policy may still have;
+     * see hf_class_retired_field. */
+    struct {
+        int64_t hold_min_ms;
+        int64_t duplicate_window_ms;
+    } retired;
     /* How many jobs may run at once under one key, or 0 if the class has no
      * slots. If the class has slots, a job does not lock KEY itself, but one of
      * KEY/slot-1, KEY/slot-2 and so on (api/key.h). */
@@ -108,7 +107,7 @@ struct hf_class {
 
 /*
  * The built-in classes. `default` applies if no class is named. `batch` is the
- * same, except that it sets `fleet` and `duplicate_window_ms`.
+ * same, except that it sets `fleet`, and has a default period.
  */
 extern const struct hf_class hf_class_default;
 extern const struct hf_class hf_class_batch;
@@ -120,11 +119,20 @@ extern const struct hf_class *const hf_classes_built_in[];
 const struct hf_class *hf_class_built_in(const char *name);
 
 /*
- * Return the longest minimum hold (see `hold_min_ms`) that a client may ask
- * for. This is the larger of the class's hold_max_ms and hold_min_ms. But it is
- * 24 h if hold_max_ms is 0 or exceeds 24 h.
+ * Return whether a job of this class that names no period runs once in each
+ * minute, except that the owner of that run may repeat it. That is so for the
+ * class `batch`, unless it sets once_per.
  */
-int64_t hf_class_min_hold_max_ms(const struct hf_class *class);
+bool hf_class_has_default_period(const struct hf_class *class);
+
+/*
+ * Return the name of a field of the class that is no longer obeyed, as a static
+ * string, or NULL. Such a class grants nothing, because its jobs rely on that
+ * field. hf_class_check_retired returns CONFIG for it, and names the remedy.
+ */
+const char *hf_class_retired_field(const struct hf_class *class);
+enum hf_err hf_class_check_retired(const struct hf_class *class,
+                                   struct hf_error *error);
 
 /*
  * Return a hash of the rules that determine which keys a job of the class

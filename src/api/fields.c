@@ -11,8 +11,7 @@
 
 #include "api/run.h"
 
-static const char *const kind_names[] = {"hold", "share", "waiter", "floor",
-                                         NULL};
+static const char *const kind_names[] = {"hold", "share", "waiter", NULL};
 static const char *const error_names[] = {
 #define HF_ERR(name, word, status, text) [HF_ERR_##name] = word,
 #include "base/err.def"
@@ -38,9 +37,6 @@ static const char *const error_names[] = {
     HF_FIELD_NAMES_AS("kind", type, at kind, ALWAYS, kind_names),              \
         HF_FIELD_AS("key", type, at key, TEXT, ALWAYS),                        \
         HF_FIELD_AS("token", type, at token, DECIMAL, OPTIONAL),               \
-        HF_FIELD_AS("kept_token", type, at who.kept_token, DECIMAL, OPTIONAL), \
-        HF_FIELD_AS("duplicate_window", type, at who.min_hold.is_window, BOOL, \
-                    OPTIONAL),                                                 \
         HF_FIELD_NAMES_AS("mode", type, at who.mode, ALWAYS, hf_mode_names),   \
         HF_FIELD_AS("class", type, at who.class_name, TEXT, OPTIONAL),         \
         HF_FIELD_AS("identity", type, at who.identity, TEXT, OPTIONAL),        \
@@ -143,7 +139,6 @@ const struct hf_field hf_wire_problem_fields[] = {
 static const struct hf_field nothing[] = {HF_FIELD_END};
 #define DESCRIBE_in nothing
 #define SESSION_CLOSE_out nothing
-#define END_MIN_HOLD_out nothing
 #define WITHDRAW_out nothing
 #define MAP_SHOW_in SHOW_in
 #define SHOW_out LIST_out
@@ -166,8 +161,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("wait_default_ms", out.rules.wait_default_ms, I64, OPTIONAL),
     MEMBER("wait_max_ms", out.rules.wait_max_ms, I64, OPTIONAL),
     MEMBER("hold_max_ms", out.rules.hold_max_ms, I64, OPTIONAL),
-    MEMBER("hold_min_ms", out.rules.hold_min_ms, I64, OPTIONAL),
-    MEMBER("duplicate_window_ms", out.rules.duplicate_window_ms, I64, OPTIONAL),
+    MEMBER("once_per_ms", out.rules.once_per_ms, I64, OPTIONAL),
     MEMBER("slots", out.rules.slots, I64, OPTIONAL),
     MEMBER("one_per_host", out.rules.one_per_host, BOOL, OPTIONAL),
     MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
@@ -253,7 +247,8 @@ static const struct hf_field ACQUIRE_in[] = {
     MEMBER("wait_ms", in.acquire.wait_ms, I64, OPTIONAL),
     MEMBER("grant", in.acquire.grant, HEX, OPTIONAL),
     MEMBER("digest", in.acquire.digest, U32, OPTIONAL),
-    MEMBER("hold_min_ms", in.acquire.hold_min_ms, I64, OPTIONAL),
+    HF_JOB_RUN_FIELDS("", struct hf_request, in.acquire.run.),
+    MEMBER("clock_ms", in.acquire.clock_ms, I64, OPTIONAL),
     MEMBER("owner_id", in.acquire.owner_id, HEX, OPTIONAL),
     WHO(struct hf_request, in.acquire.holder.),
     HF_FIELD_END,
@@ -264,21 +259,14 @@ static const struct hf_field ACQUIRE_out[] = {
     SESSION,
     TTL(out.acquire),
     UNSURE,
-    MEMBER("hold_min_ms", out.acquire.hold_min_ms, I64, OPTIONAL),
     MEMBER("duplicate", out.acquire.is_duplicate, BOOL, OPTIONAL),
+    MEMBER("other_job", out.acquire.is_other_job, BOOL, OPTIONAL),
+    HF_JOB_START_FIELDS("earlier_", struct hf_request, out.acquire.earlier.),
     MEMBER("waited", out.acquire.waited, BOOL, OPTIONAL),
     MEMBER("place", out.acquire.position, U64, OPTIONAL),
     WAITING(out.acquire.blockers),
     HOLDERS(out.acquire.blockers),
     HF_FIELD_IGNORE_OTHERS,
-};
-
-static const struct hf_field END_MIN_HOLD_in[] = {
-    SECRET,
-    SESSION,
-    MEMBER("token", in.hold.token, DECIMAL, OPTIONAL),
-    MEMBER("owner_id", in.hold.owner_id, HEX, OPTIONAL),
-    HF_FIELD_END,
 };
 
 static const struct hf_field renewed_fields[] = {
@@ -322,7 +310,7 @@ static const struct hf_field NOT_STARTED_in[] = {
 
 #define DUE(name, member, kind)                                                \
     HF_FIELD_AS(name, struct hf_expectation, due.member, kind, OPTIONAL)
-const struct hf_field hf_expectation_fields[] = {
+static const struct hf_field expectation_fields[] = {
     HF_FIELD(struct hf_expectation, key, TEXT, ALWAYS),
     HF_FIELD(struct hf_expectation, by, TEXT, OPTIONAL),
     DUE("every_ms", every_ms, I64),
@@ -345,8 +333,9 @@ static const struct hf_field FORGET_in[] = {
 #define EXPECT_LIST_in QUOTA_LIST_in
 static const struct hf_field EXPECT_LIST_out[] = {
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.expected.items,
-                     out.expected.count, ALWAYS, hf_expectation_fields),
+                     out.expected.count, ALWAYS, expectation_fields),
     MEMBER("more", out.expected.more, BOOL, OPTIONAL),
+    MEMBER("unrecorded", out.expected.has_unrecorded, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 #define EXPECT_out EXPECT_LIST_out
@@ -540,6 +529,22 @@ static const struct hf_field MAP_MOVE_in[] = {
     MEMBER("ids", in.step.ids, HEX, ALWAYS),
     HF_FIELD_END,
 };
+
+static const struct hf_field job_copy_fields[] = {
+    HF_FIELD(struct hf_job_copy, key, TEXT, ALWAYS),
+    HF_FIELD(struct hf_job_copy, record, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+#define JOB_COPIES(at)                                                         \
+    HF_FIELD_LIST_AS("copies", struct hf_request, at.items, at.count,          \
+                     OPTIONAL, job_copy_fields)
+static const struct hf_field JOB_EXPORT_in[] = {
+    CLUSTER, MEMBER("after", in.list.after, TEXT, OPTIONAL), HF_FIELD_END};
+static const struct hf_field JOB_EXPORT_out[] = {JOB_COPIES(out.copies),
+                                                 HF_FIELD_IGNORE_OTHERS};
+static const struct hf_field JOB_IMPORT_in[] = {CLUSTER, JOB_COPIES(in.copies),
+                                                HF_FIELD_END};
+#define JOB_IMPORT_out nothing
 
 static const struct hf_field freeze_fields[] = {
     HF_FIELD(struct hf_freeze, prefix, TEXT, ALWAYS),

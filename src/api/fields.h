@@ -56,8 +56,7 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("wait_default_ms", wait_default_ms, I64),              \
         HF_CLASS_MEMBER("wait_max_ms", wait_max_ms, I64),                      \
         HF_CLASS_MEMBER("hold_max_ms", hold_max_ms, I64),                      \
-        HF_CLASS_MEMBER("hold_min_ms", hold_min_ms, I64),                      \
-        HF_CLASS_MEMBER("duplicate_window_ms", duplicate_window_ms, I64),      \
+        HF_CLASS_MEMBER("once_per_ms", once_per_ms, I64),                      \
         HF_CLASS_MEMBER("slots", slots, I64),                                  \
         HF_CLASS_MEMBER("one_per_host", one_per_host, BOOL),                   \
         HF_CLASS_MEMBER("entity", entity, BOOL),                               \
@@ -78,6 +77,31 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("reserves", reserves, TEXT)
 
 extern const struct hf_field hf_policy_head_fields[];
-extern const struct hf_field hf_expectation_fields[];
+
+/*
+ * The fields of a struct hf_job_run, and of a struct hf_job_start, inside
+ * `type`. `at` is the path to that struct with its trailing dot, and `prefix`
+ * is put before the name of each field. Both leave out the run's `owner`, which
+ * only the service may set.
+ */
+#define HF_JOB_RUN_FIELDS(prefix, type, at)                                    \
+    HF_FIELD_AS(prefix "started_ms", type, at started_ms, I64, OPTIONAL),      \
+        HF_FIELD_AS(prefix "run_id", type, at id, HEX, OPTIONAL),              \
+        HF_FIELD_AS(prefix "period_ms", type, at period_ms, I64, OPTIONAL),    \
+        HF_FIELD_AS(prefix "period_start_ms", type, at period_start_ms, I64,   \
+                    OPTIONAL),                                                 \
+        HF_FIELD_AS(prefix "until_success", type, at until_success, BOOL,      \
+                    OPTIONAL),                                                 \
+        HF_FIELD_AS(prefix "may_repeat", type, at may_repeat, BOOL, OPTIONAL), \
+        HF_FIELD_AS(prefix "expected", type, at is_expected, BOOL, OPTIONAL)
+#define HF_JOB_START_FIELDS(prefix, type, at)                                  \
+    HF_FIELD_AS(prefix "started_ms", type, at run.started_ms, I64, OPTIONAL),  \
+        HF_FIELD_AS(prefix "period_ms", type, at run.period_ms, I64,           \
+                    OPTIONAL),                                                 \
+        HF_FIELD_AS(prefix "identity", type, at identity, TEXT, OPTIONAL),     \
+        HF_FIELD_AS(prefix "host", type, at host, TEXT, OPTIONAL),             \
+        HF_FIELD_AS(prefix "pid", type, at pid, U32, OPTIONAL),                \
+        HF_FIELD_AS(prefix "uid", type, at uid, U32, OPTIONAL),                \
+        HF_FIELD_AS(prefix "program", type, at program, TEXT, OPTIONAL)
 
 #endif

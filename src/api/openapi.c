@@ -417,7 +417,7 @@ static void add_problems(struct hf_json *json, enum hf_request_kind kind)
     add_problem(json, "403", "The client may not do this.");
     add_problem(json, "404",
                 "The class, or what is to be changed, is unknown.");
-    if (row->sender == HF_SENDER_OWNER || kind == HF_REQUEST_END_MIN_HOLD)
+    if (row->sender == HF_SENDER_OWNER)
         add_problem(json, "410", "The session has ended, or is revoked.");
     if (kind == HF_REQUEST_ACQUIRE)
         add_problem(json, "421", "The session is in another cluster.");
@@ -445,7 +445,7 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
     } else {
         add_answer(json, kind, "200", "Done.");
     }
-    if (kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_END_MIN_HOLD)
+    if (kind == HF_REQUEST_RELEASE)
         add_answer(json, kind, "412", "There is no such hold.");
     if (kind == HF_REQUEST_MAP_MOVE || kind == HF_REQUEST_EPOCH_ADVANCE)
         add_answer(json, kind, "412", "The record has changed meanwhile.");

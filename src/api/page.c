@@ -71,7 +71,7 @@ void hf_page_end_at(struct hf_records *page, const char *cursor)
 
 void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
 {
-    size_t counts[HF_MIN_HOLD + 1] = {0};
+    size_t counts[HF_HOLD_KINDS] = {0};
     char last[HF_CURSOR_SIZE] = "";
     size_t bytes = 0;
     size_t count;
@@ -86,9 +86,7 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
         bytes += hf_info_bytes(info);
         counts[info->kind]++;
         /* Never end the page between two records with the same cursor, because
-         * the next page begins after that cursor. For example, a lock has the
-         * same cursor as the record that keeps its key taken after the release
-         * (the minimum hold). */
+         * the next page begins after that cursor. */
         if (strcmp(cursor, last) != 0 &&
             (bytes > PAGE_BYTES || counts[info->kind] > in->limit ||
              (page->next[0] && strcmp(cursor, page->next) > 0)))

@@ -11,10 +11,9 @@
  * of the answer. All texts are NUL-terminated.
  *
  * A *session* is a lease together with the holds that are attached to it. A
- * *hold* is a granted lock, and a *share* is a shared hold. A *minimum hold* is
- * a record that keeps a key taken for some time after its grant, even if the
- * holder releases the key sooner. A *class* is the configuration for one kind
- * of lock (api/class.h).
+ * *hold* is a granted lock, and a *share* is a shared hold. A *job* is a key
+ * whose runs are recorded (core/job.h). A *class* is the configuration for one
+ * kind of lock (api/class.h).
  *
  * The *epoch* is the upper part of a fencing token (api/token.h). It is
  * *advanced*, that is, raised, whenever the store's revisions might repeat, as
@@ -32,6 +31,7 @@
 #include "api/class.h"
 #include "api/enrollment.h"
 #include "api/key.h"
+#include "api/period.h"
 #include "api/shard_map.h"
 #include "api/token.h"
 #include "base/err.h"
@@ -180,30 +180,42 @@ struct hf_session_ref {
 };
 
 /*
- * The minimum hold that comes with a grant: a time for which the key stays
- * taken even after a release (core/min_hold.h). The service sets all members.
+ * One run of a job, as its client describes it. It is all zeros for a lock that
+ * is not a job. Times are in ms since 1970, by the client's wall clock.
  */
-struct hf_min_hold {
-    int64_t ms; /* the duration; 0 if there is no minimum hold */
-    /* Identifies the owner of the minimum hold, which is the client that got
-     * the grant. It is a keyed hash of that client's identity and owner id
-     * (client/owner_id.h), or 0 if there is no owner. */
+struct hf_job_run {
+    /* When the run was started, before any delay, retry or wait. */
+    int64_t started_ms;
+    /* Random bytes that are the same in all requests of this run, also in
+     * different sessions. If they are all zeros, the grant id is used. */
+    uint8_t id[HF_GRANT_ID_SIZE];
+    /* The period in which the job runs only once (api/period.h), or 0; and the
+     * beginning of the period that contains `started_ms`. */
+    int64_t period_ms;
+    int64_t period_start_ms;
+    /* Only a run that has succeeded uses up the period. */
+    bool until_success;
+    /* The same user on the same machine may run the job again in its period. */
+    bool may_repeat;
+    /* A success of this run keeps the job from being overdue; see EXPECT. */
+    bool is_expected;
+    /* Set by the service if `may_repeat` is: a keyed hash of the client's
+     * identity and owner id (client/owner_id.h). 0 matches no owner. */
     uint64_t owner;
-    /* The minimum hold is of a weaker kind, called a duplicate window. It keeps
-     * other clients from repeating the job, but does not block its owner. */
-    bool is_window;
-    /*
-     * This minimum hold has overwritten the duplicate window (see `is_window`)
-     * of an earlier run by the same owner. A minimum hold is normally deleted
-     * if its job does not start. This one is kept, because other hosts must
-     * still not repeat the earlier run.
-     */
-    bool replaces_window;
+};
+
+/* A run that was granted its key, and who ran it, as in struct hf_holder. */
+struct hf_job_start {
+    struct hf_job_run run;
+    char identity[HF_IDENTITY_SIZE];
+    char host[HF_HOST_SIZE];
+    uint32_t pid;
+    uint32_t uid;
+    char program[HF_PROGRAM_SIZE];
 };
 
 /*
- * The content of the store's record of a hold, a share, a waiter or a minimum
- * hold.
+ * The content of the store's record of a hold, a share or a waiter.
  */
 struct hf_holder {
     uint32_t version; /* the version of the record format, 1 */
@@ -232,9 +244,7 @@ struct hf_holder {
      * on this machine, core/age.c computes the age of the record from this
      * time. */
     int64_t since_steady_ms;
-    struct hf_min_hold min_hold;
-    /* For a minimum hold: the token of the grant that it came with. */
-    uint64_t kept_token;
+    struct hf_job_run run;
 };
 
 /*
@@ -251,11 +261,9 @@ const char *hf_holder_where(const struct hf_holder *who);
  */
 bool hf_holder_is_workload(const struct hf_holder *who);
 
-/*
- * The kinds of record that a key can have. HF_MIN_HOLD keeps the key taken
- * until the lease of that record expires.
- */
-enum hf_hold_kind { HF_HOLD, HF_SHARE, HF_WAITER, HF_MIN_HOLD };
+/* The kinds of record that a session can have for a key. */
+enum hf_hold_kind { HF_HOLD, HF_SHARE, HF_WAITER };
+enum { HF_HOLD_KINDS = HF_WAITER + 1 };
 
 /* How a job ended, as its client reports when it releases the key. */
 enum hf_ending {
@@ -365,8 +373,7 @@ struct hf_force {
     struct hf_hold_info hold; /* the hold to end, without age and lease data */
     /* The guarded resource refuses outdated tokens, so the approval deletes the
      * hold at once. If this is false, the approval only revokes the holder's
-     * session, so that it cannot be renewed, and the hold ends later. If `hold`
-     * is a minimum hold, it is deleted at once in both cases. */
+     * session, so that it cannot be renewed, and the hold ends later. */
     bool fenced;
     char asked_as[HF_IDENTITY_SIZE];
     char approved_as[HF_IDENTITY_SIZE];
@@ -430,8 +437,6 @@ enum hf_event_kind {
     /* A force-release was approved, and has deleted the hold. */
     HF_EVENT_FORCED,
     HF_EVENT_NOT_STARTED, /* A job has failed before it asked for the key. */
-    HF_EVENT_KEPT,        /* A minimum hold has begun. */
-    HF_EVENT_FREED,       /* A minimum hold has expired, or was ended early. */
     /* The remaining kinds are actions of operators (core/action.h). The event's
      * `force` says who acted and why. FROZEN and THAWED mean that grants below
      * a key prefix were blocked and allowed again; the event's key is that
@@ -557,14 +562,6 @@ struct hf_close_in {
      * the client. With this option, an adopted session is not closed. See
      * core/op_session.c. */
     bool unless_adopted;
-    /* After closing the session, the arbiter also ends the minimum hold of
-     * `key`. */
-    bool ends_min_hold;
-};
-struct hf_close_out {
-    /* With `unless_adopted`: another arbiter has given the session to the
-     * client, or may have done so. */
-    bool was_adopted;
 };
 
 struct hf_job_in {
@@ -605,12 +602,12 @@ struct hf_acquire_in {
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The client sets host, pid, pid_namespace, program and note. */
     struct hf_holder holder;
-    /* The minimum hold to go with an exclusive grant: 0, or 1 s to 24 h. The
-     * class may raise it. */
-    int64_t hold_min_ms;
-    /* A random id of this user on this machine (client/owner_id.h), by which
-     * the client can later be recognized as the owner of the minimum hold. If
-     * the id is all zeros, the minimum hold has no owner. */
+    struct hf_job_run run;
+    /* For a run with a period: the client's wall clock when it sent this copy
+     * of the request, in ms since 1970. */
+    int64_t clock_ms;
+    /* For a run with `may_repeat`: a random id of this user on this machine
+     * (client/owner_id.h). If it is all zeros, nobody can repeat the run. */
     uint8_t owner_id[HF_OWNER_ID_SIZE];
     /* If not 0, the `digest` of the class as the client has read it. If the
      * class has changed since, the request fails with OUTDATED. */
@@ -635,32 +632,35 @@ struct hf_acquire_out {
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The TTL of the session, if the arbiter has opened it. */
     int64_t ttl_ms;
-    int64_t hold_min_ms; /* The duration of the grant's minimum hold, or 0. */
-    bool is_duplicate;   /* BUSY: another owner has just run the same job. */
-    bool waited;         /* The key was granted after a wait in the queue. */
+    /* BUSY: the job has already had its run in this period, which is `earlier`.
+     * `blockers` is then empty. */
+    bool is_duplicate;
+    struct hf_job_start earlier;
+    /* That run had another program, user or length of period. So two jobs
+     * probably share a key by mistake, and a person should be told. */
+    bool is_other_job;
+    bool waited; /* The key was granted after a wait in the queue. */
     /* An earlier copy of the request had already got the key. Not on the
      * wire. */
     bool is_repeat;
 };
 
 /*
- * The input of three requests.
+ * The input of two requests.
  *
  * RELEASE names one hold of `key`; see hf_request_set_hold.
  *
  * WITHDRAW keeps delayed copies of an ACQUIRE from taking the key. It has the
  * grant id and the mode of that ACQUIRE, and the token that the client has got,
  * or 0.
- *
- * END_MIN_HOLD identifies the minimum hold by the request's session or, if
- * there is no session, by `token` and `owner_id`.
  */
 struct hf_hold_in {
     enum hf_mode mode;
     uint8_t grant[HF_GRANT_ID_SIZE];
     uint64_t token;
-    struct hf_holder holder; /* filled in as for ACQUIRE */
-    uint8_t owner_id[HF_OWNER_ID_SIZE];
+    /* RELEASE: the hold is a run of a job. Not on the wire, because an arbiter
+     * finds that in the record of the hold. */
+    bool is_job;
     bool last; /* RELEASE: this is the session's last hold. */
     /* RELEASE: how the job ended. It is recorded unless its ending is
      * UNKNOWN. */
@@ -692,7 +692,7 @@ struct hf_list_in {
     /* The cursor where the previous page ended; "" for the first page. */
     char after[HF_CURSOR_SIZE];
     bool all;   /* Ask client/call.h to fetch all pages. Not on the wire. */
-    bool ended; /* List the last runs (core/last_run.h) instead of the holds. */
+    bool ended; /* List the last runs (core/job.h) instead of the holds. */
     /* If not 0, list the keys that were refused within this many ms
      * (api/refusals.h) instead of the holds. Each entry has the count in
      * `refused`, and the time of the last refusal in who.since_wall_ms. */
@@ -845,7 +845,7 @@ struct hf_trail_out {
 
 /*
  * The state of an expected job, which is a job that must succeed at least once
- * in every interval, and is overdue otherwise (docs/internals/overdue.md).
+ * in every interval, and is overdue otherwise (docs/internals/jobs.md).
  * Points in time are in ms since 1970, by the service's clock.
  */
 struct hf_due {
@@ -869,8 +869,7 @@ struct hf_due {
 };
 struct hf_expectation {
     char key[HF_KEY_SIZE];
-    /* A hash of the identity that added the job. Each identity may add only a
-     * limited number of jobs. */
+    /* A hash of the identity that first expected the job. */
     char by[HF_KEY_HASH_SIZE];
     /* A keyed hash that stands for the key without revealing it. */
     uint64_t alias;
@@ -885,10 +884,33 @@ struct hf_expectations {
     struct hf_expectation *items;
     size_t count;
     bool more; /* the list may be incomplete */
+    /* Within the last day, a job ran without getting a record, because its
+     * identity had too many. */
+    bool has_unrecorded;
+    /* How many records were read for this list. Not on the wire. */
+    uint64_t scanned;
 };
 struct hf_forget_in {
     uint64_t token; /* see `token` in struct hf_due */
     bool dry_run;
+    /* Delete the job's record to make room for another, unless the job is
+     * expected or its period still lasts. Not on the wire. */
+    bool evicts;
+};
+
+/*
+ * The records of jobs on their way to another cluster (core/op_job_move.c). A
+ * list has at most HF_JOB_COPIES_MAX, and fits into one request.
+ */
+enum { HF_JOB_RECORD_SIZE = HF_STORE_VALUE_BYTES_MAX, HF_JOB_COPIES_MAX = 15 };
+struct hf_job_copy {
+    char key[HF_KEY_SIZE];
+    /* The record as it is stored. For JOB_IMPORT, "" deletes the record. */
+    char record[HF_JOB_RECORD_SIZE];
+};
+struct hf_job_copies {
+    struct hf_job_copy *items;
+    size_t count;
 };
 
 /*
@@ -1070,6 +1092,9 @@ struct hf_request {
      * a WITHDRAW itself. So the transport need not tell an arbiter of the
      * cancellation and wait for the answer. */
     bool sender_withdraws;
+    /* Set by an arbiter: the caller has as many records of jobs as it may, so
+     * this request must not create another. */
+    bool is_at_job_limit;
     struct hf_request_box *box; /* the box that owns the request, or NULL */
 
     /* The input; use only the member that belongs to `kind`. A request can be
@@ -1089,6 +1114,7 @@ struct hf_request {
         struct hf_watch_in watch;
         struct hf_trail_in trail;
         struct hf_forget_in forget;
+        struct hf_job_copies copies; /* JOB_IMPORT; in the caller's memory */
         struct hf_force_in force;
         struct hf_freeze_in freeze;
         struct hf_epoch_show_in epoch_show;
@@ -1120,9 +1146,8 @@ struct hf_request {
     /* A large namespace is near its quota, so this request made the store count
      * all records of the namespace, which is expensive. Not on the wire. */
     bool is_near_quota;
-    /* The lease that the request has created for a minimum hold (ACQUIRE) or
-     * for the record that blocks delayed copies of an ACQUIRE (WITHDRAW). Not
-     * on the wire. */
+    /* The lease that the request has created for the record that blocks delayed
+     * copies of an ACQUIRE (WITHDRAW). Not on the wire. */
     hf_lease_id fixed_lease;
     /* When the attempt that got this answer was sent. The client counts the
      * deadline of its lease from this time. */
@@ -1134,13 +1159,13 @@ struct hf_request {
     union {
         struct hf_class rules; /* the answer to DESCRIBE */
         struct hf_open_out open;
-        struct hf_close_out close;
         struct hf_acquire_out acquire;
         struct hf_renew_out renew;
         struct hf_records records;
         struct hf_watch_out watch;
         struct hf_trail_out trail;
         struct hf_expectations expected;
+        struct hf_job_copies copies;
         struct hf_force_out forces;
         struct hf_freeze_out freezes;
         /* The answer to EPOCH_SHOW and EPOCH_ADVANCE. */

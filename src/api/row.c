@@ -106,8 +106,6 @@ static const char *cause_of(const struct hf_event *event)
     case HF_EVENT_GRANTED:
     case HF_EVENT_FORCE_ASKED:
     case HF_EVENT_NOT_STARTED:
-    case HF_EVENT_KEPT:
-    case HF_EVENT_FREED:
     case HF_EVENT_FROZEN:
     case HF_EVENT_THAWED:
     case HF_EVENT_POLICY:
@@ -152,9 +150,9 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                                  .force = event->force,
                                  .result = event->result};
     row->who.version = row->who.epoch = 0;
-    row->who.pid_namespace = row->who.kept_token = 0;
+    row->who.pid_namespace = 0;
     row->who.since_steady_ms = 0;
-    memset(&row->who.min_hold, 0, sizeof(row->who.min_hold));
+    memset(&row->who.run, 0, sizeof(row->who.run));
     snprintf(row->change, sizeof(row->change), "%s",
              hf_event_names[event->kind]);
     snprintf(row->cause, sizeof(row->cause), "%s", cause_of(event));

@@ -74,8 +74,8 @@ struct hf_audit_row {
      * back. */
     int64_t step_ms;
     uint64_t token; /* the token of a hold or share */
-    /* The holder, without version, epoch, pid_namespace, since_steady_ms,
-     * min_hold and kept_token. */
+    /* The holder, without version, epoch, pid_namespace, since_steady_ms and
+     * run. */
     struct hf_holder who;
     struct hf_force_summary force;
     struct hf_result result; /* how the job ended, as in struct hf_event */

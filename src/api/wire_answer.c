@@ -28,6 +28,8 @@ static int status_of(enum hf_err code)
         [HF_ERR_NOSPACE] = 503,
         [HF_ERR_DAMAGED] = 503,
         [HF_ERR_SUSPENDED] = 503,
+        /* The wrong clock may be ours, so the client should ask the others. */
+        [HF_ERR_CLOCK] = 503,
         /* BUSY comes from a policy apply that finds the class in use. */
         [HF_ERR_OUTDATED] = 422,
         [HF_ERR_BUSY] = 422,

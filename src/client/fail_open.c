@@ -21,6 +21,7 @@ enum hf_failure hf_failure_of(enum hf_err code)
     case HF_ERR_OVERLOADED:
     case HF_ERR_QUOTA:
     case HF_ERR_OUTDATED:
+    case HF_ERR_CLOCK:
     case HF_ERR_NOSPACE:
     case HF_ERR_NOMEM:
     case HF_ERR_DAMAGED:

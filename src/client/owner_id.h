@@ -2,12 +2,11 @@
 /*
  * The owner id lets an arbiter recognize that a request comes from the same
  * user on the same machine as an earlier request. The arbiter needs this to
- * tell who owns a minimum hold, which keeps a key taken for some time after its
- * grant, even if the job ends earlier (core/min_hold.h). The client's identity
- * is not enough for this, because root has the same identity on all servers,
- * and pods share a service account. The machine id is not enough either,
- * because cloned machines share it. So the owner id is a random value in a file
- * on a tmpfs, which is never part of a disk image.
+ * tell who may repeat a run of the class `batch` (core/job.h). The client's
+ * identity is not enough for this, because root has the same identity on all
+ * servers, and pods share a service account. The machine id is not enough
+ * either, because cloned machines share it. So the owner id is a random value
+ * in a file on a tmpfs, which is never part of a disk image.
  */
 #ifndef HF_CLIENT_OWNER_ID_H
 #define HF_CLIENT_OWNER_ID_H
@@ -17,7 +16,7 @@
 
 /* Read the owner id of the effective user, creating it if necessary. If there
  * is no safe place for its file, `id` is set to zeros, and the client is then
- * not recognized as the owner of any minimum hold. */
+ * not recognized as the owner of any run. */
 void hf_owner_id_read(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE]);
 
 #endif

@@ -52,10 +52,9 @@ struct remote {
     struct flight *flights;
     /* A random secret that proves that a session belongs to this transport. */
     uint8_t secret[HF_SECRET_SIZE];
-    /* These two come from the answer to the most recent DESCRIBE, the request
+    /* This comes from the answer to the most recent DESCRIBE, the request
      * that reads the rules of a lock class. */
     int64_t ttl_default_ms;
-    bool class_has_min_hold;
     /* The TTL to send with an ACQUIRE, for the session that the arbiter opens
      * when it handles that request. */
     int64_t ttl_ms;
@@ -230,23 +229,6 @@ static bool is_done_locally(const struct remote *remote,
             strcmp(request->session.id, remote->ended) == 0);
 }
 
-/* Add the owner id (client/owner_id.h) to the requests that need it: those that
- * may begin or end a minimum hold (a time for which the key stays taken even
- * after its release). The id tells the arbiter who owns the minimum hold. Other
- * requests avoid the cost of reading the id's file. */
-static void add_owner_id(struct remote *remote, struct hf_request *request)
-{
-    struct hf_acquire_in *acquire = &request->in.acquire;
-
-    if (!remote->files->read_owner_id)
-        return;
-    if (request->kind == HF_REQUEST_ACQUIRE &&
-        (acquire->hold_min_ms || remote->class_has_min_hold))
-        remote->files->read_owner_id(remote->sys, acquire->owner_id);
-    if (request->kind == HF_REQUEST_END_MIN_HOLD && !request->session.id[0])
-        remote->files->read_owner_id(remote->sys, request->in.hold.owner_id);
-}
-
 static void remote_submit(struct hf_transport *transport,
                           struct hf_request *request, struct hf_time now,
                           struct hf_wall wall)
@@ -279,7 +261,9 @@ static void remote_submit(struct hf_transport *transport,
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->in.acquire.ttl_ms = remote->ttl_ms;
     memcpy(request->secret, remote->secret, sizeof(request->secret));
-    add_owner_id(remote, request);
+    if (request->kind == HF_REQUEST_ACQUIRE &&
+        request->in.acquire.run.may_repeat && remote->files->read_owner_id)
+        remote->files->read_owner_id(remote->sys, request->in.acquire.owner_id);
     if (request->kind == HF_REQUEST_RENEW && request->in.renew.tries_next)
         remote->http->endpoints.current =
             (remote->http->endpoints.current + 1) %
@@ -387,13 +371,8 @@ static void remember_answer(struct remote *remote,
     remote->transport.latency = remote->http->endpoints.latency;
     if (request->answer != HF_ANSWER_DONE)
         return;
-    if (request->kind == HF_REQUEST_DESCRIBE) {
-        const struct hf_class *class = &request->out.rules;
-
-        remote->ttl_default_ms = class->ttl_default_ms;
-        remote->class_has_min_hold =
-            class->hold_min_ms || class->duplicate_window_ms;
-    }
+    if (request->kind == HF_REQUEST_DESCRIBE)
+        remote->ttl_default_ms = request->out.rules.ttl_default_ms;
     if (request->kind == HF_REQUEST_SESSION_OPEN)
         remote->ttl_ms = request->out.open.ttl_ms;
     if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last)
@@ -438,6 +417,10 @@ static void advance_flight(struct remote *remote, struct flight *flight,
 {
     struct hf_request *request = flight->request;
 
+    if (request->kind == HF_REQUEST_ACQUIRE &&
+        request->in.acquire.run.period_ms)
+        request->in.acquire.clock_ms =
+            remote->sys->wall(remote->sys).ns / 1000000;
     do {
         if (encode_request(flight, now)) {
             request->answer = HF_ANSWER_FAILED;

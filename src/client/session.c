@@ -35,7 +35,7 @@ static const unsigned int transitions[] = {
     [CHOOSING] = TO(OPENING) | TO(CLOSING) | TO(OVER),
     [OPENING] = TO(ACQUIRING) | TO(CLOSING),
     [ACQUIRING] = TO(VERIFYING) | TO(HELD) | TO(OPENING) | TO(CLOSING),
-    [VERIFYING] = TO(HELD) | TO(OPENING) | TO(CLOSING),
+    [VERIFYING] = TO(HELD) | TO(RELEASING) | TO(OPENING) | TO(CLOSING),
     [HELD] = TO(RELEASING) | TO(CLOSING),
     [RELEASING] = TO(CLOSING),
     [CLOSING] = TO(OVER),
@@ -59,13 +59,12 @@ struct hf_session {
     struct hf_hold_ref hold;
     struct hf_result result;
     struct hf_lease lease;
-    bool has_min_hold; /* the grant came with a minimum hold */
 
     /* Up to four requests can be in flight at once. Each *_in_flight flag is
      * true while the transport has that request. */
     struct hf_request main;
     struct hf_request renew;
-    struct hf_request job; /* a JOB, or an END_MIN_HOLD */
+    struct hf_request job;
     struct hf_request close;
     bool main_in_flight;
     bool renew_in_flight;
@@ -186,8 +185,9 @@ static void send_acquire(struct hf_session *session, struct hf_time now,
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     if (request->in.acquire.wait_ms > session->rules.wait_max_ms)
         request->in.acquire.wait_ms = session->rules.wait_max_ms;
-    request->in.acquire.hold_min_ms =
-        hf_span_to_ms_up(session->options.hold_min);
+    request->in.acquire.run = session->want.run;
+    if (session->want.run.period_ms)
+        request->in.acquire.clock_ms = wall.ns / 1000000;
     request->in.acquire.report_when_queued = true;
     request->in.acquire.holder = session->options.holder;
     pick_random(session, 8, request->in.acquire.grant,
@@ -220,23 +220,17 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
     submit(session, &session->renew, &session->renew_in_flight, now, wall);
 }
 
-/* If the job was never started, end the minimum hold that came with the grant.
- * A minimum hold keeps the key taken for some time after the grant, even if the
- * key is released, and here would block other jobs for nothing. Call this
- * before closing the session. */
-static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
-                                struct hf_wall wall)
+/* Release the key. The session is closed when the answer has come. */
+static void send_release(struct hf_session *session, struct hf_time now,
+                         struct hf_wall wall)
 {
-    bool is_unused = session->state == VERIFYING ||
-                     session->result.ending == HF_ENDING_NOT_STARTED;
-
-    if (!session->has_min_hold || !is_unused)
-        return;
-    session->has_min_hold = false;
-    cancel_request(session, &session->job, &session->job_in_flight, now, wall);
-    init_request(session, &session->job, HF_REQUEST_END_MIN_HOLD);
-    memcpy(session->job.key, session->hold.key, sizeof(session->job.key));
-    submit(session, &session->job, &session->job_in_flight, now, wall);
+    set_state(session, RELEASING);
+    init_request(session, &session->main, HF_REQUEST_RELEASE);
+    hf_request_set_hold(&session->main, &session->hold);
+    session->main.in.hold.last = true;
+    session->main.in.hold.result = session->result;
+    session->main.in.hold.is_job = session->want.run.started_ms != 0;
+    submit(session, &session->main, &session->main_in_flight, now, wall);
 }
 
 static void close_session(struct hf_session *session,
@@ -245,8 +239,16 @@ static void close_session(struct hf_session *session,
 {
     cancel_request(session, &session->renew, &session->renew_in_flight, now,
                    wall);
-    end_unused_min_hold(session, now, wall);
     session->ending = ending;
+    /* The run was granted, but its job will not start. Only a release gives its
+     * period back to the other hosts. */
+    if (session->state == VERIFYING && session->want.run.period_ms) {
+        session->result = (struct hf_result){
+            .ending = HF_ENDING_NOT_STARTED,
+            .status = (uint32_t)hf_err_status(HF_ERR_UNAVAILABLE)};
+        send_release(session, now, wall);
+        return;
+    }
     set_state(session, CLOSING);
     if (session->ref.lease == 0) {
         set_state(session, OVER);
@@ -280,7 +282,6 @@ static void rejoin_queue(struct hf_session *session, struct hf_time now,
                    wall);
     cancel_request(session, &session->close, &session->close_in_flight, now,
                    wall);
-    end_unused_min_hold(session, now, wall);
     /* Close what is left of the old session, without waiting for the answer. */
     init_request(session, &session->close, HF_REQUEST_SESSION_CLOSE);
     submit(session, &session->close, &session->close_in_flight, now, wall);
@@ -345,7 +346,6 @@ static void handle_granted(struct hf_session *session, struct hf_time now,
         hf_lease_cancelled(&session->lease);
     cancel_request(session, &session->renew, &session->renew_in_flight, now,
                    wall);
-    session->has_min_hold = request->out.acquire.hold_min_ms > 0;
     verify_and_hold(session, now, wall);
 }
 
@@ -382,9 +382,10 @@ static void handle_main_answer(struct hf_session *session, struct hf_time now,
         return;
     }
     if (session->state == RELEASING) {
-        if (request->answer == HF_ANSWER_FAILED)
+        if (request->answer == HF_ANSWER_FAILED &&
+            session->ending == HF_SESSION_RELEASED)
             session->error = request->error;
-        close_session(session, HF_SESSION_RELEASED, now, wall);
+        close_session(session, session->ending, now, wall);
         return;
     }
     if (request->answer != HF_ANSWER_DONE) {
@@ -735,13 +736,8 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
         close_session(session, HF_SESSION_RELEASED, now, wall);
         return;
     }
-    set_state(session, RELEASING);
-    init_request(session, &session->main, HF_REQUEST_RELEASE);
-    hf_request_set_hold(&session->main, &session->hold);
-    session->main.in.hold.last = true;
-    session->main.in.hold.result = session->result;
-    session->main.in.hold.holder = session->options.holder;
-    submit(session, &session->main, &session->main_in_flight, now, wall);
+    session->ending = HF_SESSION_RELEASED;
+    send_release(session, now, wall);
 }
 
 void hf_session_abandon(struct hf_session *session, struct hf_time now,

@@ -33,7 +33,7 @@ enum hf_session_event {
      * token. */
     HF_SESSION_GRANTED,
     /* Another client has the key, and the session is over. hf_session_busy
-     * lists the holders. */
+     * lists the holders, or says that the run is a duplicate. */
     HF_SESSION_BUSY,
     /* The session expired while it was waiting, for example because the process
      * was stopped, the machine was suspended, or the store was restored. A new
@@ -66,11 +66,6 @@ struct hf_session_options {
     /* The time from SIGTERM to SIGKILL. A negative value selects the default.
      */
     struct hf_span grace;
-    /* The minimum hold: the key stays taken for this long after the grant even
-     * if it is released, unless the job was never started. The value is between
-     * 1 s and 24 h, or 0 for no minimum hold. The class may require a longer
-     * time. */
-    struct hf_span hold_min;
     /* The description of the client: its host, pid, program and note. */
     struct hf_holder holder;
     uint32_t uid;
@@ -92,6 +87,8 @@ struct hf_session_want {
      * key was derived. The request fails with OUTDATED if the rules have
      * changed since. */
     uint32_t digest;
+    /* All zeros unless the lock is the run of a job. */
+    struct hf_job_run run;
 };
 
 struct hf_session;

@@ -2,15 +2,14 @@
 /*
  * The ACQUIRE operation, which gets a hold on a key. op_acquire.c tries to get
  * the key and resolves unknown outcomes. It uses wait.h to wait in the queue,
- * acquire_min_hold.h for minimum holds, and acquire_busy.h to answer BUSY.
+ * acquire_job.h for the record of a job, and acquire_busy.h to answer BUSY.
  * Private to the core.
  *
  * In these files "we" and "our" refer to the client of the operation. To
  * "settle" is to find out for certain whether a write with an unknown outcome
  * was committed. docs/internals/core.md explains the transactions.
  *
- * A minimum hold is a record that keeps a key taken for some time after its
- * grant, even if the key is released. A share is a shared hold. The epoch
+ * A share is a shared hold. The epoch
  * record stores the current epoch, the upper part of every fencing token. The
  * grant id identifies the request; if the client sends the request again, each
  * copy has the same grant id.
@@ -33,8 +32,9 @@ enum hf_acquire_state {
      * etcd, where a failed try costs a commit, we also read first if we have
      * tried before or if the store's cache does not show the key as free. */
     HF_ACQUIRE_READ,
-    HF_ACQUIRE_LEASE, /* Get the lease for our minimum hold. */
-    HF_ACQUIRE_TRY,   /* Put the hold if the key is free. */
+    /* Read only the job's record, where we would otherwise try at once. */
+    HF_ACQUIRE_READ_JOB,
+    HF_ACQUIRE_TRY, /* Put the hold if the key is free. */
     /* Put our row into the queue. While the client then sleeps between polls,
      * it has no operation, only a struct hf_waiter; see op_wait.c. */
     HF_ACQUIRE_ENQUEUE,
@@ -60,17 +60,10 @@ struct hf_acquire_seen {
     const struct hf_record *epoch;
     const struct hf_record *session;
     const struct hf_record *hold;
-    /* The key's minimum hold. NULL if there is none, or if the minimum hold is
-     * a duplicate window (a weaker kind that blocks only some requests, see
-     * core/min_hold.h) and does not block us. */
-    const struct hf_record *min_hold;
     const struct hf_record *share; /* our own shared hold */
     const struct hf_record *wait;  /* our own row in the queue */
     const struct hf_action_result *shares;
     const struct hf_action_result *waits;
-    /* Another client has just run the same job; see
-     * hf_min_hold_is_duplicate. */
-    bool is_duplicate;
 };
 
 /*
@@ -92,8 +85,8 @@ bool hf_acquire_is_crowded(const struct hf_op *op);
 void hf_acquire_add_reads(struct hf_op *op, enum hf_side side);
 
 /*
- * Fill `seen` with the results of those reads. The outcome of the transaction
- * must be COMMITTED.
+ * Fill `seen` with the results of those reads, and remember the job's record.
+ * The outcome of the transaction must be COMMITTED.
  */
 void hf_acquire_get_reads(struct hf_op *op, struct hf_acquire_seen *seen);
 

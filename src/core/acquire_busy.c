@@ -43,8 +43,6 @@ void hf_acquire_report_blocker(struct hf_op *op,
 
     if (!request)
         return;
-    if (!who)
-        who = seen->min_hold;
     if (!who && seen->shares->record_count > 0)
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
@@ -71,12 +69,8 @@ void hf_acquire_report_blocker(struct hf_op *op,
 
 const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen)
 {
-    if (seen->is_duplicate)
-        return "another owner has just got it, so this is a duplicate";
     if (seen->hold)
         return "somebody holds it";
-    if (seen->min_hold)
-        return "it is kept for a while";
     if (seen->shares->count > 0)
         return "others share it";
     if (seen->waits->count > 0)
@@ -96,7 +90,6 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
     hf_trace(op, "busy: %s", hf_acquire_why_busy(seen));
     if (op->request) {
         op->request->session = op->u.acquire.session;
-        op->request->out.acquire.is_duplicate = seen->is_duplicate;
         hf_acquire_report_blocker(op, seen);
         if (!op->request->out.acquire.blockers.info_count && seen->hold &&
             hf_record_check_version(seen->hold, &error)) {

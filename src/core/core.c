@@ -68,12 +68,7 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.acquire.session_value);
     } else if (op->kind == &hf_op_release) {
         free_next_holders(&op->u.release);
-        hf_value_clear(&op->u.release.ran);
-        free(op->u.release.stale);
-    } else if (op->kind == &hf_op_not_started) {
-        hf_value_clear(&op->u.not_started.value);
     } else if (op->kind == &hf_op_expect) {
-        hf_value_clear(&op->u.expect.value);
         hf_value_clear(&op->u.expect.action);
     } else if (op->kind == &hf_op_force || op->kind == &hf_op_approve) {
         hf_value_clear(&op->u.force.value);
@@ -95,6 +90,7 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.epoch.value);
         free(op->u.epoch.leases);
     }
+    hf_job_state_clear(&op->job);
     hf_txn_free_extra(&op->txn);
     free(op);
 }
@@ -290,22 +286,6 @@ void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease)
     hf_op_send(op, &op->txn.send);
 }
 
-static void discarded(struct hf_op *op, struct hf_send *send)
-{
-    (void)send;
-    hf_op_end(op);
-}
-
-void hf_core_discard_lease(struct hf_core *core, hf_lease_id lease)
-{
-    static const struct hf_op_kind discard = {.name = "DISCARD",
-                                              .answer = discarded};
-    struct hf_op *op = lease ? hf_op_new(core, &discard, NULL) : NULL;
-
-    if (op)
-        hf_op_revoke_lease(op, lease);
-}
-
 bool hf_op_may_exist(const struct hf_op *op, const char *path)
 {
     const struct hf_store_traits *traits = &op->core->options.traits;
@@ -423,7 +403,6 @@ void hf_op_end(struct hf_op *op)
     hf_send_cancel(core, &op->txn.send);
     hf_timers_set(&core->timers, &op->timer, HF_TIME_NEVER);
     if (op->kind == &hf_op_acquire) {
-        hf_core_discard_lease(core, op->u.acquire.fixed_lease);
         hf_quota_end(op);
         hf_wait_over(op);
     }

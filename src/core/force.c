@@ -22,7 +22,6 @@ static const struct hf_field fields[] = {
     MEMBER("fenced", fenced, BOOL, OPTIONAL),
     MEMBER("key", hold.key, TEXT, ALWAYS),
     MEMBER("token", hold.token, DECIMAL, ALWAYS),
-    MEMBER("kept_token", hold.who.kept_token, DECIMAL, OPTIONAL),
     MEMBER("grant", hold.who.grant, HEX, ALWAYS),
     MEMBER("session", hold.who.session, TEXT, ALWAYS),
     HF_FIELD_NAMES_AS("mode", struct hf_force, hold.who.mode, ALWAYS,
@@ -35,7 +34,8 @@ static const struct hf_field fields[] = {
     MEMBER("program", hold.who.program, TEXT, OPTIONAL),
     MEMBER("note", hold.who.note, TEXT, OPTIONAL),
     MEMBER("since_wall_ms", hold.who.since_wall_ms, I64, OPTIONAL),
-    HF_FIELD_END,
+    /* Version 0.9.0 wrote a member that no longer exists. */
+    HF_FIELD_IGNORE_OTHERS,
 };
 
 enum hf_err hf_force_encode(const struct hf_force *force, struct hf_value *to)
@@ -63,8 +63,6 @@ enum hf_err hf_force_decode(const struct hf_record *record,
                             "cannot parse the record %.*s in the store",
                             (int)record->key.size, record->key.data);
     hold->kind = hold->who.mode == HF_SHARED ? HF_SHARE : HF_HOLD;
-    if (hold->who.kept_token)
-        hold->kind = HF_MIN_HOLD;
     hold->who.epoch = hf_token_epoch(hold->token);
     return HF_ERR_OK;
 }

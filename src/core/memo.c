@@ -63,9 +63,10 @@ void hf_memo_put_grant(struct hf_op *op)
         return;
     slot = &core->memo.grants[name % GRANTS];
     hf_value_clear(&slot->holder);
-    *slot = (struct hf_memo_grant){name, acquire->holder_value,
+    hf_value_clear(&slot->job);
+    *slot = (struct hf_memo_grant){name, acquire->holder_value, op->job.value,
                                    acquire->session.revision != 0};
-    acquire->holder_value = (struct hf_value){NULL, 0};
+    acquire->holder_value = op->job.value = (struct hf_value){NULL, 0};
 }
 
 const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
@@ -153,8 +154,10 @@ bool hf_memo_is_finished(const struct hf_core *core, const char *key,
 
 void hf_memo_clear(struct hf_memo *memo)
 {
-    for (size_t i = 0; memo->grants && i < GRANTS; i++)
+    for (size_t i = 0; memo->grants && i < GRANTS; i++) {
         hf_value_clear(&memo->grants[i].holder);
+        hf_value_clear(&memo->grants[i].job);
+    }
     free(memo->grants);
     free(memo->holders);
     set_clear(&memo->renewals);

@@ -17,6 +17,7 @@ struct hf_memo_grant {
     /* A hash of the store's identity, the hold's path and the token. */
     uint64_t name;
     struct hf_value holder;
+    struct hf_value job; /* the record of the job, if the grant has put one */
     bool has_session_record;
 };
 
@@ -40,7 +41,7 @@ struct hf_memo {
 /*
  * Remember the hold that this ACQUIRE has just put, so that neither its release
  * nor its first renewal has to read it. Takes ownership of the operation's
- * `holder_value`.
+ * `holder_value` and `job.value`.
  */
 void hf_memo_put_grant(struct hf_op *op);
 

@@ -14,17 +14,15 @@
  * such a hold to its session; see hf_acquire_granted.
  *
  * The epoch record stores the epoch, the upper part of every fencing token. A
- * minimum hold is a record that keeps a key taken for some time after its
- * grant, even if the key is released. A duplicate window is a weaker kind of
- * minimum hold, which keeps other hosts from repeating the same job. A share is
- * a shared hold, a row is a waiter's record in the queue of a key, and a path
- * is the key of a record in the store.
+ * share is a shared hold, a row is a waiter's record in the queue of a key, and
+ * a path is the key of a record in the store.
  */
 #ifndef HF_CORE_OP_H
 #define HF_CORE_OP_H
 
 #include "base/timers.h"
 #include "core/core.h"
+#include "core/job_store.h"
 #include "core/memo.h"
 #include "core/quota.h"
 #include "core/record.h"
@@ -82,6 +80,9 @@ extern const struct hf_op_kind hf_op_seal;
  */
 enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
 
+/* The number of records that one sweep examines (core/job_sweep.h). */
+enum { HF_JOBS_SWEPT = HF_JOB_COPIES_MAX };
+
 /* A release passes the key to at most this many shared waiters. */
 enum { HF_HANDOFF_MAX = 6 };
 
@@ -127,18 +128,6 @@ struct hf_acquire {
     uint64_t wait_created; /* the revision that created our row */
     /* The store's revision at our last read. A watch starts there. */
     uint64_t read_revision;
-    /* Each of these is the revision of a duplicate window (core/min_hold.h)
-     * that does not block us, or 0 if there was no such window.
-     * `window_revision` is what the last read found. `tried_window_revision` is
-     * what the last try was conditional on. */
-    uint64_t window_revision;
-    uint64_t tried_window_revision;
-    /* The lease for our minimum hold is in one of these three members,
-     * depending on how far it has been used. */
-    hf_lease_id fixed_lease; /* ready for the next transaction */
-    hf_lease_id sent_lease;  /* in a transaction that is not answered yet */
-    /* In a transaction that has granted the key, or may have. */
-    hf_lease_id used_lease;
     /* For each side of the transaction (then and otherwise), the index of its
      * first read. */
     size_t reads_at[2];
@@ -184,24 +173,20 @@ struct hf_release {
     /* A read has shown that the hold belongs to the client. */
     bool is_verified;
     bool has_no_session_record;
-    bool sweeps;
     hf_lease_id lease; /* the lease of the hold */
     /* The outcome of an earlier try was unknown. */
     bool unsure;
     struct hf_store_identity expect; /* the store that issued the token */
     unsigned retries;
-    /* The revision of the key's duplicate window, or 0 if it has none. */
-    uint64_t window_revision;
     size_t next_count;
     /* An array of HF_HANDOFF_MAX, allocated when it is first needed. */
     struct hf_next_holder *next_holders;
-    struct hf_result result;
-    /* The encoded last-run record, which says how the job ended
-     * (core/last_run.h). If its text is NULL, no such record is written. */
-    struct hf_value ran;
-    char ran_path[HF_PATH_SIZE];
-    /* The paths of old last-run records to delete, allocated when needed. */
-    char (*stale)[HF_PATH_SIZE];
+    /* The hold, and how its job ended. */
+    struct hf_hold_info run;
+    /* The job's record is to say that this run has ended. */
+    bool ends_run;
+    /* The store cannot take the job's record, so it is left as it is. */
+    bool skips_job;
 };
 
 /* A waiter to which a release passes the key. */
@@ -211,6 +196,7 @@ struct hf_next_holder {
     uint64_t revision;
     hf_lease_id lease;
     struct hf_value value;
+    struct hf_holder who; /* what `value` encodes */
 };
 
 /* The state of FORCE, APPROVE and FORCE_LIST; see op_force.c. */
@@ -232,9 +218,6 @@ struct hf_forcing {
     char event[HF_PATH_SIZE];
     char revoked[HF_PATH_SIZE];
     char forced[HF_PATH_SIZE];
-    /* The revision of the minimum hold, if the job has ended and only that
-     * record is left. */
-    uint64_t min_hold_revision;
 };
 
 /* The state of LIST and SHOW; see op_list.c. */
@@ -242,13 +225,9 @@ struct hf_listing {
     /* The leases of the listed records are read one at a time. This is the
      * index of the current record in the answer. */
     size_t next;
-    /* The prefixes of the records of how jobs ended. These records are grouped
-     * into periods (core/last_run.h); one prefix is for the previous period and
-     * one for the current period. */
-    char ran[2][HF_PATH_SIZE];
     char cursor[HF_CURSOR_SIZE];
     /* The cursor as a full path, once for each kind of record. */
-    char after[HF_MIN_HOLD + 1][HF_PATH_SIZE];
+    char after[HF_HOLD_KINDS][HF_PATH_SIZE];
 };
 
 /* One operation. Only the member of `u` for its kind is allocated. */
@@ -271,6 +250,7 @@ struct hf_op {
     bool ended;
     struct hf_txn txn;
     struct hf_paths paths; /* set by hf_op_paths or hf_op_prefixes */
+    struct hf_job_state job;
     union {
         struct hf_acquire acquire;
         struct hf_release release;
@@ -292,20 +272,20 @@ struct hf_op {
             char path[HF_PATH_SIZE];
         } withdraw;
         struct {
-            struct hf_value value;
-            char path[HF_PATH_SIZE];
+            /* The epoch record under which the request was admitted. */
+            uint64_t epoch_revision;
             unsigned retries;
         } not_started;
         struct {
-            struct hf_value value;
-            char path[HF_PATH_SIZE];
-            char own[HF_PATH_SIZE];
-            char forgotten[32];
             struct hf_value action;
-            char ran[2][HF_PATH_SIZE];
-            char hold[HF_PATH_SIZE];
             unsigned retries;
+            size_t capacity;          /* of the answer's list */
+            char after[HF_PATH_SIZE]; /* where the next page begins */
         } expect;
+        struct {
+            int64_t now_ms; /* for a sweep: the time by which records expire */
+            char paths[HF_JOB_COPIES_MAX][HF_PATH_SIZE];
+        } job_batch;
         struct {
             struct hf_value value;
             struct hf_value epoch;
@@ -391,8 +371,11 @@ struct hf_core {
     struct hf_op *to_free;
     struct hf_seal seal;
     struct hf_memo memo;
-    /* Releases do not search for old last-run records before this time. */
-    struct hf_time sweep_at;
+    struct {
+        bool is_running;
+        struct hf_time next_at;    /* No sweep starts before this time. */
+        char cursor[HF_PATH_SIZE]; /* The next sweep begins after this path. */
+    } job_sweep;
     /* These two members limit the fraction of time that WATCH requests spend on
      * decoding changes; see op_watch.c. */
     struct hf_time watch_at;
@@ -464,12 +447,6 @@ void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);
 
 /* Revoke a lease of any kind. The answer goes to kind->answer. */
 void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease);
-
-/*
- * Revoke a lease in the background. If that fails, the lease simply expires.
- * Does nothing if `lease` is 0.
- */
-void hf_core_discard_lease(struct hf_core *core, hf_lease_id lease);
 
 /* Send a request to the store, and set the deadline for its answer. */
 void hf_op_send(struct hf_op *op, struct hf_send *send);

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * ACQUIRE: get a hold on a key. One transaction grants the key, provided that
- * the epoch and session records are unchanged and the key has no holder,
- * minimum hold or waiter. The same transaction puts the grant's own minimum
- * hold, if it has one.
+ * the epoch and session records are unchanged and the key has no holder or
+ * waiter. If the lock is a job, the same transaction puts the job's record.
  *
  * If the outcome of that transaction is unknown, a read alone cannot tell
  * whether we get the key, because etcd may still commit the grant later. So a
@@ -12,8 +11,7 @@
  * Waiting in the queue is in op_wait.c.
  *
  * "We" are the client. The epoch record stores the epoch, the upper part of
- * every fencing token. A minimum hold is a record that keeps a key taken for
- * some time after its grant, even if the key is released. A share is a shared
+ * every fencing token. A share is a shared
  * hold, and a row is a waiter's record in the queue. The grant id identifies
  * the request; if the client sends the request again, each copy has the same
  * grant id.
@@ -23,11 +21,10 @@
 
 #include "core/acquire.h"
 #include "core/acquire_busy.h"
-#include "core/acquire_min_hold.h"
+#include "core/acquire_job.h"
 #include "core/age.h"
 #include "core/freeze.h"
 #include "core/memo.h"
-#include "core/min_hold.h"
 #include "core/policy.h"
 #include "core/queue.h"
 #include "core/quota.h"
@@ -44,7 +41,7 @@ enum {
     READ_HOLD,
     READ_SHARE,
     READ_WAIT,
-    READ_MIN_HOLD,
+    READ_JOB,
     READ_SHARES,
     READ_WAITS
 };
@@ -58,11 +55,11 @@ void hf_acquire_set_state(struct hf_op *op, enum hf_acquire_state to)
 {
 #define TO(state) (1u << HF_ACQUIRE_##state)
     static const unsigned moves[] = {
-        [HF_ACQUIRE_START] = TO(START) | TO(READ) | TO(LEASE) | TO(TRY) |
+        [HF_ACQUIRE_START] = TO(START) | TO(READ) | TO(READ_JOB) | TO(TRY) |
                              TO(ENQUEUE) | TO(POLL) | TO(LEAVE),
-        [HF_ACQUIRE_READ] = TO(START) | TO(LEASE) | TO(TRY) | TO(SETTLE) |
-                            TO(ORPHAN) | TO(ADOPT),
-        [HF_ACQUIRE_LEASE] = TO(START) | TO(LEAVE),
+        [HF_ACQUIRE_READ] =
+            TO(START) | TO(TRY) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
+        [HF_ACQUIRE_READ_JOB] = TO(START),
         [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_ADOPT] = TO(START) | TO(ORPHAN),
         [HF_ACQUIRE_ENQUEUE] = TO(START) | TO(SETTLE) | TO(LEAVE),
@@ -104,7 +101,7 @@ void hf_acquire_add_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(txn, side, op->paths.hold);
     (void)hf_txn_get(txn, side, op->paths.share);
     (void)hf_txn_get(txn, side, op->paths.wait);
-    (void)hf_txn_get(txn, side, op->paths.min_hold);
+    (void)hf_txn_get(txn, side, op->paths.job);
     if (op->core->options.traits.cheap_conflict)
         hf_txn_list(txn, side, op->paths.shares, 1);
     /* We need only one share, no matter which. With a range read, etcd need not
@@ -126,11 +123,13 @@ void hf_acquire_get_reads(struct hf_op *op, struct hf_acquire_seen *seen)
         .hold = hf_txn_record(txn, at + READ_HOLD),
         .share = hf_txn_record(txn, at + READ_SHARE),
         .wait = hf_txn_record(txn, at + READ_WAIT),
-        .min_hold = hf_txn_record(txn, at + READ_MIN_HOLD),
         .shares = hf_txn_list_of(txn, at + READ_SHARES),
         .waits = hf_txn_list_of(txn, at + READ_WAITS),
     };
-    hf_acquire_check_window(op, seen);
+    /* Without memory the record counts as absent. A grant then fails its
+     * condition, and reads the record again. */
+    if (hf_acquire_is_job(op))
+        (void)hf_job_remember(op, hf_txn_record(txn, at + READ_JOB));
 }
 
 void hf_acquire_guard(struct hf_op *op)
@@ -203,8 +202,6 @@ bool hf_acquire_encode(struct hf_op *op)
     struct hf_holder *holder = &op->request->in.acquire.holder;
 
     holder->epoch = op->core->seal.epoch;
-    holder->min_hold.replaces_window =
-        holder->min_hold.ms && op->u.acquire.window_revision;
     hf_since_now(op->core, holder);
     if (!hf_record_encode_holder(holder, &op->u.acquire.holder_value) &&
         !encode_session(op))
@@ -235,13 +232,12 @@ static bool prepare(struct hf_op *op)
     hf_policy_make_grant_id(op, request->in.acquire.grant, acquire->grant);
     holder->version = HF_RECORD_VERSION;
     holder->mode = (int)request->in.acquire.mode;
-    holder->min_hold = hf_min_hold_of(op, class);
     hf_policy_set_identity(op, holder);
     memcpy(holder->grant, acquire->grant, sizeof(acquire->grant));
     memcpy(holder->session, request->session.id, sizeof(request->session.id));
     memcpy(holder->class_name, class->name, sizeof(class->name));
     hf_op_paths(op, request->key, request->session.id, acquire->grant);
-    return true;
+    return hf_acquire_prepare_run(op);
 }
 
 /* ---- trying ------------------------------------------------------------- */
@@ -257,6 +253,17 @@ static void read_first(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+/* Most runs of a fleet are duplicates, and need nothing but this read. */
+static void read_job(struct hf_op *op)
+{
+    hf_txn_begin(&op->txn);
+    op->txn.send.store.expect = op->core->seal.identity;
+    op->txn.send.store.more = true;
+    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.job);
+    hf_acquire_set_state(op, HF_ACQUIRE_READ_JOB);
+    hf_op_send(op, &op->txn.send);
+}
+
 /*
  * Return true if the store's cache shows the key as free and we have not yet
  * tried to put our hold. On etcd a failed attempt to put the hold costs a
@@ -267,7 +274,6 @@ static bool looks_free(const struct hf_op *op)
     const struct hf_acquire *acquire = &op->u.acquire;
 
     return !acquire->has_tried && !hf_op_may_exist(op, op->paths.hold) &&
-           !hf_op_may_exist(op, op->paths.min_hold) &&
            !hf_op_may_exist(op, op->paths.shares) &&
            !hf_op_may_exist(op, op->paths.waits) &&
            (acquire->session.revision ||
@@ -315,21 +321,19 @@ static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (is_too_late(op) || !hf_policy_allows_here(op) ||
-        !hf_acquire_need_lease(op) || !hf_acquire_encode(op))
+    if (is_too_late(op) || !hf_policy_allows_here(op) || !hf_acquire_encode(op))
         return;
     /*
      * Add the holder record to the cache of decoded records before sending it.
      * A WATCH may get the new record before the store answers this transaction,
      * and then finds the record in the cache.
      */
-    (void)hf_holder_cache_put(hf_memo_holders(op->core),
-                              hf_bytes_of(acquire->holder_value.text),
-                              &op->request->in.acquire.holder);
+    hf_holder_cache_put(hf_memo_holders(op->core),
+                        hf_bytes_of(acquire->holder_value.text),
+                        &op->request->in.acquire.holder);
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_min_hold_guard(op, acquire->window_revision);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
@@ -339,10 +343,10 @@ static void send_grant(struct hf_op *op)
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_hold_path(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
-    hf_acquire_put_min_hold(op);
+    if (!hf_acquire_put_job(op))
+        return;
     hf_acquire_unless_share_exists(op);
     acquire->has_tried = true;
-    acquire->tried_window_revision = acquire->window_revision;
     if (!acquire->skips_reads)
         hf_acquire_add_reads(op, HF_OTHERWISE);
     hf_acquire_set_state(op, HF_ACQUIRE_TRY);
@@ -376,16 +380,23 @@ void hf_acquire_next_step(struct hf_op *op)
     }
     if (!hf_seal_require_open(op) || is_too_late(op))
         return;
-    if (acquire->wait_revision) {
+    if (hf_acquire_job_refuses(op)) {
+        if (acquire->wait_revision)
+            hf_wait_leave(op);
+        else
+            hf_acquire_refuse_run(op);
+    } else if (acquire->wait_revision) {
         hf_wait_poll(op);
     } else if (acquire->waits) {
         hf_wait_enqueue(op);
-    } else if (may_try_at_once(op)) {
-        acquire->skips_reads = !op->core->options.traits.cheap_conflict;
-        send_grant(op);
-    } else {
+    } else if (!may_try_at_once(op)) {
         acquire->skips_reads = false;
         read_first(op);
+    } else if (hf_acquire_is_job(op) && !op->job.is_read) {
+        read_job(op);
+    } else {
+        acquire->skips_reads = !op->core->options.traits.cheap_conflict;
+        send_grant(op);
     }
 }
 
@@ -419,10 +430,6 @@ static void release_orphan(struct hf_op *op, uint64_t revision)
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, hf_acquire_hold_path(op), revision);
     hf_txn_delete(&op->txn, HF_THEN, hf_acquire_hold_path(op));
-    /* As long as our hold exists, the key's minimum hold is the one that came
-     * with our grant, so it is safe to delete. */
-    if (op->u.acquire.used_lease)
-        hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_acquire_set_state(op, HF_ACQUIRE_ORPHAN);
     hf_op_send(op, &op->txn.send);
 }
@@ -448,7 +455,7 @@ static const char *why_granted(const struct hf_op *op)
         return "an earlier copy of the request has got it";
     case HF_ACQUIRE_START:
     case HF_ACQUIRE_READ:
-    case HF_ACQUIRE_LEASE:
+    case HF_ACQUIRE_READ_JOB:
     case HF_ACQUIRE_ENQUEUE:
     case HF_ACQUIRE_ORPHAN:
         break;
@@ -511,8 +518,6 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     request->session = acquire->session;
     memcpy(request->out.acquire.grant, acquire->grant,
            sizeof(request->out.acquire.grant));
-    request->out.acquire.hold_min_ms = request->in.acquire.holder.min_hold.ms;
-    request->fixed_lease = acquire->used_lease;
     request->out.acquire.waited = acquire->waits;
     request->out.acquire.is_repeat =
         op->state == HF_ACQUIRE_READ || op->state == HF_ACQUIRE_ADOPT;
@@ -729,7 +734,7 @@ static bool blocks_itself(const struct hf_op *op,
 /* Return whether the reads show nothing that prevents a grant. */
 static bool is_free(const struct hf_op *op, const struct hf_acquire_seen *seen)
 {
-    return !seen->hold && !seen->min_hold && seen->waits->count == 0 &&
+    return !seen->hold && seen->waits->count == 0 &&
            (op->u.acquire.mode == HF_SHARED || seen->shares->count == 0) &&
            !hf_is_frozen(op);
 }
@@ -739,6 +744,7 @@ static void handle_try(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_store_request *store = &op->txn.send.store;
+    uint64_t job_revision = op->job.revision;
     struct hf_acquire_seen seen;
 
     if (hf_acquire_handle_refusal(op, store))
@@ -762,6 +768,10 @@ static void handle_try(struct hf_op *op)
         return;
     if (take_earlier_grant(op, &seen))
         return;
+    if (hf_acquire_job_refuses(op)) {
+        hf_acquire_refuse_run(op);
+        return;
+    }
     if (op->state == HF_ACQUIRE_TRY &&
         acquire->epoch_revision != op->core->seal.revision) {
         /* The core has read a newer epoch record since this try was sent. So
@@ -771,9 +781,11 @@ static void handle_try(struct hf_op *op)
         return;
     }
     if (op->state == HF_ACQUIRE_TRY && is_free(op, &seen) &&
-        acquire->tried_window_revision != acquire->window_revision) {
-        hf_trace(op, "tried again: a duplicate window has begun or ended");
-        hf_acquire_retry(op);
+        job_revision != op->job.revision) {
+        /* This counts as no retry. Hosts that keep reporting that they lack the
+         * command must not make us give up. */
+        hf_trace(op, "tried again: the record of the job has changed");
+        hf_acquire_next_step(op);
         return;
     }
     if (op->state == HF_ACQUIRE_READ && is_free(op, &seen)) {
@@ -801,47 +813,28 @@ static void handle_try(struct hf_op *op)
     hf_acquire_next_step(op);
 }
 
-/*
- * We were about to try for the key, but first had to get a lease for our
- * minimum hold (hf_acquire_need_lease). That lease is ready now, so continue:
- * send the try without reading the key again, or poll if we are in the queue.
- */
-static void try_with_lease(struct hf_op *op)
+static void handle_job_read(struct hf_op *op)
 {
-    if (!op->request || op->u.acquire.wait_revision) {
-        hf_acquire_next_step(op);
-        return;
-    }
-    hf_acquire_set_state(op, HF_ACQUIRE_START);
-    if (!hf_seal_require_open(op))
-        return;
-    if (hf_is_frozen(op))
-        hf_acquire_next_step(op);
-    else
-        send_grant(op);
-}
-
-/* The store has answered a request for the lease of the minimum hold. */
-static void handle_lease(struct hf_op *op)
-{
-    struct hf_acquire *acquire = &op->u.acquire;
     const struct hf_store_request *store = &op->txn.send.store;
 
-    if (store->outcome == HF_OUTCOME_COMMITTED) {
-        if (hf_acquire_take_lease(op))
-            try_with_lease(op);
-        return;
-    }
-    hf_core_discard_lease(op->core, acquire->fixed_lease);
-    acquire->fixed_lease = 0;
-    if (store->outcome == HF_OUTCOME_REFUSED) {
+    switch (store->outcome) {
+    case HF_OUTCOME_COMMITTED:
+        if (hf_job_remember(op, hf_txn_record(&op->txn, 0)))
+            hf_op_fail(op, HF_ERR_NOMEM,
+                       "out of memory for the record of the job");
+        else
+            hf_acquire_next_step(op);
+        break;
+    case HF_OUTCOME_REFUSED:
         hf_seal_forget(op->core);
         hf_acquire_retry(op);
-    } else if (acquire->wait_revision) {
-        acquire->skips_watch = true;
-        hf_wait_sleep(op);
-    } else {
-        hf_op_fail_with(op, &store->error);
+        break;
+    case HF_OUTCOME_UNKNOWN:
+        hf_acquire_retry(op);
+        break;
+    case HF_OUTCOME_FAILED:
+        hf_acquire_failed(op, store);
+        break;
     }
 }
 
@@ -870,6 +863,9 @@ void hf_acquire_settle(struct hf_op *op)
     put_session(op, HF_THEN);
     hf_acquire_add_reads(op, HF_THEN);
     hf_acquire_add_reads(op, HF_OTHERWISE);
+    /* The grant may be committed, but not yet on disk. */
+    op->txn.send.store.is_durable =
+        op->request && hf_job_needs_sync(&op->request->in.acquire.run);
     hf_acquire_set_state(op, HF_ACQUIRE_SETTLE);
     hf_op_send(op, &op->txn.send);
 }
@@ -980,10 +976,9 @@ static void orphan_answer(struct hf_op *op)
 static void acquire_answer(struct hf_op *op, struct hf_send *send)
 {
     (void)send;
-    hf_acquire_check_lease(op);
     switch ((enum hf_acquire_state)op->state) {
-    case HF_ACQUIRE_LEASE:
-        handle_lease(op);
+    case HF_ACQUIRE_READ_JOB:
+        handle_job_read(op);
         break;
     case HF_ACQUIRE_READ:
     case HF_ACQUIRE_TRY:

@@ -4,7 +4,7 @@
  * all fencing tokens. It first seals the store, so that nothing is granted or
  * renewed any more. It then waits until the last lease that a holder may still
  * rely on has expired. Finally, in one transaction, it writes the new epoch
- * record and deletes all holds, shares, minimum holds, waiters, sessions and
+ * record and deletes all holds, shares, waiters, sessions and
  * open force requests. If the advance is interrupted, the store stays sealed
  * until the advance is repeated.
  */
@@ -330,7 +330,6 @@ static void advance(struct hf_op *op)
     hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.waits);
     hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.session);
     hf_txn_delete_prefix(&op->txn, HF_THEN, HF_PATH_ROOT "request/");
-    hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.min_hold);
     hf_seal_forget(op->core);
     hf_op_send(op, &op->txn.send);
 }

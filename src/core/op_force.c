@@ -9,9 +9,7 @@
  * conditions no longer hold. So if the write is repeated, at most one copy
  * takes effect.
  *
- * A minimum hold is a record that keeps a key taken for some time after its
- * grant, even if the key is released. A force-release can end such a record
- * too. A share is a shared hold.
+ * A share is a shared hold.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,14 +23,7 @@
 #include "core/trace.h"
 
 enum { START, READ, LEASE, WRITE };
-enum {
-    READ_HOLD,
-    READ_SHARES,
-    READ_REVOKED,
-    READ_REQUEST,
-    READ_EVENT,
-    READ_MIN_HOLD
-};
+enum { READ_HOLD, READ_SHARES, READ_REVOKED, READ_REQUEST, READ_EVENT };
 enum { RETRIES_MAX = 6 };
 /* This many records of the usual size fit into one answer. */
 enum { LISTED_MAX = 256 };
@@ -63,7 +54,6 @@ static void read_records(struct hf_op *op)
     hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, HF_STORE_LIST_MAX);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->request);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->event);
-    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
@@ -120,23 +110,6 @@ static bool read_record(struct hf_op *op, const struct hf_record *record)
 }
 
 /*
- * Return whether the job with this token has ended but its minimum hold still
- * blocks the key. If so, `hold` describes that minimum hold.
- */
-static bool find_min_hold(struct hf_op *op, uint64_t token,
-                          struct hf_hold_info *hold)
-{
-    const struct hf_record *record = hf_txn_record(&op->txn, READ_MIN_HOLD);
-
-    if (!record || hf_record_info(record, hold, NULL) || !token ||
-        hold->who.kept_token != token)
-        return false;
-    hold->token = token;
-    op->u.force.min_hold_revision = record->changed;
-    return true;
-}
-
-/*
  * Find the hold with this token and, unless `session` is "", this session. The
  * session is needed for shared holds that were granted together, which have the
  * same token. If this returns false, the operation has failed, or is reading
@@ -170,8 +143,6 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
     if (found == 0 && hf_range_goes_on(hf_txn_list_of(&op->txn, READ_SHARES),
                                        op->u.force.after, HF_PATH_SIZE))
         read_records(op);
-    else if (found == 0 && find_min_hold(op, token, hold))
-        return true;
     else if (found == 0)
         hf_op_fail(
             op, HF_ERR_NOT_HELD,
@@ -212,14 +183,9 @@ static bool begin_write(struct hf_op *op)
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = forcing->identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, forcing->epoch_revision);
-    if (hold->kind == HF_MIN_HOLD) {
-        hf_txn_if_unchanged(&op->txn, op->paths.min_hold,
-                            forcing->min_hold_revision);
-    } else {
-        hf_txn_if_unchanged(&op->txn, forcing->hold,
-                            hf_token_revision(hold->token));
-        hf_txn_if_absent(&op->txn, forcing->revoked);
-    }
+    hf_txn_if_unchanged(&op->txn, forcing->hold,
+                        hf_token_revision(hold->token));
+    hf_txn_if_absent(&op->txn, forcing->revoked);
     hf_txn_if_absent(&op->txn, forcing->event);
     op->state = WRITE;
     return true;
@@ -329,8 +295,7 @@ static void approved_before(struct hf_op *op)
  * writes the permanent record of the approval (core/force.h). If the request is
  * marked `fenced` (the guarded resource refuses outdated tokens), the
  * transaction also deletes the hold. Otherwise it leaves the hold and revokes
- * the hold's session, so that renewals are refused. If the target is only a
- * minimum hold, that record is deleted and no session is revoked.
+ * the hold's session, so that renewals are refused.
  */
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {
@@ -343,17 +308,13 @@ static void carry_out(struct hf_op *op, uint64_t request_revision)
     hf_txn_delete(&op->txn, HF_THEN, forcing->request);
     put(op, forcing->event, 0);
     op->txn.branch.disturbs = hold->lease;
-    if (hold->kind != HF_MIN_HOLD && forcing->record.fenced) {
+    if (forcing->record.fenced) {
         hf_txn_delete(&op->txn, HF_THEN, forcing->hold);
         hf_path_of(forcing->forced, "forced", hold->who.session);
         put(op, forcing->forced, hold->lease);
-    } else if (hold->kind != HF_MIN_HOLD) {
+    } else {
         put(op, forcing->revoked, hold->lease);
     }
-    /* Delete the minimum hold too, except when a shared hold is force-released:
-     * then the minimum hold may belong to another holder. */
-    if (hold->kind != HF_SHARE)
-        hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_op_send(op, &op->txn.send);
 }
 

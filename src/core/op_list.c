@@ -11,14 +11,13 @@
 #include "api/refusals.h"
 #include "core/age.h"
 #include "core/force.h"
-#include "core/last_run.h"
 #include "core/list.h"
 #include "core/op.h"
 #include "core/policy.h"
 #include "core/seal.h"
 
 enum { START, READ, LEASES };
-enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_MIN_HOLDS, READ_COUNTS };
+enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_COUNTS };
 enum { SHOW_MAX = HF_STORE_LIST_MAX };
 
 static void read_begin(struct hf_op *op)
@@ -62,17 +61,12 @@ static void read_page(struct hf_op *op)
 
     hf_op_prefixes(op, request->key);
     read_begin(op);
-    for (size_t i = 0; request->in.list.ended && i < 2; i++) {
-        hf_last_run_path(op->u.listing.ran[i], op->core->wall,
-                         i ? HF_PERIOD_CURRENT : HF_PERIOD_PREVIOUS,
-                         request->key);
-        add_page(op, op->u.listing.ran[i]);
-    }
-    if (!request->in.list.ended) {
+    if (request->in.list.ended) {
+        add_page(op, op->paths.job);
+    } else {
         add_page(op, op->paths.hold);
         add_page(op, op->paths.shares);
         add_page(op, op->paths.waits);
-        add_page(op, op->paths.min_hold);
     }
     if (!request->in.list.ended && !request->in.list.after[0]) {
         hf_txn_count(&op->txn, HF_THEN, op->paths.hold);
@@ -171,7 +165,6 @@ static void show_start(struct hf_op *op)
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
     hf_txn_list(&op->txn, HF_THEN, op->paths.shares, SHOW_MAX);
     hf_txn_list(&op->txn, HF_THEN, op->paths.waits, waiters_to_show(op));
-    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
     read_send(op);
 }
 
@@ -199,7 +192,18 @@ static void next_lease(struct hf_op *op)
 
 static size_t list_count(const struct hf_op *op)
 {
-    return op->request->in.list.ended ? 2 : READ_COUNTS;
+    return op->request->in.list.ended ? 1 : READ_COUNTS;
+}
+
+/* Errors: NOMEM, DAMAGED, and NOT_HELD if no run of the job has an outcome. */
+static enum hf_err decode_last_run(const struct hf_record *record,
+                                   struct hf_hold_info *info)
+{
+    struct hf_job job;
+    enum hf_err err = hf_job_decode(record, &job);
+
+    *info = job.last;
+    return err || info->result.ending ? err : HF_ERR_NOT_HELD;
 }
 
 /*
@@ -214,7 +218,7 @@ static bool add_record(struct hf_op *op, const struct hf_record *record)
     struct hf_error error = {.code = HF_ERR_NOMEM,
                              .text = "out of memory for the list"};
     bool ended = op->request->in.list.ended;
-    enum hf_err err = ended ? hf_last_run_info(NULL, record, info)
+    enum hf_err err = ended ? decode_last_run(record, info)
                             : hf_record_info(record, info, &error);
 
     /* Fail if memory has run out, or if a newer version wrote the record: a

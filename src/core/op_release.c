@@ -12,27 +12,27 @@
  * requires the waiter's row (its record in the queue) to be unchanged. The row
  * is attached to that lease, and would have been deleted with it.
  *
- * If the client says how its job ended, the transaction also puts that result,
- * as the key's last-run record (core/last_run.h). If the store has no room for
- * the result, the release is repeated without it, because a full store can
+ * If the lock is a job, the transaction also puts the job's record
+ * (core/job.h), with the result of the run. If the store has no room for that
+ * record, the release is repeated without it, because a full store can
  * still delete.
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/age.h"
 #include "core/freeze.h"
-#include "core/last_run.h"
+#include "core/job_sweep.h"
 #include "core/memo.h"
-#include "core/min_hold.h"
 #include "core/policy.h"
 #include "core/queue.h"
 #include "core/seal.h"
 #include "core/trace.h"
 #include "core/wait_queues.h"
 
-enum { START, READ, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP, REVOKE };
-enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
+enum { START, READ, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, REVOKE };
+enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_JOB };
 enum { RETRIES_MAX = 6 };
 /*
  * If the key has more shares than this, the release of a share attempts no
@@ -41,15 +41,6 @@ enum { RETRIES_MAX = 6 };
  * waiters find a free key by polling anyway.
  */
 enum { SHARES_MAX = 1000 };
-/*
- * One release in eight deletes up to 16 old last-run records. Eight releases
- * add at most eight records, so the records do not pile up.
- */
-enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
-
-/* If a search for old last-run records has found none, wait this long before
- * the next search. */
-#define SWEEP_PAUSE hf_span_ms(3600 * 1000)
 
 static const char *hold_path(const struct hf_op *op)
 {
@@ -68,107 +59,92 @@ static void add_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(&op->txn, side, op->paths.epoch);
     hf_txn_list(&op->txn, side, op->paths.waits, HF_HANDOFF_MAX);
     (void)hf_txn_get(&op->txn, side, op->paths.hold);
-    (void)hf_txn_get(&op->txn, side, op->paths.min_hold);
+    (void)hf_txn_get(&op->txn, side, op->paths.job);
 }
 
 /*
- * Encode the last-run record, if the client has reported a result. If there is
- * no memory for the record, the key is still released.
+ * Note that the hold is that of `who`. A lock that reports a result is a job,
+ * even if it did not say so when it was granted. If somebody else releases the
+ * hold of a dead job, that run stays lost.
  */
-static void encode_result(struct hf_op *op, const struct hf_holder *who)
+static void set_holder(struct hf_op *op, const struct hf_holder *who)
 {
     struct hf_release *release = &op->u.release;
-    struct hf_hold_info info = {
-        .who = *who, .token = release->hold.token, .result = release->result};
+    struct hf_hold_info *run = &release->run;
 
-    if (!info.result.ending || !hf_result_is_valid(&info.result))
-        return;
-    hf_memo_put_finished(op->core, release->hold.key, who->grant);
+    run->who = *who;
+    run->token = release->hold.token;
     if (op->core->options.in_arbiter)
-        info.age_ms = op->core->wall.ns / 1000000 - who->since_wall_ms;
-    hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
-                     release->hold.key);
-    (void)hf_last_run_encode(hf_memo_holders(op->core), &info, &release->ran);
+        run->age_ms = op->core->wall.ns / 1000000 - who->since_wall_ms;
+    release->ends_run =
+        run->result.ending || (hf_job_records_grant(who) &&
+                               strcmp(who->session, release->session.id) == 0);
+    if (release->ends_run)
+        hf_memo_put_finished(op->core, release->hold.key, who->grant);
 }
 
-/*
- * Outside an arbiter the hold is normally not read before its release. So build
- * the last-run record from what the client says about itself.
- */
-static void encode_reported_result(struct hf_op *op)
+/* If there is no memory for the job's record, the key is still released. */
+static void remember_job(struct hf_op *op, const struct hf_record *record)
 {
-    const struct hf_request *request = op->request;
-    struct hf_holder who = request->in.hold.holder;
-
-    op->u.release.result = request->in.hold.result;
-    if (op->core->options.in_arbiter ||
-        !hf_result_is_valid(&request->in.hold.result))
-        return;
-    who.version = HF_RECORD_VERSION;
-    who.mode = (int)request->in.hold.mode;
-    who.uid = request->caller.uid;
-    who.since_wall_ms =
-        op->core->wall.ns / 1000000 - request->in.hold.result.ran_ms;
-    memcpy(who.grant, request->in.hold.grant, sizeof(who.grant));
-    memcpy(who.class_name, request->class_name, sizeof(who.class_name));
-    encode_result(op, &who);
+    if (hf_job_remember(op, record))
+        op->u.release.skips_job = true;
 }
 
 /*
- * Add the put of the last-run record, and sometimes a read of old last-run
- * records, which sweep() then deletes. The caller must add no further action to
- * the THEN side, because sweep() expects that read to be the last.
+ * Add the put of the job's record: with the end of our run, and with the grant
+ * to `next` unless that is NULL. Returns false if that grant needs the record,
+ * and there is no memory for it.
+ *
+ * No release may fail because others keep writing the record. While our hold
+ * exists they cannot change what it says about periods. So in the end we
+ * overwrite what they have written since our last read. Shared holders do so
+ * from the start, because many of them may end at once.
  */
-static void put_result(struct hf_op *op)
+static bool put_job(struct hf_op *op, const struct hf_holder *next)
 {
-    struct hf_release *release = &op->u.release;
+    const struct hf_release *release = &op->u.release;
+    bool grants = next && hf_job_records_grant(next);
+    bool ends = release->ends_run && !release->skips_job;
+    struct hf_job job;
 
-    release->sweeps = release->ran.text &&
-                      release->hold.grant[0] % SWEEP_EVERY == 0 &&
-                      (!op->core->sweep_at.ns ||
-                       hf_time_reached(op->core->sweep_at, op->core->now));
-    if (release->ran.text)
-        hf_txn_put(&op->txn, HF_THEN, release->ran_path, release->ran.text,
-                   release->ran.size, 0);
-    if (release->sweeps)
-        hf_txn_range(&op->txn, HF_THEN,
-                     hf_last_run_prefix(op->core->wall, HF_PERIOD_STALE), "",
-                     SWEEP_MAX);
+    hf_value_clear(&op->job.value);
+    if (!grants && !ends)
+        return true;
+    hf_job_get(op, &job);
+    if (!grants && hf_job_has_no_room(op))
+        return !hf_job_put(op, HF_PATH_UNRECORDED, &job);
+    if (ends)
+        hf_job_end(&job, &release->run, op->core->wall.ns / 1000000);
+    if (grants)
+        hf_job_grant(&job, next);
+    if (grants || (release->hold.mode == HF_EXCLUSIVE &&
+                   release->retries < RETRIES_MAX / 2))
+        hf_job_guard(op);
+    op->txn.send.store.is_durable =
+        (ends && hf_job_needs_sync(&release->run.who.run)) ||
+        (grants && hf_job_needs_sync(&next->run));
+    return !hf_job_put(op, op->paths.job, &job) || !grants;
 }
 
 /*
- * Delete the old records that put_result has read. Returns false, without
- * sending anything, if there are none.
+ * The first outcome of a job on each day starts a sweep. So the more records
+ * are created, the more are examined. A record expires only if the client's
+ * clock agrees, because one wrong clock must not delete them all.
  */
-static bool sweep(struct hf_op *op)
+static void start_sweep(const struct hf_op *op)
 {
-    struct hf_release *release = &op->u.release;
-    const struct hf_action_result *list =
-        hf_txn_list_of(&op->txn, op->txn.branch.then_count - 1);
-    size_t count = 0;
+    const struct hf_holder *who = &op->u.release.run.who;
+    int64_t last_ms =
+        op->job.stored ? op->job.stored->last.who.since_wall_ms : 0;
 
-    if (list->record_count)
-        release->stale = calloc(list->record_count, sizeof(*release->stale));
-    for (size_t i = 0; release->stale && i < list->record_count; i++) {
-        struct hf_bytes path = list->records[i].key;
-
-        if (path.size < HF_PATH_SIZE)
-            memcpy(release->stale[count++], path.data, path.size);
-    }
-    if (count == 0) {
-        op->core->sweep_at = hf_time_add(op->core->now, SWEEP_PAUSE);
-        return false;
-    }
-    hf_txn_begin(&op->txn);
-    for (size_t i = 0; i < count; i++)
-        hf_txn_delete(&op->txn, HF_THEN, release->stale[i]);
-    op->state = SWEEP;
-    hf_op_send(op, &op->txn.send);
-    return true;
+    if (op->u.release.run.result.ending && who->run.started_ms &&
+        last_ms / HF_PERIOD_DAY != who->since_wall_ms / HF_PERIOD_DAY)
+        hf_job_sweep(op->core,
+                     MIN(who->run.started_ms, op->core->wall.ns / 1000000));
 }
 
 /*
- * Read the hold before releasing it. A release begins with this read in two
+ * Read the hold before releasing it. A release begins with this read in three
  * cases.
  *
  * The first case is that the current epoch (the upper part of fencing tokens)
@@ -181,6 +157,9 @@ static bool sweep(struct hf_op *op)
  * The second case is a release in an arbiter, unless use_cached_hold succeeds.
  * Other clients of an arbiter can know the token, so the record must show that
  * the hold belongs to this client.
+ *
+ * The third case is the run of a job, whose record must be read before it is
+ * changed.
  */
 static void read_hold(struct hf_op *op)
 {
@@ -195,6 +174,7 @@ static void read_hold(struct hf_op *op)
     if (!op->u.release.is_verified && hf_op_is_crowded(op, queue))
         op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
     op->u.release.skips_reads = false;
+    op->txn.send.store.more = true;
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
@@ -239,7 +219,7 @@ static void release_without_handoff(struct hf_op *op, bool even_if_awaited)
     op->txn.branch.is_weak = op->u.release.skips_reads;
     if (!op->u.release.skips_reads)
         add_reads(op, HF_OTHERWISE);
-    put_result(op);
+    (void)put_job(op, NULL);
     op->state = even_if_awaited ? PLAIN : TRY;
     hf_op_send(op, &op->txn.send);
 }
@@ -275,15 +255,38 @@ static void hand_off(struct hf_op *op)
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_txn_if_unchanged(&op->txn, hold_path(op), my_revision(op));
-    hf_min_hold_guard(op, op->u.release.window_revision);
     put_next_holders(op);
     if (!overwritten)
         hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
     update_session(op);
     add_reads(op, HF_OTHERWISE);
-    put_result(op);
+    if (!put_job(op, &release->next_holders[0].who)) {
+        release_without_handoff(op, true);
+        return;
+    }
     op->state = HANDOFF;
     hf_op_send(op, &op->txn.send);
+}
+
+static void released(struct hf_op *op)
+{
+    if (op->state == HANDOFF && op->txn.branch.held)
+        hf_trace(op, "released, and passed on to %zu of those who wait",
+                 op->u.release.next_count);
+    else
+        hf_trace(op, "released");
+    hf_op_finish(op, HF_ANSWER_DONE);
+}
+
+/* Remember the job's record as a transaction of this core has put it. */
+static void remember_written_job(struct hf_op *op, const struct hf_value *value,
+                                 uint64_t revision)
+{
+    const struct hf_record record = {.key = hf_bytes_of(op->paths.job),
+                                     .value = {value->text, value->size},
+                                     .changed = revision};
+
+    remember_job(op, &record);
 }
 
 /*
@@ -292,15 +295,20 @@ static void hand_off(struct hf_op *op)
  */
 static void pass_on_shared(struct hf_op *op)
 {
+    if (op->job.value.text)
+        remember_written_job(op, &op->job.value, op->txn.send.store.revision);
+    op->u.release.ends_run = false;
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_min_hold_guard(op, op->u.release.window_revision);
     hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     put_next_holders(op);
     op->state = SHARED_HANDOFF;
-    hf_op_send(op, &op->txn.send);
+    if (put_job(op, &op->u.release.next_holders[0].who))
+        hf_op_send(op, &op->txn.send);
+    else
+        released(op);
 }
 
 /*
@@ -321,10 +329,27 @@ static bool use_cached_hold(struct hf_op *op)
                                hf_bytes_of(grant->holder.text), &who, NULL) ||
         strcmp(who.session, release->session.id) != 0)
         return false;
+    set_holder(op, &who);
+    if (grant->job.text)
+        remember_written_job(op, &grant->job, my_revision(op));
+    else if (release->ends_run)
+        return false;
     release->skips_reads = true;
     release->has_no_session_record = !grant->has_session_record;
-    encode_result(op, &who);
     return true;
+}
+
+/* Return whether the release begins with read_hold, which says why. */
+static bool must_read(struct hf_op *op)
+{
+    const struct hf_release *release = &op->u.release;
+
+    if (!op->core->seal.known ||
+        op->core->seal.epoch != hf_token_epoch(release->hold.token))
+        return true;
+    if (op->core->options.in_arbiter)
+        return !use_cached_hold(op);
+    return release->run.result.ending || op->request->in.hold.is_job;
 }
 
 static void release_start(struct hf_op *op)
@@ -349,28 +374,17 @@ static void release_start(struct hf_op *op)
     release->last = request->in.hold.last;
     if (!hf_policy_has_valid_key(op))
         return;
-    encode_reported_result(op);
+    if (hf_result_is_valid(&request->in.hold.result))
+        release->run.result = request->in.hold.result;
     hf_op_paths(op, release->hold.key,
                 release->session.id[0] ? release->session.id : NULL,
                 release->hold.grant);
-    if (!op->core->seal.known ||
-        op->core->seal.epoch != hf_token_epoch(release->hold.token) ||
-        (op->core->options.in_arbiter && !use_cached_hold(op))) {
+    if (must_read(op)) {
         read_hold(op);
         return;
     }
     release->expect = op->core->seal.identity;
     release_without_handoff(op, false);
-}
-
-static void released(struct hf_op *op)
-{
-    if (op->state == HANDOFF && op->txn.branch.held)
-        hf_trace(op, "released, and passed on to %zu of those who wait",
-                 op->u.release.next_count);
-    else
-        hf_trace(op, "released");
-    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void not_held(struct hf_op *op)
@@ -412,8 +426,6 @@ static void handle_conflict(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
     const struct hf_record *hold = hf_txn_record(&op->txn, READ_MINE);
-    const struct hf_record *min_hold = hf_txn_record(&op->txn, READ_MIN_HOLD);
-    struct hf_holder window;
 
     if (!hold || hold->changed != my_revision(op)) {
         /* The hold is gone. If an earlier try had an unknown outcome, assume
@@ -426,17 +438,10 @@ static void handle_conflict(struct hf_op *op)
     }
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
+    remember_job(op, hf_txn_record(&op->txn, READ_JOB));
     hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
-    /* A minimum hold keeps the key taken for some time after the release, and
-     * so prevents a hand-off. The exception is a duplicate window, a weaker
-     * kind of minimum hold (core/min_hold.h). Without a hand-off, the waiters
-     * poll until the minimum hold ends. */
-    release->window_revision = 0;
-    if (min_hold && hf_min_hold_is_window(min_hold, &window))
-        release->window_revision = min_hold->changed;
-    if (release->next_count == 0 || ++release->retries > RETRIES_MAX ||
-        release->hold.mode == HF_SHARED ||
-        (min_hold && !release->window_revision)) {
+    if (++release->retries > RETRIES_MAX || release->next_count == 0 ||
+        release->hold.mode == HF_SHARED) {
         release_without_handoff(op, true);
         return;
     }
@@ -493,13 +498,15 @@ static void handle_read(struct hf_op *op)
             read_hold(op);
             return;
         }
-        encode_result(op, &who);
+        set_holder(op, &who);
         /* If somebody waits, a plain delete would fail its condition and may
          * still cost a commit. So go straight to the hand-off. */
-        if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)
+        if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0) {
             handle_conflict(op);
-        else
-            release_without_handoff(op, false);
+            return;
+        }
+        remember_job(op, hf_txn_record(&op->txn, READ_JOB));
+        release_without_handoff(op, false);
     } else if (release->unsure) {
         released(op);
     } else {
@@ -520,12 +527,12 @@ static void handle_deleted(struct hf_op *op)
         pass_on_shared(op);
         return;
     }
-    if (!release->sweeps || !sweep(op))
-        released(op);
+    start_sweep(op);
+    released(op);
 }
 
 /*
- * Return whether to repeat this failed release without its last-run record,
+ * Return whether to repeat this failed release without the job's record,
  * because the store may have had no room for that record. Returns false if the
  * request had no such record. Otherwise the result depends on the outcome.
  *
@@ -540,7 +547,7 @@ static void handle_deleted(struct hf_op *op)
 static bool has_no_room_for_result(const struct hf_op *op,
                                    const struct hf_store_request *store)
 {
-    if (!op->u.release.ran.text || op->state == READ)
+    if (!op->job.value.text || op->state == READ)
         return false;
     if (store->outcome == HF_OUTCOME_UNKNOWN)
         return op->core->options.traits.keeps_epoch ||
@@ -549,7 +556,7 @@ static bool has_no_room_for_result(const struct hf_op *op,
 }
 
 /*
- * The store has no room for the last-run record, so free the key without
+ * The store has no room for the job's record, so free the key without
  * writing the job's result. For a job that has failed, the history would then
  * show an ordinary release, and hide the failure. So if the job has failed and
  * this is the session's last hold, revoke the lease instead. The history then
@@ -559,8 +566,8 @@ static void release_without_result(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
 
-    hf_value_clear(&release->ran);
-    if (hf_result_has_failed(&release->result) && release->last &&
+    release->skips_job = true;
+    if (hf_result_has_failed(&release->run.result) && release->last &&
         release->lease && release->lease == release->session.lease) {
         op->state = REVOKE;
         hf_op_revoke_lease(op, release->lease);
@@ -574,7 +581,7 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
     struct hf_release *release = &op->u.release;
     struct hf_store_request *store = &send->store;
 
-    if (op->state == SHARED_HANDOFF || op->state == SWEEP) {
+    if (op->state == SHARED_HANDOFF) {
         /* Our hold is released already, so the outcome does not matter. If the
          * hand-off has failed, the waiters get the key by polling. */
         released(op);

@@ -194,16 +194,6 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
     bool is_decided = op->state == CLOSE_ABANDON &&
                       send->store.outcome == HF_OUTCOME_COMMITTED;
 
-    /*
-     * Tell the caller in `was_adopted` whether another arbiter may have taken
-     * the session over. Only a successful put of abandoned/SESSION rules that
-     * out, so every other outcome sets the flag. That includes a lease that is
-     * already gone: the session may have been adopted, and its job may have run
-     * and ended.
-     */
-    if (op->request && op->state == CLOSE_ABANDON)
-        op->request->out.close.was_adopted =
-            !is_decided || !op->txn.branch.held;
     if (op->state == CLOSE_MARK || (is_decided && op->txn.branch.held))
         revoke_lease(op);
     else if (must_try_again(op, &send->store))

@@ -22,9 +22,8 @@
 #include "base/hex.h"
 #include "core/acquire.h"
 #include "core/acquire_busy.h"
-#include "core/acquire_min_hold.h"
+#include "core/acquire_job.h"
 #include "core/freeze.h"
-#include "core/min_hold.h"
 #include "core/policy.h"
 #include "core/queue.h"
 #include "core/seal.h"
@@ -141,8 +140,8 @@ static bool is_our_turn(const struct hf_op *op,
 {
     const struct hf_acquire *acquire = &op->u.acquire;
 
-    return !seen->hold && !seen->min_hold && acquire->ahead_count == 0 &&
-           !acquire->is_far_back && !seen->share && !hf_is_frozen(op) &&
+    return !seen->hold && acquire->ahead_count == 0 && !acquire->is_far_back &&
+           !seen->share && !hf_is_frozen(op) &&
            (acquire->mode == HF_SHARED || seen->shares->count == 0);
 }
 
@@ -315,7 +314,8 @@ void hf_wait_sleep(struct hf_op *op)
     struct hf_waiter *waiter;
     struct hf_wait_queue *queue;
 
-    if (!op->request || hf_time_reached(op->u.acquire.until, core->now)) {
+    if (!op->request || hf_time_reached(op->u.acquire.until, core->now) ||
+        hf_acquire_job_refuses(op)) {
         hf_wait_leave(op);
         return;
     }
@@ -448,9 +448,9 @@ static void only_read(struct hf_op *op)
 
 /*
  * Build the poll that takes the key if it is free and all rows ahead of ours
- * are gone.
+ * are gone. Returns false if the operation has failed.
  */
-static void take_if_free(struct hf_op *op)
+static bool take_if_free(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     size_t i;
@@ -458,7 +458,6 @@ static void take_if_free(struct hf_op *op)
     hf_acquire_guard(op);
     hf_txn_if_unchanged(&op->txn, op->paths.wait, acquire->wait_revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_min_hold_guard(op, acquire->window_revision);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     for (i = 0; i < acquire->ahead_count; i++)
@@ -467,9 +466,9 @@ static void take_if_free(struct hf_op *op)
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_hold_path(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
-    hf_acquire_put_min_hold(op);
     hf_acquire_unless_share_exists(op);
     hf_acquire_add_reads(op, HF_OTHERWISE);
+    return hf_acquire_put_job(op);
 }
 
 void hf_wait_poll(struct hf_op *op)
@@ -479,9 +478,6 @@ void hf_wait_poll(struct hf_op *op)
     acquire->only_reads =
         hf_is_frozen(op) ||
         (!op->core->options.traits.cheap_conflict && !acquire->saw_free);
-    if (!acquire->only_reads && !acquire->is_far_back &&
-        !hf_acquire_need_lease(op))
-        return;
     if (!hf_acquire_encode(op))
         return;
     hf_txn_begin(&op->txn);
@@ -489,8 +485,8 @@ void hf_wait_poll(struct hf_op *op)
         only_read(op);
     else if (acquire->is_far_back)
         poll_from_far_back(op);
-    else
-        take_if_free(op);
+    else if (!take_if_free(op))
+        return;
     hf_acquire_set_state(op, HF_ACQUIRE_POLL);
     hf_op_send(op, &op->txn.send);
 }
@@ -629,6 +625,8 @@ void hf_wait_left(struct hf_op *op)
     }
     if (!seen.session)
         hf_acquire_lost(op);
+    else if (hf_acquire_job_refuses(op))
+        hf_acquire_refuse_run(op);
     else
         hf_acquire_busy(op, &seen);
 }

@@ -7,9 +7,8 @@
  * file examines all changes of one revision together. It calls those changes a
  * step.
  *
- * A result, or last-run record, says how a job ended. A share is a shared hold.
- * A minimum hold is a record that keeps a key taken for some time after its
- * grant, even if the key is released. An abandonment is the record that an
+ * A result is a write of the record of a job that says how a run ended. A
+ * share is a shared hold. An abandonment is the record that an
  * arbiter puts before it closes a session whose grant it could not deliver.
  */
 #include <stdlib.h>
@@ -18,7 +17,6 @@
 #include "api/page.h"
 #include "core/action.h"
 #include "core/force.h"
-#include "core/last_run.h"
 #include "core/memo.h"
 #include "core/op.h"
 #include "core/policy.h"
@@ -33,7 +31,7 @@ enum { PAGE_BYTES_MAX = 1000000 };
 struct seen {
     const struct hf_change *change;
     bool is_epoch;
-    /* The record is a last-run record, and `info` says how the job ended. */
+    /* The change is a result, and `info` says how the job ended. */
     bool is_result;
     /* It is the result of a job that never started, and the client has asked
      * for such events. */
@@ -41,7 +39,7 @@ struct seen {
     /* It is the result of a job that held the key, and the client has asked for
      * such events. */
     bool is_last_run;
-    /* `info` is a hold, a share, a waiter or a minimum hold. */
+    /* `info` is a hold, a share or a waiter. */
     bool is_record;
     struct hf_hold_info info;
     /* The record marks the session info.who.session as abandoned
@@ -117,7 +115,6 @@ static bool has_other_half(const struct step *step, const struct seen *of)
         if (other->is_record &&
             other->change->is_delete != of->change->is_delete &&
             (other->info.kind == HF_WAITER) != (of->info.kind == HF_WAITER) &&
-            other->info.kind != HF_MIN_HOLD &&
             is_same_grant(&other->info, &of->info))
             return true;
     }
@@ -147,28 +144,14 @@ static bool has_previous_holder(const struct step *step, const struct seen *of)
  */
 static bool is_forced(const struct step *step, const struct seen *of)
 {
-    enum hf_event_kind kind =
-        hf_is_hold(&of->info) ? HF_EVENT_FORCED : HF_EVENT_FREED;
-
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct seen *other = &step->seen[i];
 
-        if (other->is_force && other->force_kind == kind &&
+        if (other->is_force && other->force_kind == HF_EVENT_FORCED &&
             is_same_grant(&other->info, &of->info))
             return true;
     }
     return false;
-}
-
-/*
- * Return whether the record is a duplicate window: a weaker kind of minimum
- * hold, which keeps other hosts from repeating the same job (core/min_hold.h).
- * Such a record comes with every run of a cron job, so reporting it would only
- * clutter the history.
- */
-static bool is_window(const struct seen *seen)
-{
-    return seen->info.kind == HF_MIN_HOLD && seen->info.who.min_hold.is_window;
 }
 
 /*
@@ -193,9 +176,14 @@ static bool is_handed_on(const struct step *step, const struct seen *of)
 /*
  * Return whether the hold ended because an arbiter abandoned its session. The
  * abandonment record is on the same lease, so it is deleted in the same step.
+ *
+ * A run with a period has used that period up all the same, so the history must
+ * show it as lost.
  */
 static bool is_taken_back(const struct step *step, const struct seen *of)
 {
+    if (of->info.who.run.period_ms)
+        return false;
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         if (step->seen[i].is_abandonment &&
             strcmp(step->seen[i].info.who.session, of->info.who.session) == 0)
@@ -229,9 +217,6 @@ static bool classify_put(const struct step *step, const struct seen *seen,
     case HF_WAITER:
         *kind = HF_EVENT_QUEUED;
         return seen->change->record.created == seen->change->revision;
-    case HF_MIN_HOLD:
-        *kind = HF_EVENT_KEPT;
-        return !is_window(seen);
     }
     return false;
 }
@@ -245,13 +230,11 @@ static bool classify_delete(const struct step *step, const struct seen *seen,
 {
     bool is_waiter = seen->info.kind == HF_WAITER;
 
-    if (is_window(seen) || (!is_waiter && is_forced(step, seen)))
+    if (!is_waiter && is_forced(step, seen))
         return false;
     if (is_waiter && has_other_half(step, seen))
         return false;
-    if (seen->info.kind == HF_MIN_HOLD)
-        *kind = HF_EVENT_FREED;
-    else if (seen->change->by_lease)
+    if (seen->change->by_lease)
         *kind = is_waiter ? HF_EVENT_WAIT_ENDED : HF_EVENT_ENDED;
     else if (step->advances_epoch)
         *kind = HF_EVENT_OUTDATED;
@@ -309,16 +292,14 @@ static size_t bytes_of(const struct seen *seen)
 
 /*
  * The events of a step are reported in this order: the ends of holds and waits,
- * then their beginnings, then new minimum holds. The store reports the changes
+ * then their beginnings. The store reports the changes
  * of a revision in any order.
  */
-enum { ENDED, BEGUN, KEPT, RANKS };
+enum { ENDED, BEGUN, RANKS };
 
 static int rank_of(const struct seen *seen)
 {
-    if (seen->change->is_delete || seen->is_last_run)
-        return ENDED;
-    return seen->is_record && seen->info.kind == HF_MIN_HOLD ? KEPT : BEGUN;
+    return seen->change->is_delete || seen->is_last_run ? ENDED : BEGUN;
 }
 
 /*
@@ -414,8 +395,6 @@ static enum hf_err decode_force(struct seen *seen)
     seen->force = force.words;
     if (!force.words.approved_by[0])
         seen->force_kind = HF_EVENT_FORCE_ASKED;
-    else if (force.hold.kind == HF_MIN_HOLD)
-        seen->force_kind = HF_EVENT_FREED;
     else if (force.fenced)
         seen->force_kind = HF_EVENT_FORCED;
     else
@@ -454,6 +433,23 @@ static bool decode_abandonment(struct seen *seen)
     return seen->is_abandonment;
 }
 
+static enum hf_err decode_result(struct hf_core *core, struct seen *seen)
+{
+    struct hf_job job;
+    enum hf_err err = hf_job_decode(&seen->change->record, &job);
+
+    if (!job.has_new_outcome)
+        return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
+    seen->is_result = true;
+    seen->info = job.last;
+    /* Remember that this job has finished. An arbiter always has a WATCH
+     * running for its audit trail, so it also learns here of jobs that have
+     * ended at other arbiters. */
+    if (seen->info.token)
+        hf_memo_put_finished(core, seen->info.key, seen->info.who.grant);
+    return HF_ERR_OK;
+}
+
 /* Decode a change into `seen`. Errors: NOMEM. */
 static enum hf_err decode_change(struct hf_core *core,
                                  const struct hf_change *change,
@@ -466,6 +462,8 @@ static enum hf_err decode_change(struct hf_core *core,
         return decode_force(seen);
     if (hf_action_is_event(change))
         return decode_action(seen);
+    if (hf_bytes_has_prefix(change->record.key, hf_bytes_of(HF_PATH_JOBS)))
+        return change->is_delete ? HF_ERR_OK : decode_result(core, seen);
     if (decode_abandonment(seen))
         return HF_ERR_OK;
     seen->is_epoch = hf_bytes_is_equal(change->record.key,
@@ -475,16 +473,6 @@ static enum hf_err decode_change(struct hf_core *core,
     err = hf_holder_cache_info(hf_memo_holders(core), &change->record,
                                &seen->info, NULL);
     seen->is_record = !err;
-    if (err == HF_ERR_DAMAGED && !change->is_delete) {
-        err = hf_last_run_info(hf_memo_holders(core), &change->record,
-                               &seen->info);
-        seen->is_result = !err;
-        /* Remember that this job has finished. An arbiter always has a WATCH
-         * running for its audit trail, so it also learns here of jobs that have
-         * ended at other arbiters. */
-        if (seen->is_result && seen->info.token)
-            hf_memo_put_finished(core, seen->info.key, seen->info.who.grant);
-    }
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 

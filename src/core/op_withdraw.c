@@ -11,13 +11,11 @@
  *
  * A copy may also have arrived already. If it has joined the key's queue, the
  * operation deletes its record there. If it has got the key, the operation
- * deletes the hold, unless the client says that it uses that grant. Together
- * with the hold it normally deletes the grant's minimum hold, which would
- * otherwise keep the key taken for some time.
+ * deletes the hold, unless the client says that it uses that grant.
  */
 #include <string.h>
 
-#include "core/min_hold.h"
+#include "core/op.h"
 #include "core/policy.h"
 
 enum { START, LEASE, PHASE, PUT, RELEASE };
@@ -52,11 +50,32 @@ static void put_record(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, hold_path(op));
+    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.job);
     hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
     hf_txn_put(&op->txn, HF_THEN, op->u.withdraw.path, "{}", 2,
                op->u.withdraw.lease);
     op->state = PUT;
     hf_op_send(op, &op->txn.send);
+}
+
+/*
+ * If the run has a period, record that it was not started, which gives that
+ * period back. As in a release, the condition on the hold protects what the
+ * record says about periods. Without memory, the period stays used.
+ */
+static void give_period_back(struct hf_op *op, const struct hf_holder *who,
+                             uint64_t revision)
+{
+    struct hf_hold_info run = {.who = *who,
+                               .result.ending = HF_ENDING_NOT_STARTED};
+    struct hf_job job;
+
+    if (!who->run.period_ms || !op->job.stored)
+        return;
+    (void)hf_token_make(who->epoch, revision, &run.token);
+    hf_job_get(op, &job);
+    hf_job_end(&job, &run, op->core->wall.ns / 1000000);
+    (void)hf_job_put(op, op->paths.job, &job);
 }
 
 static void release_stray_hold(struct hf_op *op)
@@ -74,16 +93,12 @@ static void release_stray_hold(struct hf_op *op)
         return;
     }
     found = *hold;
+    (void)hf_job_remember(op, hf_txn_record(&op->txn, 1));
     hf_txn_begin(&op->txn);
     op->txn.branch.disturbs = found.lease;
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
-    /* As long as the hold exists, the key's minimum hold is the one that came
-     * with this grant, so it is safe to delete. But keep it if it has
-     * overwritten the duplicate window of an earlier run. Deleting it would
-     * then let other hosts repeat that earlier run. */
-    if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
-        hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
+    give_period_back(op, &who, found.changed);
     op->state = RELEASE;
     hf_op_send(op, &op->txn.send);
 }

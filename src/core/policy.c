@@ -15,7 +15,7 @@
 #include "base/duration.h"
 #include "base/hex.h"
 #include "core/freeze.h"
-#include "core/min_hold.h"
+#include "core/op.h"
 #include "core/policy.h"
 #include "core/quota.h"
 #include "core/seal.h"
@@ -226,9 +226,12 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
 {
     const char *name = op->request->class_name;
     const struct hf_class *class = hf_policy_find_class(op->core, name);
+    struct hf_error error;
 
     if (!class)
         hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
+    else if (hf_class_check_retired(class, &error))
+        hf_op_fail_with(op, &error);
     else if (hf_class_has_quota(class) && !op->core->options.in_arbiter)
         hf_op_fail(op, HF_ERR_CONFIG,
                    "class %s has a quota, which only an arbiter enforces; use "
@@ -612,22 +615,6 @@ static bool allows_wait(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-static bool allows_min_hold(struct hf_op *op, const struct hf_class *class)
-{
-    const struct hf_acquire_in *asked = &op->request->in.acquire;
-    int64_t most_ms = hf_class_min_hold_max_ms(class);
-
-    if (asked->hold_min_ms == 0 ||
-        (asked->mode == HF_EXCLUSIVE && asked->hold_min_ms >= HF_TTL_LEAST_MS &&
-         asked->hold_min_ms <= most_ms))
-        return true;
-    hf_op_fail(op, HF_ERR_USAGE,
-               "a minimum hold needs an exclusive hold, and a time from 1 s to "
-               "%s in class %s",
-               hf_duration_print(hf_span_ms(most_ms)).text, class->name);
-    return false;
-}
-
 /*
  * Check that a key below local/IDENTITY/ is locked only by that identity.
  * Otherwise any host could keep the jobs of another host from running.
@@ -707,10 +694,9 @@ bool hf_policy_allows_forget(struct hf_op *op)
 static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 {
     return hf_policy_has_valid_key(op) && allows_mode(op, class) &&
-           allows_wait(op, class) && allows_min_hold(op, class) &&
-           allows_slot(op, class) && allows_key(op, class) &&
-           allows_owner(op) && allows_lease(op, class) &&
-           allows_tier(op, class);
+           allows_wait(op, class) && allows_slot(op, class) &&
+           allows_key(op, class) && allows_owner(op) &&
+           allows_lease(op, class) && allows_tier(op, class);
 }
 
 /*
@@ -771,18 +757,14 @@ static bool allows_cluster(struct hf_op *op)
 }
 
 /*
- * Return whether the request was prepared under rules of the class that have
- * changed since. There are two such cases. The client chose its key by a
- * version of the class that is no longer current (`digest` differs). Or the
- * class now demands a longer minimum hold (the time for which the key stays
- * taken after a grant) than the one that was computed for the request.
+ * Return whether the client chose its key by a version of the class that is no
+ * longer current.
  */
 static bool is_outdated(const struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_acquire_in *asked = &op->request->in.acquire;
 
-    return (asked->digest && asked->digest != hf_class_digest(class)) ||
-           hf_min_hold_of(op, class).ms > asked->holder.min_hold.ms;
+    return asked->digest && asked->digest != hf_class_digest(class);
 }
 
 bool hf_policy_still_allows(struct hf_op *op)

@@ -97,6 +97,26 @@ static void prepare_next_holder(struct hf_op *op,
     }
     who->epoch = op->core->seal.epoch;
     hf_since_now(op->core, who);
+    next_holder->who = *who;
+}
+
+/*
+ * Return whether the job's record, as this release leaves it, allows the run of
+ * the waiter `who`. If not, the waiter decides for itself, since it knows its
+ * client's clock.
+ */
+static bool may_hand_to(const struct hf_op *op, const struct hf_holder *who)
+{
+    struct hf_job job;
+
+    if (!hf_job_records_grant(who))
+        return true;
+    if (op->u.release.skips_job || op->job.is_damaged)
+        return false;
+    hf_job_get(op, &job);
+    if (op->u.release.ends_run)
+        hf_job_end(&job, &op->u.release.run, op->core->wall.ns / 1000000);
+    return !hf_job_is_duplicate(&job, &who->run);
 }
 
 void hf_queue_next_holders(struct hf_op *op,
@@ -122,11 +142,7 @@ void hf_queue_next_holders(struct hf_op *op,
         next_holder = &release->next_holders[release->next_count];
         if (!is_path(row) || hf_record_decode_holder(row->value, &who, NULL))
             return;
-        /* This waiter's grant would come with a minimum hold, a record that
-         * keeps the key taken for some time and needs a new lease of its own.
-         * The waiter must get that lease first. So a release does not pass the
-         * key to this waiter, and the waiter takes the key itself. */
-        if (who.min_hold.ms)
+        if (!may_hand_to(op, &who))
             return;
         shared = who.mode == HF_SHARED;
         if (release->next_count > 0 && !shared)

@@ -25,9 +25,8 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
  * Set release->next_holders to the waiters that get the key next, with their
  * encoded holds. These are the head of the queue and, if that waiter is shared,
  * the shared waiters directly behind it, up to HF_HANDOFF_MAX. There are none
- * if memory runs out, or if the first waiter needs a minimum hold
- * (core/min_hold.h), for which it must get a lease itself; the waiters then
- * find the free key when they poll.
+ * if memory runs out, or if the job's record does not plainly allow the run of
+ * the first waiter; the waiters then find the free key when they poll.
  */
 void hf_queue_next_holders(struct hf_op *op,
                            const struct hf_action_result *rows);

@@ -73,7 +73,7 @@ void hf_spaces_clear(struct hf_core *core)
 size_t hf_space_add_count(struct hf_txn *txn, const char *name,
                           char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE])
 {
-    static const char *const nouns[] = {"hold", "share", "wait", "floor"};
+    static const char *const nouns[] = {"hold", "share", "wait"};
     size_t at = txn->branch.then_count;
 
     for (size_t i = 0; i < HF_COUNT_READS; i++) {
@@ -86,16 +86,10 @@ size_t hf_space_add_count(struct hf_txn *txn, const char *name,
     return at;
 }
 
-static uint64_t kept_keys(const struct hf_txn *txn, size_t at)
-{
-    return hf_txn_list_of(txn, at + 3)->count;
-}
-
 void hf_space_get_count(const struct hf_txn *txn, size_t at, uint64_t used[2])
 {
-    used[HF_QUOTA_HOLDS] = hf_txn_list_of(txn, at)->count +
-                           hf_txn_list_of(txn, at + 1)->count +
-                           kept_keys(txn, at);
+    used[HF_QUOTA_HOLDS] =
+        hf_txn_list_of(txn, at)->count + hf_txn_list_of(txn, at + 1)->count;
     used[HF_QUOTA_WAITERS] = hf_txn_list_of(txn, at + 2)->count;
 }
 
@@ -255,11 +249,10 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     memcpy(quota->space->counted, used, sizeof(used));
     memcpy(quota->space->in_count, quota->answered, sizeof(used));
     quota->space->counted_at = op->core->now;
-    /* If the holds and shares alone exceed the quota of holds, refuse new
+    /* If the holds and shares exceed the quota of holds, refuse new
      * waiters too. A waiter later becomes a holder without another check, so
      * the queue would be a way around the quota. */
-    if (holds &&
-        used[HF_QUOTA_HOLDS] - kept_keys(&op->txn, quota->counts_at) > holds)
+    if (holds && used[HF_QUOTA_HOLDS] > holds)
         return refuse(op, HF_QUOTA_HOLDS);
     if (!limit || used[kind] + unseen < limit)
         return true;

@@ -23,10 +23,10 @@ struct hf_op;
 enum { HF_SPACES_MAX = 512 };
 
 /*
- * Counting a namespace takes four reads: exclusive holds, shared holds,
- * waiters, and minimum holds (records that keep a key taken after its release).
+ * Counting a namespace takes three reads: exclusive holds, shared holds and
+ * waiters.
  */
-enum { HF_COUNT_READS = 4, HF_COUNT_PATH_SIZE = 16 + HF_NAMESPACE_SIZE };
+enum { HF_COUNT_READS = 3, HF_COUNT_PATH_SIZE = 16 + HF_NAMESPACE_SIZE };
 
 /* The quota state of a namespace in which a class with a quota was used. */
 struct hf_space {
@@ -91,7 +91,7 @@ size_t hf_space_add_count(struct hf_txn *txn, const char *name,
 
 /*
  * Get the result of the counting reads at index `at`: the number of holds
- * (including shares and minimum holds) and of waiters.
+ * (including shares) and of waiters.
  */
 void hf_space_get_count(const struct hf_txn *txn, size_t at, uint64_t used[2]);
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "base/hex.h"
 #include "base/siphash.h"
 
@@ -28,12 +29,11 @@ static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, note, TEXT, OPTIONAL),
     HF_FIELD(struct hf_holder, since_wall_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_holder, since_steady_ms, I64, OPTIONAL),
-    HF_FIELD_AS("hold_min_ms", struct hf_holder, min_hold.ms, I64, OPTIONAL),
-    HF_FIELD_AS("owner", struct hf_holder, min_hold.owner, DECIMAL, OPTIONAL),
-    HF_FIELD_AS("window", struct hf_holder, min_hold.is_window, BOOL, OPTIONAL),
-    HF_FIELD_AS("replaces_window", struct hf_holder, min_hold.replaces_window,
-                BOOL, OPTIONAL),
-    HF_FIELD_END,
+    HF_JOB_RUN_FIELDS("", struct hf_holder, run.),
+    HF_FIELD_AS("run_owner", struct hf_holder, run.owner, DECIMAL, OPTIONAL),
+    /* A hold that version 0.9.0 has granted has members that no longer exist.
+     */
+    HF_FIELD_IGNORE_OTHERS,
 };
 
 static const struct hf_field session_fields[] = {
@@ -120,7 +120,7 @@ static void append_common_paths(struct hf_paths *paths, char **room,
     paths->epoch = append_path(room, "epoch", "", "");
     paths->session = session ? append_path(room, "session/", session, "") : "";
     paths->hold = append_path(room, "hold/", key, "");
-    paths->min_hold = append_path(room, "floor/", key, "");
+    paths->job = append_path(room, "job/", key, "");
     paths->shares = append_path(room, "share/", key, behind);
     paths->waits = append_path(room, "wait/", key, behind);
     paths->share = paths->wait = "";
@@ -257,34 +257,29 @@ enum hf_err hf_record_decode_holder(struct hf_bytes value,
                   error);
 }
 
-struct hf_hold_info *hf_holder_cache_put(struct hf_holder_cache *cache,
-                                         struct hf_bytes value,
-                                         const struct hf_holder *holder)
+void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
+                         const struct hf_holder *holder)
 {
-    struct hf_hold_info *entry;
     uint64_t hash;
 
     if (!cache || !value.size)
-        return NULL;
+        return;
     hash = hf_siphash(cache->key, value.data, value.size);
     cache->newest = (cache->newest + 1) % HF_HOLDERS_CACHED;
     cache->places[hash % HF_HOLDER_PLACES] = cache->newest;
     cache->hashes[cache->newest] = hash;
-    entry = &cache->infos[cache->newest];
-    entry->who = *holder;
-    entry->result.ending = HF_ENDING_UNKNOWN;
-    return entry;
+    cache->holders[cache->newest] = *holder;
 }
 
-const struct hf_hold_info *
-hf_holder_cache_find(const struct hf_holder_cache *cache, struct hf_bytes value)
+static const struct hf_holder *find_cached(const struct hf_holder_cache *cache,
+                                           struct hf_bytes value)
 {
     uint64_t hash = cache && value.size
                         ? hf_siphash(cache->key, value.data, value.size)
                         : 0;
     size_t place = hash ? cache->places[hash % HF_HOLDER_PLACES] : 0;
 
-    return hash && cache->hashes[place] == hash ? &cache->infos[place] : NULL;
+    return hash && cache->hashes[place] == hash ? &cache->holders[place] : NULL;
 }
 
 enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
@@ -292,16 +287,16 @@ enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
                                    struct hf_holder *holder,
                                    struct hf_error *error)
 {
-    const struct hf_hold_info *entry = hf_holder_cache_find(cache, value);
+    const struct hf_holder *entry = find_cached(cache, value);
     enum hf_err err;
 
-    if (entry && !entry->result.ending) {
-        *holder = entry->who;
+    if (entry) {
+        *holder = *entry;
         return HF_ERR_OK;
     }
     err = hf_record_decode_holder(value, holder, error);
     if (!err)
-        (void)hf_holder_cache_put(cache, value, holder);
+        hf_holder_cache_put(cache, value, holder);
     return err;
 }
 
@@ -364,7 +359,6 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
         {HF_PATH_ROOT "hold/", HF_HOLD},
         {HF_PATH_ROOT "share/", HF_SHARE},
         {HF_PATH_ROOT "wait/", HF_WAITER},
-        {HF_PATH_ROOT "floor/", HF_MIN_HOLD},
     };
     struct hf_bytes key = record->key;
     enum hf_err err;
@@ -399,11 +393,5 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
         return invalid_path(error);
     if (hf_is_hold(info))
         (void)hf_token_make(info->who.epoch, record->changed, &info->token);
-    /* A minimum hold (the record that keeps a key taken after its release) is
-     * put in the same transaction as its hold, so its revision gives the token
-     * of that grant. */
-    if (info->kind == HF_MIN_HOLD)
-        (void)hf_token_make(info->who.epoch, record->changed,
-                            &info->who.kept_token);
     return HF_ERR_OK;
 }

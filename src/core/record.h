@@ -14,9 +14,7 @@
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
- *   floor/KEY          a minimum hold, see core/min_hold.h    (its own lease)
- *   ran/PERIOD/KEY     how the last job ended, see core/last_run.h
- *   expect/...         when a job must succeed, see op_expect.c
+ *   job/KEY            the runs of a job, see core/job.h
  */
 #ifndef HF_CORE_RECORD_H
 #define HF_CORE_RECORD_H
@@ -40,7 +38,7 @@ struct hf_paths {
     const char *share;
     const char *waits; /* the prefix of the key's queue */
     const char *wait;
-    const char *min_hold;
+    const char *job;
 };
 
 enum { HF_PATHS_ROOM = 8 * HF_PATH_SIZE };
@@ -166,7 +164,7 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
                                  struct hf_map_record *map,
                                  struct hf_error *error);
 
-/* Decode a hold, share, waiter or minimum hold, and check that its path is
+/* Decode a hold, share or waiter, and check that its path is
  * right. Errors: DAMAGED, NOMEM. */
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
@@ -181,27 +179,18 @@ enum { HF_HOLDERS_CACHED = 1024, HF_HOLDER_PLACES = 16384 };
 struct hf_holder_cache {
     const uint8_t *key; /* the 16 secret bytes for the hash */
     uint16_t newest;
-    /* Maps a hash to an index of `hashes` and `infos`. */
+    /* Maps a hash to an index of `hashes` and `holders`. */
     uint16_t places[HF_HOLDER_PLACES];
     uint64_t hashes[HF_HOLDERS_CACHED];
-    /* `who` is set in every entry. The entry of a last-run record also has
-     * `token`, `age_ms` and `result` set. */
-    struct hf_hold_info infos[HF_HOLDERS_CACHED];
+    struct hf_holder holders[HF_HOLDERS_CACHED];
 };
 
 /*
- * Add `holder`, whose encoding is `value`, to the cache. Returns the new entry,
- * to which the caller may add a result. Here and below, a NULL `cache` acts as
- * a cache that stays empty.
+ * Add `holder`, whose encoding is `value`, to the cache. Here and below, a NULL
+ * `cache` acts as a cache that stays empty.
  */
-struct hf_hold_info *hf_holder_cache_put(struct hf_holder_cache *cache,
-                                         struct hf_bytes value,
-                                         const struct hf_holder *holder);
-
-/* Return the entry for the encoded record `value`, or NULL. */
-const struct hf_hold_info *
-hf_holder_cache_find(const struct hf_holder_cache *cache,
-                     struct hf_bytes value);
+void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
+                         const struct hf_holder *holder);
 
 /*
  * Like hf_record_decode_holder and hf_record_info, but they use and fill the

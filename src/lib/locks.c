@@ -45,9 +45,7 @@ struct session {
     struct session *next;
     uint64_t number; /* sessions are numbered, and listed, by age */
     enum {
-        /* Asking the arbiter for the rules of the lock class. From the answer
-         * the transport learns whether acquisitions must identify their owner
-         * (client/owner_id.h). */
+        /* Asking the arbiter for the rules of the lock class. */
         DESCRIBING,
         OPENING,
         OPEN,

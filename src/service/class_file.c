@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/period.h"
 #include "base/duration.h"
 #include "base/spelling.h"
 #include "base/words.h"
@@ -31,6 +32,11 @@ const struct hf_class_field hf_class_fields[] = {
      .kind = HF_CLASS_FIELD_COUNT,                                             \
      .offset = MEMBER(member),                                                 \
      .most = most_,                                                            \
+     .sentence = sentence_},
+#define HF_CLASS_PERIOD(path_, member, sentence_)                              \
+    {.path = path_,                                                            \
+     .kind = HF_CLASS_FIELD_PERIOD,                                            \
+     .offset = MEMBER(member),                                                 \
      .sentence = sentence_},
 #define HF_CLASS_CHOICE(path_, member, values_, standard_, sentence_)          \
     {.path = path_,                                                            \
@@ -59,6 +65,7 @@ const struct hf_class_field hf_class_fields[] = {
 #include "service/class_file.def"
 #undef HF_CLASS_SPAN
 #undef HF_CLASS_COUNT
+#undef HF_CLASS_PERIOD
 #undef HF_CLASS_CHOICE
 #undef HF_CLASS_TEXT
 #undef HF_CLASS_TEMPLATE
@@ -111,6 +118,20 @@ static enum hf_err read_count(struct reader *reader,
                              "%s: \"%.64s\" is not a number from 1 to %lld",
                              field->path, node->text, (long long)field->most);
     memcpy(to, &count, sizeof(count));
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_period(struct reader *reader,
+                               const struct hf_class_field *field,
+                               const struct hf_yaml_node *node, char *to)
+{
+    struct hf_error inner;
+    int64_t ms;
+
+    if (hf_period_parse(node->text, &ms, &inner))
+        return hf_yaml_error(&reader->yaml, node->mark, reader->error, "%s: %s",
+                             field->path, inner.text);
+    memcpy(to, &ms, sizeof(ms));
     return HF_ERR_OK;
 }
 
@@ -265,6 +286,8 @@ static enum hf_err read_value(struct reader *reader,
         return read_span(reader, field, node, to);
     case HF_CLASS_FIELD_COUNT:
         return read_count(reader, field, node, to);
+    case HF_CLASS_FIELD_PERIOD:
+        return read_period(reader, field, node, to);
     case HF_CLASS_FIELD_CHOICE:
         return read_choice(reader, field, node, to);
     case HF_CLASS_FIELD_TEXT:
@@ -364,6 +387,21 @@ static enum hf_err read_leaf(struct reader *reader, const char *group,
     return refuse_unknown_field(reader, group, node);
 }
 
+/*
+ * If `name` is a retired field, mark the class and return true. That is not an
+ * error here, because it must not keep an arbiter from serving other classes.
+ */
+static bool note_retired(struct hf_class *class, const char *name)
+{
+    if (strcmp(name, "hold_min") == 0)
+        class->retired.hold_min_ms = 1;
+    else if (strcmp(name, "duplicate_window") == 0)
+        class->retired.duplicate_window_ms = 1;
+    else
+        return false;
+    return true;
+}
+
 /* Read a top-level member: a field, or a group of fields. */
 static enum hf_err read_member(struct reader *reader,
                                const struct hf_yaml_node *node)
@@ -372,6 +410,8 @@ static enum hf_err read_member(struct reader *reader,
     char group[17];
     size_t i;
 
+    if (note_retired(&reader->class, node->name))
+        return HF_ERR_OK;
     for (i = 0; i < FIELDS; i++) {
         if (group_of(&hf_class_fields[i], group) &&
             strcmp(group, node->name) == 0)
@@ -481,20 +521,15 @@ static enum hf_err check_waiver(const struct reader *reader)
     return HF_ERR_OK;
 }
 
-/*
- * `duplicate_window` is the time after a grant in which other hosts cannot
- * repeat the job. Check that it is 0 or at least a second. The window is timed
- * by a lease, and no lease is shorter than a second.
- */
-static enum hf_err check_window(const struct reader *reader)
+static enum hf_err check_period(const struct reader *reader)
 {
-    int64_t ms = reader->class.duplicate_window_ms;
-
-    if (ms == 0 || ms >= HF_TTL_LEAST_MS)
+    if (reader->class.once_per_ms <= 0 || !reader->class.slots)
         return HF_ERR_OK;
-    return hf_yaml_error(
-        &reader->yaml, reader->set_by[index_of("duplicate_window")]->mark,
-        reader->error, "duplicate_window is 0s, or at least 1s");
+    return hf_yaml_error(&reader->yaml,
+                         reader->set_by[index_of("once_per")]->mark,
+                         reader->error,
+                         "once_per allows one run, and slots allows several; "
+                         "remove one of them");
 }
 
 static enum hf_err read_all(struct reader *reader)
@@ -512,7 +547,7 @@ static enum hf_err read_all(struct reader *reader)
     if (!err)
         err = check_waiver(reader);
     if (!err)
-        err = check_window(reader);
+        err = check_period(reader);
     if (!err)
         err = check_order(reader, "ttl.min", "ttl.default");
     if (!err)
@@ -574,6 +609,9 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
         if (!span_of(class, field))
             return hf_buf_add_str(to, "none");
         return hf_buf_printf(to, "%lld", (long long)span_of(class, field));
+    case HF_CLASS_FIELD_PERIOD:
+        ms = span_of(class, field);
+        return hf_buf_add_str(to, ms ? hf_period_print(ms).text : "none");
     case HF_CLASS_FIELD_CHOICE:
         first = strcspn(field->values, " ");
         if (*(const bool *)at)

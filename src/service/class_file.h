@@ -19,6 +19,8 @@ enum hf_class_field_kind {
     HF_CLASS_FIELD_SPAN,
     /* An int64_t from 1 to `most`; 0 if it is not set. */
     HF_CLASS_FIELD_COUNT,
+    /* An int64_t as from hf_period_parse; 0 if it is not set. */
+    HF_CLASS_FIELD_PERIOD,
     /* A bool: false for the first of `values`, true for the second. */
     HF_CLASS_FIELD_CHOICE,
     /* A text that is not blank, of up to `most` bytes. */

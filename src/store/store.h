@@ -416,6 +416,9 @@ struct hf_store_request {
     /* An operator has asked for this transaction, so it may use the space that
      * a nearly full store keeps in reserve. */
     bool by_operator;
+    /* What the transaction writes must be on disk before it is reported as
+     * COMMITTED. Only a store that does not sync every commit needs this. */
+    bool is_durable;
 
     /* For every kind of request: the time on the steady clock until which the
      * store may block while other processes are using it. With 0 the store

@@ -209,9 +209,6 @@ static void read_row(struct hf_bytes key, struct hf_bytes value)
     case HF_WAITER:
         path = paths.wait;
         break;
-    case HF_MIN_HOLD:
-        path = paths.min_hold;
-        break;
     }
     must(key.size == strlen(path) && !memcmp(key.data, path, key.size));
     must(info.token == 0 || hf_token_revision(info.token) == 7);

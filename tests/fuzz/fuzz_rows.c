@@ -25,7 +25,6 @@ struct bed {
     struct hf_time now;
     bool has_hold;
     bool has_share;
-    bool has_floor;
 };
 
 static const struct hf_wall wall = {INT64_C(1780315200000000000)};
@@ -91,7 +90,7 @@ static size_t make_key(struct fuzz_input *input, char key[1100])
     static const char *const roots[] = {HF_PATH_ROOT "hold/" KEY,
                                         HF_PATH_ROOT "wait/" KEY "//",
                                         HF_PATH_ROOT "share/" KEY "//",
-                                        HF_PATH_ROOT "floor/" KEY,
+                                        HF_PATH_ROOT "job/" KEY,
                                         HF_PATH_ROOT "epoch",
                                         HF_PATH_ROOT "session/",
                                         HF_PATH_ROOT,
@@ -144,7 +143,6 @@ static void plant(struct bed *bed, struct fuzz_input *input)
     must(request.outcome == HF_OUTCOME_COMMITTED);
     hf_store_request_clear(&request);
     bed->has_hold |= is(key, put.key.size, HF_PATH_ROOT "hold/" KEY);
-    bed->has_floor |= is(key, put.key.size, HF_PATH_ROOT "floor/" KEY);
     bed->has_share |= begins(key, put.key.size, HF_PATH_ROOT "share/" KEY "//");
 }
 
@@ -200,7 +198,7 @@ static void acquire(struct bed *bed, enum hf_mode mode, int64_t wait_ms,
         return;
     ask(bed, &request);
     if (request.answer == HF_ANSWER_GRANTED) {
-        must(!bed->has_hold && !bed->has_floor);
+        must(!bed->has_hold);
         must(mode == HF_SHARED || !bed->has_share);
         renew_and_release(bed, &request);
     }

@@ -57,8 +57,7 @@ static void write_again(const struct hf_request *request)
     must(read_request(line.data, body.data, body.size, &same));
     must(same.kind == request->kind);
     must(!strcmp(same.key, request->key));
-    if (request->kind == HF_REQUEST_RELEASE ||
-        request->kind == HF_REQUEST_END_MIN_HOLD)
+    if (request->kind == HF_REQUEST_RELEASE)
         must(same.in.hold.token == request->in.hold.token);
     if (request->kind == HF_REQUEST_ACQUIRE)
         must(same.in.acquire.wait_ms == request->in.acquire.wait_ms);

@@ -359,7 +359,7 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
 }
 
 /*
- * A minimum hold keeps a key locked for some time after its grant. It uses a
+ * The record of a withdrawn request uses a
  * fixed-term lease, which is never renewed. One client identity may have
  * 100,000 such leases. Their expiry must not delay the expiry of a session.
  */

@@ -55,6 +55,7 @@ unit_programs = \
 	tests/unit/test_row \
 	tests/unit/test_timers \
 	tests/unit/test_token \
+	tests/unit/test_period \
 	tests/unit/test_utc \
 	tests/unit/test_write_rules \
 	tests/unit/test_fail_open \
@@ -103,7 +104,7 @@ tests_unit_test_local_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 # Parts of lockctl that do not use a store.
 tests_unit_test_cardinality_LDADD = obj/arbiter/reply/cardinality.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
-	cmd/lockctl/shell/completion.c cmd/lockctl/shell/words.c cmd/lockctl/options.c
+	cmd/lockctl/shell/completion.c cmd/lockctl/options.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_SOURCES = tests/unit/test_lockctl_table.c \
 	src/cli/table.c src/cli/terminal.c
@@ -159,7 +160,8 @@ tests_unit_test_lockrun_words_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_net_http_LDADD = $(HF_UNIT_LIBS) $(HF_HTTP_LIBS)
 tests_unit_test_net_http_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
-EXTRA_DIST += tests/lib/certificates tests/lib/port.bash tests/lib/recipe.bash
+EXTRA_DIST += tests/lib/certificates tests/lib/period.bash tests/lib/port.bash \
+	tests/lib/recipe.bash tests/lib/with-clock
 
 # The server and TLS, with clients in the same process.
 if HAVE_OPENSSL
@@ -201,6 +203,8 @@ tests_unit_test_state_file_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 tests_unit_test_sys_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_sys_fake_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_time_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_period_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a $(HF_API_LIBS) \
+	$(HF_BASE_LIBS)
 tests_unit_test_utc_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_utf8_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_wire_LDFLAGS = $(HF_NTH_MALLOC)

@@ -141,29 +141,6 @@ static void shared_holders_are_counted(void **state)
                "gets the key");
 }
 
-static void a_kept_key_says_until_when(void **state)
-{
-    struct hf_hold_info infos[] = {info_of(HF_MIN_HOLD, HF_PROOF_NONE, 41000),
-                                   info_of(HF_HOLD, HF_PROOF_DEAD, 41000)};
-    struct why why = {.infos = infos, .info_count = 1};
-
-    (void)state;
-    says(&why, "its job has ended, but --hold-min keeps it locked until "
-               "2026-06-01T12:00:41Z (41s more)");
-    why.info_count = 2;
-    why.waiting = 2;
-    says(&why, "the kernel reports that its holder is dead: --hold-min keeps "
-               "it locked until 2026-06-01T12:00:41Z (41s more); 2 waiting");
-    /*
-     * A minimum hold keeps a key locked for a fixed time after its grant. This
-     * one has expired, so it no longer does.
-     */
-    infos[0].lease_remaining_ms = -1;
-    why.info_count = 1;
-    why.waiting = 0;
-    says(&why, "free: nobody holds it or waits for it");
-}
-
 static void a_sealed_store_is_reported_first(void **state)
 {
     struct hf_hold_info info = info_of(HF_HOLD, HF_PROOF_DEAD, 41000);
@@ -200,7 +177,6 @@ int main(void)
         cmocka_unit_test(if_a_holder_may_be_dead_only_its_lease_is_known),
         cmocka_unit_test(waiters_of_a_free_key_are_about_to_take_it),
         cmocka_unit_test(shared_holders_are_counted),
-        cmocka_unit_test(a_kept_key_says_until_when),
         cmocka_unit_test(a_sealed_store_is_reported_first),
         cmocka_unit_test(ages_are_printed_in_two_units),
     };

@@ -622,7 +622,7 @@ static void chown_chmod_and_backups_cause_no_pause(void **state)
  *
  * The test also has a lease of one day, which is longer than any class allows.
  * Such a lease must not lengthen the pause. In practice it would belong to a
- * minimum hold, which keeps a key locked after its job has ended.
+ * record that outlives its client, and not to a job.
  */
 static void an_operator_sees_the_pause_and_can_end_it(void **state)
 {

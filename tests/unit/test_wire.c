@@ -85,16 +85,14 @@ static void fill(struct hf_request *request, enum hf_request_kind kind,
     case HF_REQUEST_NOT_STARTED:
         request->in.acquire = (struct hf_acquire_in){.ttl_ms = 15000,
                                                      .wait_ms = 7,
-                                                     .hold_min_ms = 5000,
+                                                     .run.period_ms = 5000,
                                                      .owner_id[3] = 5,
                                                      .mode = HF_SHARED,
                                                      .grant[15] = 9,
                                                      .holder = who};
         break;
-    case HF_REQUEST_END_MIN_HOLD:
     case HF_REQUEST_RELEASE:
-        request->in.hold =
-            (struct hf_hold_in){.owner_id[3] = 5, .last = true, .holder = who};
+        request->in.hold = (struct hf_hold_in){.last = true};
         hf_request_set_hold(request, holds);
         break;
     case HF_REQUEST_RENEW:

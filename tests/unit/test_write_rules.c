@@ -147,7 +147,6 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             }
             assert_true(kind == HF_REQUEST_RELEASE ||
                         kind == HF_REQUEST_WITHDRAW ||
-                        kind == HF_REQUEST_END_MIN_HOLD ||
                         kind == HF_REQUEST_HOST_ENROLL ||
                         kind == HF_REQUEST_HOST_RENEW ||
                         row->sender == HF_SENDER_OWNER);

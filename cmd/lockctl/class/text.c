@@ -65,14 +65,6 @@ void class_add_value(struct table *table, const struct hf_class *class,
  */
 enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 
-/* If the class has the setting hold_min or duplicate_window, a further record
- * keeps the key locked after the job has ended. That record is written together
- * with the grant, but removing it takes one more commit. */
-static unsigned int commits_per_job(const struct hf_class *class)
-{
-    return COMMITS_PER_JOB + (class->hold_min_ms || class->duplicate_window_ms);
-}
-
 /* A session is renewed after each third of its TTL (client/deadline.h). */
 static struct hf_span renewal_every(int64_t ttl_ms)
 {
@@ -95,7 +87,7 @@ void class_cost_text(struct hf_buf *to, const struct hf_class *class,
     (void)hf_buf_printf(to,
                         "%scommits      %u per job (grant, release), %u per "
                         "job that waits, %u per failed try\n",
-                        indent, commits_per_job(class), COMMITS_PER_WAIT,
+                        indent, COMMITS_PER_JOB, COMMITS_PER_WAIT,
                         COMMITS_PER_LOSING_TRY);
     (void)hf_buf_printf(to, "%srenewals     ", indent);
     rate_text(to, renewal_every(class->ttl_default_ms));
@@ -150,7 +142,7 @@ void class_json(struct hf_json *json, const struct hf_class_reading *review)
     }
     hf_json_object_end(json);
     hf_json_object(json, "cost");
-    hf_json_u64(json, "commits_per_job", commits_per_job(class));
+    hf_json_u64(json, "commits_per_job", COMMITS_PER_JOB);
     hf_json_u64(json, "commits_per_wait", COMMITS_PER_WAIT);
     hf_json_u64(json, "commits_per_losing_try", COMMITS_PER_LOSING_TRY);
     span_json(json, "renewal_every_ms", renewal_every(class->ttl_default_ms));

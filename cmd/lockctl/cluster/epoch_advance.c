@@ -71,23 +71,6 @@ static bool is_last_epoch_unknown(const struct advancing *advancing)
            !options->above.number && !options->is_unwitnessed;
 }
 
-static void print_min_holds(const struct hf_records *list, struct hf_buf *to)
-{
-    size_t named = 0;
-
-    for (size_t i = 0; i < list->info_count && named <= NAMED_MAX; i++) {
-        const struct hf_hold_info *info = &list->infos[i];
-
-        if (hold_state_of(info) != HOLD_KEPT)
-            continue;
-        if (named++ == 0)
-            (void)hf_buf_add_str(to, "It frees keys that --hold-min keeps, so "
-                                     "their jobs may run again too soon:\n");
-        (void)hf_buf_printf(to, "  %s\n",
-                            named > NAMED_MAX ? "..." : info->key);
-    }
-}
-
 /* Appends a preview for the user: which holds the advance would end, and how
  * long it would wait. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
@@ -118,7 +101,6 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                             hold->who.pid, hold_state_name(hold_state_of(hold)),
                             age_print(hold->age_ms).text);
     }
-    print_min_holds(list, to);
     if (info->checks.members || advancing->ctl->options.above.number)
         (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
     if (is_last_epoch_unknown(advancing))
@@ -166,7 +148,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     for (size_t i = 0; i < advancing->list.out.records.info_count; i++) {
         const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
 
-        if (!hf_is_hold(hold) && hold_state_of(hold) != HOLD_KEPT)
+        if (!hf_is_hold(hold))
             continue;
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", hold->key);

@@ -8,7 +8,8 @@
  *
  * Each cluster goes through three steps (docs/internals/shards.md). *Begin*
  * records the new map in the cluster. From then on, new requests for the keys
- * that move away are refused. *Drain* waits until those keys are free. *Finish*
+ * that move away are refused. *Drain* waits until those keys are free, and
+ * then carries the records of their jobs to their new clusters. *Finish*
  * makes the new map the current one. If a cluster gains keys, it must *advance*
  * (raise) its *epoch*, the high part of its fencing tokens, so that the tokens
  * of those keys keep rising. An advance ends all holds. So in such a cluster,
@@ -23,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/siphash.h"
+#include "client/job_move.h"
 #include "cmd/lockctl/call.h"
 #include "cmd/lockctl/cluster/epoch_advance.h"
 #include "cmd/lockctl/cluster/witness.h"
@@ -238,7 +240,7 @@ static bool gains_keys(const struct move *move, const struct cluster *cluster)
 /* ---- draining ------------------------------------------------------------ */
 
 /*
- * Reads the records (holds, minimum holds and waiters) of one key (SHOW) or of
+ * Reads the records (holds and waiters) of one key (SHOW) or of
  * a prefix (LIST). If one of them is for a key that the move must wait for,
  * puts that key into cluster->blocker. Sets *has_more if the answer was
  * truncated.
@@ -311,6 +313,17 @@ static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
     return HF_ERR_OK;
 }
 
+static bool send_for_jobs(void *context, struct hf_request *request)
+{
+    struct move *move = context;
+
+    if (!lockctl_call(move->ctl, request, &move->error))
+        return true;
+    (void)hf_error_wrap(&move->error, "the records of jobs in cluster %s",
+                        request->cluster);
+    return false;
+}
+
 static enum hf_err drain(struct move *move, struct cluster *cluster)
 {
     char before[HF_KEY_SIZE];
@@ -320,7 +333,10 @@ static enum hf_err drain(struct move *move, struct cluster *cluster)
         return move->error.code;
     cluster->is_drained = !cluster->blocker[0];
     if (cluster->is_drained)
-        return HF_ERR_OK;
+        return hf_jobs_move_out(&move->config, cluster->name, send_for_jobs,
+                                move)
+                   ? HF_ERR_OK
+                   : move->error.code;
     if (strcmp(before, cluster->blocker) != 0)
         lockctl_note("waiting until %s is free in cluster %s", cluster->blocker,
                      cluster->name);

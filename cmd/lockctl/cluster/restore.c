@@ -581,6 +581,9 @@ static void print(const struct command *command, struct lockctl *ctl)
             &ctl->out,
             "cluster %s is restored from %s, with epoch %" PRIu32 "\n",
             command->config.name, command->snapshot.name, command->epoch.epoch);
+        (void)hf_buf_add_str(&ctl->out,
+                             "A job that has run since that snapshot can run "
+                             "again in the same period (--once-per).\n");
     }
 }
 

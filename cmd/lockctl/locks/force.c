@@ -72,8 +72,6 @@ static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
 /* Returns what the approval of this request would do to the hold. */
 static const char *effect_of(const struct hf_force *force)
 {
-    if (force->hold.kind == HF_MIN_HOLD)
-        return "the job has ended; its --hold-min ends at once";
     if (force->fenced)
         return "the hold ends at once; the fence must refuse the job's writes";
     return "the job is told to stop; the hold ends when it has, or with its "
@@ -278,7 +276,7 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
 
 static void print_approval(struct lockctl *ctl, const struct hf_force *force)
 {
-    bool has_ended = force->fenced || force->hold.kind == HF_MIN_HOLD;
+    bool has_ended = force->fenced;
     const char *outcome = has_ended ? "forced" : "revoked";
 
     if (ctl->options.is_json) {

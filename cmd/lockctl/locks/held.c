@@ -24,9 +24,8 @@ static bool is_live_on_this_host(const struct hf_hold_info *info)
     struct process_tree tree;
     struct utsname here;
 
-    if (info->kind == HF_MIN_HOLD || !hold_is_valid(hold_state_of(info)) ||
-        info->is_foreign || uname(&here) ||
-        strcmp(info->who.host, here.nodename) != 0)
+    if (!hold_is_valid(hold_state_of(info)) || info->is_foreign ||
+        uname(&here) || strcmp(info->who.host, here.nodename) != 0)
         return false;
     /* Check the process too, because the lease of a killed lockrun stays valid
      * until it expires. */

@@ -29,8 +29,6 @@ enum hold_state hold_state_of(const struct hf_hold_info *info)
      * still alive. */
     if (!info->lease_known || info->lease_remaining_ms < 0)
         return HOLD_LAPSED;
-    if (info->kind == HF_MIN_HOLD)
-        return HOLD_KEPT;
     if (info->proof != HF_PROOF_LIVES)
         return HOLD_LEASE;
     return info->phase == HF_PHASE_LEFT ? HOLD_LEFT : HOLD_LIVE;
@@ -40,8 +38,7 @@ const char *hold_state_name(enum hold_state state)
 {
     static const char *const words[] = {
         [HOLD_LIVE] = "live",   [HOLD_LEFT] = "leftovers", [HOLD_DEAD] = "dead",
-        [HOLD_LEASE] = "lease", [HOLD_LAPSED] = "lapsed",  [HOLD_KEPT] = "kept",
-        [HOLD_FREE] = "free",
+        [HOLD_LEASE] = "lease", [HOLD_LAPSED] = "lapsed",  [HOLD_FREE] = "free",
     };
 
     return words[state];
@@ -88,15 +85,6 @@ struct phrase user_print(uint32_t uid)
     return phrase_of("%s (%s)", number.text, name.text);
 }
 
-struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
-                                   struct hf_wall now)
-{
-    struct hf_wall until = {
-        hf_sum_ns(now.ns, hf_span_ms(info->lease_remaining_ms).ns)};
-
-    return time_print(until.ns / 1000000);
-}
-
 struct phrase lease_left(const struct hf_hold_info *info)
 {
     return phrase_of("%s%s", info->is_upper_bound ? "at most " : "",
@@ -129,8 +117,6 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
         hf_json_u64(json, "place", position);
     else if (hf_is_hold(info))
         hf_hold_json_token(json, info->token);
-    else if (info->who.kept_token)
-        hf_hold_json_token(json, info->who.kept_token);
     hf_hold_json_who(json, info);
     hf_json_i64(json, "age_ms", info->age_ms);
     if (info->lease_known) {
@@ -162,7 +148,6 @@ const char *hold_event_text(enum hf_event_kind kind)
         [HF_EVENT_OUTDATED] = "ended by a new epoch",
         [HF_EVENT_FORCE_ASKED] = "force-release asked",
         [HF_EVENT_NOT_STARTED] = "not started",
-        [HF_EVENT_FREED] = "no longer kept",
     };
 
     /* For an event kind that is not in `words`, people see the same name as in

@@ -25,8 +25,7 @@ enum hold_state {
     /* The lease has expired; the next request for the key deletes the
      * record. */
     HOLD_LAPSED,
-    HOLD_KEPT, /* The job has ended, but --hold-min keeps the key locked. */
-    HOLD_FREE  /* Nobody holds the key. This is never the state of a record. */
+    HOLD_FREE /* Nobody holds the key. This is never the state of a record. */
 };
 
 /* Whether a hold or waiter in this state is still in force, as far as we
@@ -49,14 +48,6 @@ struct phrase age_print(int64_t ms);
 /* Formats a user as "1000 (alice)", or as "1000" if the system does not know
  * the user. */
 struct phrase user_print(uint32_t uid);
-
-/*
- * Formats the end time of the minimum hold `info`, as in RFC 3339. A minimum
- * hold is the record that keeps a key locked after its job has ended, as for
- * --hold-min.
- */
-struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
-                                   struct hf_wall now);
 
 /*
  * Describes a lease, as in "1m, renewed 19s ago, expires in 41s", "1m, renewed

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Reads, sorts and prints the list of holds; see list.h. A *minimum hold* is
- * the record that keeps a key locked for some time after its grant, even if the
- * job ends earlier, as for --hold-min.
- */
+/* Reads, sorts and prints the list of holds; see list.h. */
 #include "cmd/lockctl/locks/list.h"
 
 #include <inttypes.h>
@@ -40,13 +36,10 @@ static const struct table_column columns[] = {
     {.title = "NOTE", .drop = 3},
     {.title = NULL}};
 
-/* Ranks the records of one key: holds first, then the minimum hold, then
- * waiters. */
+/* Ranks the records of one key: holds first, then waiters. */
 static int rank_of(const struct hf_hold_info *info)
 {
-    if (hf_is_hold(info))
-        return 0;
-    return info->kind == HF_MIN_HOLD ? 1 : 2;
+    return hf_is_hold(info) ? 0 : 1;
 }
 
 int list_compare(const void *a, const void *b)
@@ -91,10 +84,6 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
             (list->has_several_users &&
              info->who.uid != from->infos[i - 1].who.uid))
             of_key = list->count;
-        /* Skip a minimum hold whose time is over, because it no longer blocks
-         * anybody. */
-        if (info->kind == HF_MIN_HOLD && hold_state_of(info) != HOLD_KEPT)
-            continue;
         if (hf_is_hold(info) || of_key == list->count)
             list->lines[list->count++].info = info;
         for (at = of_key; info->kind == HF_WAITER && at < list->count; at++)

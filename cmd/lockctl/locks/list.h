@@ -11,10 +11,9 @@
 #include "cmd/lockctl/lockctl.h"
 
 /* One line of the list. It stands for a hold, or for a key that has no holder
- * but has waiters or a minimum hold (the record that keeps a key locked after
- * its job has ended, as for --hold-min). */
+ * but has waiters. */
 struct list_line {
-    /* The hold, or else the minimum hold or the first waiter. */
+    /* The hold, or else the first waiter. */
     const struct hf_hold_info *info;
     uint64_t waiting;
 };
@@ -78,8 +77,8 @@ enum hf_err list_find_command_line(struct lockctl *ctl, const char *operand,
                                    struct hf_error *error);
 /* Sorts the lines. Lines that are equal in `order` stay sorted by key. */
 void list_sort(struct list *list, enum list_order order);
-/* Compares two struct hf_hold_info for qsort: by key; then holds first, minimum
- * holds (--hold-min) next, and waiters last; then by the order of creation. */
+/* Compares two struct hf_hold_info for qsort: by key; then holds before
+ * waiters; then by the order of creation. */
 int list_compare(const void *a, const void *b);
 
 /* Appends the list to ctl->out as a table that is fitted to `width` characters,

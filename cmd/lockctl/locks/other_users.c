@@ -185,7 +185,7 @@ static bool copy_run(const struct history_run *from, uid_t uid,
     COPY_TEXT(info.who.host);
     COPY_TEXT(info.who.program);
     COPY_TEXT(info.who.note);
-    return (unsigned)info->kind <= HF_MIN_HOLD &&
+    return (unsigned)info->kind < HF_HOLD_KINDS &&
            is_named(to->end, hf_event_names) &&
            is_named((unsigned)info->who.mode, hf_mode_names) &&
            hf_result_is_valid(&info->result) &&

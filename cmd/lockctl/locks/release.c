@@ -3,9 +3,7 @@
  * `lockctl release KEY --token TOKEN` ends exactly the hold with that token. It
  * refuses if the kernel reports that the job is alive, because a running job
  * must not lose its lock. The store checks the token again when it commits the
- * release. If the job has already ended, the command ends the job's minimum
- * hold, which is the record that keeps the key locked until --hold-min has
- * passed. A hold made by `lockctl acquire` is released even though its job is
+ * release. A hold made by `lockctl acquire` is released even though its job is
  * alive; see release_through_keeper.
  */
 #include <inttypes.h>
@@ -43,8 +41,6 @@ struct releasing {
     const struct hf_hold_info *hold; /* the hold with this token, or NULL */
     /* A hold of the same key with another token, or NULL. */
     const struct hf_hold_info *other;
-    /* The minimum hold that the job with this token has left, or NULL. */
-    const struct hf_hold_info *min_hold;
     /* Several shared holds have this token, and LOCK_SESSION selects none of
      * them. */
     bool is_ambiguous;
@@ -58,9 +54,6 @@ static void find_holds(struct releasing *releasing)
     for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
 
-        if (info->kind == HF_MIN_HOLD &&
-            info->who.kept_token == releasing->token)
-            releasing->min_hold = info;
         if (!hf_is_hold(info))
             continue;
         if (info->token != releasing->token) {
@@ -82,8 +75,7 @@ static struct phrase describe(const struct hf_hold_info *info)
     return phrase_of("%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
                      hf_holder_where(&info->who), info->who.pid,
                      info->who.program,
-                     time_print(info->who.since_wall_ms).text,
-                     hf_is_hold(info) ? info->token : info->who.kept_token);
+                     time_print(info->who.since_wall_ms).text, info->token);
 }
 
 /*
@@ -284,34 +276,6 @@ static int release_through_keeper(struct releasing *releasing, pid_t keeper)
     return report_outcome(releasing, RELEASED);
 }
 
-/* Ends the minimum hold that still keeps the key locked after its job has
- * ended. */
-static int end_min_hold(struct releasing *releasing)
-{
-    struct hf_request *request = &releasing->release;
-    struct hf_error error;
-    enum hf_err err;
-
-    releasing->hold = releasing->min_hold;
-    if (releasing->ctl->options.is_dry_run)
-        return report_outcome(releasing, WOULD_RELEASE);
-    request->kind = HF_REQUEST_END_MIN_HOLD;
-    memcpy(request->key, releasing->show.key, sizeof(request->key));
-    request->in.hold.token = releasing->token;
-    err = lockctl_call(releasing->ctl, request, &error);
-    if (err == HF_ERR_DENIED &&
-        hf_supports(releasing->ctl->transport, HF_FEATURE_MANY_HOSTS))
-        return lockctl_failf(
-            err,
-            "%s: nothing was changed; ask a second person with lockctl "
-            "force-release %s --token %" PRIu64 " --reason TEXT",
-            error.text, request->key, releasing->token);
-    if (err)
-        return lockctl_fail(&error);
-    return report_outcome(
-        releasing, request->answer == HF_ANSWER_DONE ? RELEASED : NOT_HELD);
-}
-
 static int check_and_release(struct releasing *releasing)
 {
     struct lockctl *ctl = releasing->ctl;
@@ -326,8 +290,6 @@ static int check_and_release(struct releasing *releasing)
         lockctl_call(ctl, &releasing->show, &error))
         return lockctl_fail(&error);
     find_holds(releasing);
-    if (!releasing->hold && releasing->min_hold)
-        return end_min_hold(releasing);
     if (!releasing->hold)
         return report_outcome(releasing, NOT_HELD);
     keeper = keeper_find(releasing->hold);

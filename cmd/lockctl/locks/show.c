@@ -162,25 +162,6 @@ static void add_holder(const struct shown *shown,
     add_processes(to, tree_of(shown, info, &own));
 }
 
-static void add_min_hold(const struct shown *shown,
-                         const struct hf_hold_info *info)
-{
-    struct hf_buf *to = &shown->ctl->out;
-
-    (void)hf_buf_add(to, "\n", 1);
-    line_add(to, "kept", "until %s (%s more), for %s",
-             hold_kept_until(info, shown->wall).text,
-             age_print(info->lease_remaining_ms).text,
-             info->who.min_hold.is_window
-                 ? "other hosts and users, unless they wait"
-                 : "every job");
-    line_add(to, "by", "%s, pid %" PRIu32 ", user %s",
-             hf_holder_where(&info->who), info->who.pid,
-             user_print(info->who.uid).text);
-    if (info->who.kept_token)
-        line_add(to, "its token", "%" PRIu64, info->who.kept_token);
-}
-
 static void add_queue(const struct shown *shown)
 {
     struct hf_buf *to = &shown->ctl->out;
@@ -316,8 +297,7 @@ static bool explain_slots(struct shown *shown)
         const struct list_line *line = &shown->below.lines[i];
         enum hold_state state = hold_state_of(line->info);
 
-        taken +=
-            slot_of(shown, i) && (hold_is_valid(state) || state == HOLD_KEPT);
+        taken += slot_of(shown, i) && hold_is_valid(state);
         if (strcmp(line->info->key + size, HF_KEY_SLOT_QUEUE) == 0)
             waiting = line->waiting +
                       (hf_is_hold(line->info) && hold_is_valid(state));
@@ -452,8 +432,6 @@ static void print_text(const struct shown *shown)
 
         if (hf_is_hold(info))
             add_holder(shown, info);
-        else if (hold_state_of(info) == HOLD_KEPT)
-            add_min_hold(shown, info);
     }
     add_queue(shown);
     add_slots(shown);
@@ -517,7 +495,6 @@ static void print_json(const struct shown *shown)
     refused_json(&json, refused_find(&shown->refused, shown->show.key, 0));
     infos_json(shown, &json, HF_HOLD, "holders");
     infos_json(shown, &json, HF_WAITER, "waiters");
-    infos_json(shown, &json, HF_MIN_HOLD, "kept");
     hf_json_u64(&json, "waiting", shown->show.out.records.waiting);
     hf_json_bool(&json, "more", shown->show.out.records.more);
     if (last_of(shown))

@@ -13,9 +13,6 @@ struct sum {
     const struct hf_hold_info *holder; /* the exclusive holder, or NULL */
     /* The first waiter that can still get the key, or NULL. */
     const struct hf_hold_info *first;
-    /* The minimum hold that is in force, or NULL. A minimum hold keeps the key
-     * locked after its job has ended, as for --hold-min. */
-    const struct hf_hold_info *min_hold;
     size_t shared;
     size_t shared_live;
     /*
@@ -55,10 +52,6 @@ static struct sum sum_up(const struct why *why)
             if (!sum.first && hold_is_valid(hold_state_of(info)))
                 sum.first = info;
             break;
-        case HF_MIN_HOLD:
-            if (hold_state_of(info) == HOLD_KEPT)
-                sum.min_hold = info;
-            break;
         }
     }
     return sum;
@@ -70,26 +63,12 @@ static void say_waiting(const struct why *why, struct hf_buf *to)
         (void)hf_buf_printf(to, "; %" PRIu64 " waiting", why->waiting);
 }
 
-static void say_kept(const struct why *why, const struct sum *sum,
-                     struct hf_buf *to)
-{
-    (void)hf_buf_printf(to, "%s until %s (%s more)",
-                        sum->min_hold->who.min_hold.is_window
-                            ? "other hosts and users count as duplicates"
-                            : "--hold-min keeps it locked",
-                        hold_kept_until(sum->min_hold, why->wall).text,
-                        age_print(sum->min_hold->lease_remaining_ms).text);
-    say_waiting(why, to);
-}
-
 /* Appends who gets the key next, for the case that the key's holders are dead
  * or their leases have expired. */
 static void say_next(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
-    if (sum->min_hold)
-        say_kept(why, sum, to);
-    else if (why->is_sealed)
+    if (why->is_sealed)
         (void)hf_buf_add_str(to, "nobody gets the key while the store is "
                                  "sealed");
     else if (sum->first && why->waiting == 1)
@@ -107,11 +86,6 @@ static void say_next(const struct why *why, const struct sum *sum,
 static void say_free(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
-    if (sum->min_hold) {
-        (void)hf_buf_add_str(to, "its job has ended, but ");
-        say_kept(why, sum, to);
-        return;
-    }
     if (why->waiting == 0) {
         (void)hf_buf_add_str(to, "free: nobody holds it or waits for it");
         if (why->alike_count == 1)
@@ -193,7 +167,6 @@ static void say_held(const struct why *why, const struct sum *sum,
         say_waiting(why, to);
         return;
     case HOLD_LAPSED:
-    case HOLD_KEPT:
     case HOLD_FREE:
         break;
     }

@@ -222,7 +222,7 @@ static void add_current(struct history *history,
 {
     struct history_run run = {.info = *info};
 
-    if (info->kind == HF_MIN_HOLD || !is_asked_for(history, info->key))
+    if (!is_asked_for(history, info->key))
         return;
     if (info->result.ending) {
         run.has_ended = true;
@@ -288,7 +288,6 @@ static enum hf_err add_revocations(struct lockctl *ctl, struct history *history,
             const struct hf_force *force = &list.out.forces.items[j];
 
             if (!force->words.approved_by[0] ||
-                force->hold.kind == HF_MIN_HOLD ||
                 force->hold.token != run->info.token ||
                 strcmp(force->hold.key, run->info.key) != 0 ||
                 memcmp(force->hold.who.grant, run->info.who.grant,

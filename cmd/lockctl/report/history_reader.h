@@ -100,8 +100,9 @@ struct history {
      * a fencing token. Unlike `gap_ms`, it does not depend on any clock.
      */
     uint64_t gap_token;
-    int64_t asked_ms; /* when the reading began, by our own clock */
-    bool lacks_store; /* The store of another user could not be read. */
+    int64_t asked_ms;    /* when the reading began, by our own clock */
+    bool lacks_store;    /* The store of another user could not be read. */
+    bool has_unrecorded; /* see struct hf_expectations */
     /* The history has a gap since `from_ms`, or does not reach the present. */
     bool has_gaps;
     bool more;   /* There were too many keys to read the last run of each. */

@@ -39,6 +39,7 @@ static const struct table_column columns[] = {
     {.title = "STARTED", .drop = 6},
     {.title = "HOST", .drop = 2},
     {.title = "USER", .drop = 1},
+    {.title = "PROGRAMS", .drop = 1},
     {.title = NULL}};
 
 struct job_summary {
@@ -254,7 +255,7 @@ static void explain_overdue(const struct job_summary *job, int64_t gap_ms,
     else if (due->tried_ms)
         (void)hf_buf_printf(to,
                             "it was started at %s, but did not get the lock; "
-                            "look for a freeze, a quota or --hold-min",
+                            "look for a freeze or a quota",
                             time_print(due->tried_ms).text);
     else
         (void)hf_buf_add_str(to,
@@ -366,6 +367,12 @@ static void add_count(struct table *table, size_t count)
     table_addf(table, "%.0zu", count);
 }
 
+/* The key of a shell line names only the shell, so show the line's programs. */
+static const char *programs_of(const struct hf_hold_info *run)
+{
+    return strstr(run->key, "/bin/sh/line-") ? run->who.program : "";
+}
+
 static void print_text(struct lockctl *ctl, const struct job_summary *jobs,
                        size_t count, int64_t now_ms)
 {
@@ -401,6 +408,7 @@ static void print_text(struct lockctl *ctl, const struct job_summary *jobs,
         table_add(&table, since_ms || last->owner
                               ? hf_user_name(last->info.who.uid).text
                               : "");
+        table_add(&table, programs_of(&last->info));
     }
     table_finish(&table, terminal_width(), &ctl->out);
 }
@@ -480,7 +488,7 @@ static int print_jobs(struct lockctl *ctl, struct history *history,
             jobs[count++] = *job;
     }
     if (ctl->options.is_json)
-        print_json(ctl, jobs, count, history->more);
+        print_json(ctl, jobs, count, history->more || history->has_unrecorded);
     else if (count && !is_check)
         print_text(ctl, jobs, count, now_ms);
     for (size_t i = 0; !ctl->options.is_json && i < count; i++) {
@@ -496,12 +504,16 @@ static int print_jobs(struct lockctl *ctl, struct history *history,
     else if (history->more)
         lockctl_note("the list may be incomplete: use a longer PREFIX, or see "
                      "whether the store is sealed");
+    if (history->has_unrecorded)
+        lockctl_note("not everything is known: within the last day a job ran "
+                     "without a record, because its identity has too many; see "
+                     "the arbiter's log, and its option --identity-records");
     history_note_gaps(history);
     history_clear(&refused);
     if (!is_check)
         return history->is_whole && !is_known;
     return !is_all_ok || !is_known || history->more || history->has_gaps ||
-           history->lacks_store;
+           history->lacks_store || history->has_unrecorded;
 }
 
 static enum hf_err read_jobs(struct lockctl *ctl, struct history *history,
@@ -523,6 +535,7 @@ static enum hf_err read_jobs(struct lockctl *ctl, struct history *history,
             history_add(history, &run);
     }
     history->more |= list.out.expected.more;
+    history->has_unrecorded |= list.out.expected.has_unrecorded;
     hf_request_clear(&list);
     return err;
 }

@@ -7,7 +7,7 @@
 #define LOCKCTL_SHELL_COMPLETION_H
 
 #include "cli/complete.h"
-#include "cmd/lockctl/shell/words.h"
+#include "cli/shell_words.h"
 
 /* Finds the completions of `text`, the incomplete word that follows `words`.
  * The caller clears offer->list. */

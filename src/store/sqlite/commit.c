@@ -14,6 +14,7 @@
  */
 #include "store/sqlite/commit.h"
 
+#include "store/sqlite/files.h"
 #include "store/sqlite/key_cache.h"
 #include "store/sqlite/lease.h"
 #include "store/sqlite/session.h"
@@ -134,4 +135,19 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
             hf_sqlite_session_unlink(sq, change->old_lease);
     }
     return true;
+}
+
+/*
+ * The journal is synced too, because an older state of it would roll the commit
+ * back after a power cut. So is the directory, because the database may be new.
+ */
+void hf_sqlite_sync(struct hf_sqlite *sq)
+{
+    const int fds[] = {sq->db_file.fd, sq->journal_fd, sq->folder_fd};
+    int got = 0;
+
+    for (size_t i = 0; !got && i < sizeof(fds) / sizeof(fds[0]); i++)
+        got = sq->sys->fsync(sq->sys, fds[i]);
+    sq->db.is_unknown =
+        !hf_sqlite_check_call(&sq->db, got, "sync", sq->db.path);
 }

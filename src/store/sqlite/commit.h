@@ -18,4 +18,8 @@
  */
 bool hf_sqlite_commit(struct hf_sqlite *sq);
 
+/* Wait until the last commit is on disk. If that fails, the error is set, and
+ * the outcome of the request is unknown. */
+void hf_sqlite_sync(struct hf_sqlite *sq);
+
 #endif

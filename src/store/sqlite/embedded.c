@@ -51,6 +51,7 @@ static void run_txn(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     bool is_writing = is_write_request(request);
     hf_lease_id late = 0;
+    bool must_sync;
 
     for (size_t i = 0; is_writing && i < request->branch_count; i++) {
         const struct hf_branch *branch = &request->branches[i];
@@ -65,10 +66,13 @@ static void run_txn(struct hf_sqlite *sq, struct hf_store_request *request)
     if (!hf_db_ok(&sq->db) || request->outcome != HF_OUTCOME_COMMITTED)
         return;
     hf_sqlite_cache_unleased(sq, request);
+    must_sync = request->is_durable && sq->db.changes;
     if (sq->db.changes)
         hf_sqlite_commit(sq);
     else if (hf_sqlite_cache_refresh(sq))
         sq->keeps_lock = request->more && !is_writing && !sq->db.read_only;
+    if (must_sync && hf_db_ok(&sq->db))
+        hf_sqlite_sync(sq);
 }
 
 /*

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Splits a line of `lockctl shell` into words at blanks. Blanks inside single
+ * Splits a line into words at blanks. Blanks inside single
  * or double quotes do not split, and outside of single quotes a backslash
  * escapes any character. Nothing is expanded.
  */
-#ifndef LOCKCTL_SHELL_WORDS_H
-#define LOCKCTL_SHELL_WORDS_H
+#ifndef HF_CLI_SHELL_WORDS_H
+#define HF_CLI_SHELL_WORDS_H
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Splits a line into words; see words.h. */
-#include "cmd/lockctl/shell/words.h"
+/* Splits a line into words; see shell_words.h. */
+#include "cli/shell_words.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockrun as cron's shell. With SHELL=/usr/bin/lockrun in a crontab, cron calls
+ * `lockrun -c LINE`. LOCKRUN_OPTIONS then has the options, and LOCKRUN_SHELL
+ * names the shell that runs the line.
+ */
+#ifndef LOCKRUN_AS_SHELL_H
+#define LOCKRUN_AS_SHELL_H
+
+#include "base/err.h"
+
+/*
+ * Does nothing unless SHELL names lockrun. Otherwise puts the real shell into
+ * SHELL and removes the two variables, so that neither the job nor a hook
+ * starts lockrun by accident. If we were called as a shell is, executes lockrun
+ * again with the options on its command line, and returns only on failure.
+ * Errors: CONFIG, USAGE, NOMEM, UNAVAILABLE.
+ */
+enum hf_err as_shell_prepare(int argc, char **argv, struct hf_error *error);
+
+#endif
