@@ -46,9 +46,7 @@ static const char *const kind_names[] = {[HF_EVENT_QUEUED] = "queued",
                                          [HF_EVENT_HANDED_OVER] = "handed over",
                                          [HF_EVENT_RELEASED] = "released",
                                          [HF_EVENT_ENDED] = "ended",
-                                         [HF_EVENT_OUTDATED] = "outdated",
-                                         [HF_EVENT_KEPT] = "kept",
-                                         [HF_EVENT_FREED] = "freed"};
+                                         [HF_EVENT_OUTDATED] = "outdated"};
 
 static struct hf_time clock_now(const struct sim_run *run)
 {

@@ -128,11 +128,6 @@ static void fill_options(struct sim_run *run, const struct sim_process *process,
     options->holder.pid = process->serial;
     for (size_t i = 0; i < sizeof(options->random); i++)
         options->random[i] = (uint8_t)hf_sim_random_next(&run->random);
-    if (!sim_faults_have_ended(run) &&
-        sim_random_chance(run, run->plan.keep_chance))
-        options->hold_min = sim_random_span(run, run->plan.keep_max);
-    if (options->hold_min.ns && options->hold_min.ns < 1000000000)
-        options->hold_min.ns = 1000000000;
 }
 
 static void plan_process(struct sim_run *run, struct sim_process *process)
@@ -256,6 +251,15 @@ static void want_key(struct sim_run *run, struct sim_process *process,
                        60000;
     else if (kind > 0)
         want.wait_ms = sim_random_span(run, run->plan.wait_max).ns / 1000000;
+    if (!sim_faults_have_ended(run) &&
+        sim_random_chance(run, run->plan.job_chance)) {
+        want.run.started_ms = sim_wall(run).ns / 1000000;
+        if (want.mode == HF_EXCLUSIVE && kind % 2) {
+            process->has_period = true;
+            want.run.period_ms = 5000;
+            want.run.period_start_ms = want.run.started_ms / 5000 * 5000;
+        }
+    }
     sim_print(run, "%s acquire %s %s wait %" PRId64 " ms",
               sim_process_name(process), want.key, hf_mode_names[want.mode],
               want.wait_ms);

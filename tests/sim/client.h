@@ -52,8 +52,9 @@ struct sim_process {
     uint64_t token;
     uint8_t grant[HF_GRANT_ID_SIZE];
     char session_id[HF_SESSION_ID_SIZE];
-    bool releasing; /* The process has requested the release. */
-    bool abandoned; /* The process has given up waiting. */
+    bool releasing;  /* The process has requested the release. */
+    bool has_period; /* Its lock is the run of a job with a period. */
+    bool abandoned;  /* The process has given up waiting. */
     /*
      * The process lost its session while waiting, and joined the queue again.
      */

@@ -2,9 +2,8 @@
 /*
  * Checks each committed revision against the invariants; see oracle.h.
  *
- * A "row" is the oracle's copy of one record of a lock: a hold, a shared hold,
- * a place in the queue, or a minimum hold. A minimum hold keeps a key locked
- * for some time, even after its release. The store is "sealed" while it must
+ * A "row" is the oracle's copy of one record of a lock: a hold, a shared hold
+ * or a place in the queue. The store is "sealed" while it must
  * grant nothing until it gets a new epoch (the high part of every token).
  */
 #include "tests/sim/oracle.h"
@@ -18,7 +17,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/oracle_state.h"
 
-static const char *const row_names[] = {"hold", "share", "wait", "floor"};
+static const char *const row_names[] = {"hold", "share", "wait"};
 
 struct sim_oracle *sim_oracle_new(struct sim_run *run)
 {
@@ -166,10 +165,11 @@ static void lease_ended(struct sim_run *run, const struct row *row)
 
 /*
  * Check a hold that was deleted or overwritten, but not by the end of its lease
- * or by an advance of the epoch. That is correct in only two cases. In the
+ * or by an advance of the epoch. That is correct in only three cases. In the
  * first, the owner knew that it had the key, and has requested the release. In
  * the second, the owner was never told of the grant and has stopped waiting,
- * and the same revision does not give the key to another process.
+ * and the same revision does not give the key to another process. In the
+ * third, a run with a period gives back a key for which it has started no job.
  */
 static void hold_ended(struct sim_run *run, const struct row *row,
                        bool handed_over)
@@ -182,6 +182,8 @@ static void hold_ended(struct sim_run *run, const struct row *row,
     if (!process)
         return;
     if (acknowledged && process->releasing)
+        return;
+    if (!acknowledged && process->has_period)
         return;
     if (!acknowledged && !handed_over &&
         (process->abandoned || process->rejoined || process->over ||
@@ -218,7 +220,7 @@ static void end_row(struct sim_run *run, const struct change *change,
 
 /* ---- grants ---- */
 
-/* Check that the new hold conflicts with no existing hold or minimum hold. */
+/* Check that the new hold conflicts with no existing hold. */
 static void check_overlap(struct sim_run *run, const struct row *row)
 {
     const struct state *state = &run->oracle->state;
@@ -426,21 +428,6 @@ static void check_ends(struct sim_run *run, bool advanced)
     }
 }
 
-/*
- * Check that a minimum hold belongs to an existing hold of the same key. The
- * two may be written in the same revision, so check_puts records all holds
- * before it calls this function.
- */
-static void check_floor(struct sim_run *run, const struct row *row)
-{
-    const struct grant *grant = sim_grant_find(run->oracle, row->grant);
-
-    if (!grant || !grant->is_in_store || grant->key != row->key)
-        sim_violation(
-            run, "floor: process %" PRIu32 " keeps %s, which it does not hold",
-            row->serial, sim_key_name(row->key));
-}
-
 static void check_puts(struct sim_run *run, const uint64_t *queued)
 {
     struct sim_oracle *oracle = run->oracle;
@@ -462,16 +449,6 @@ static void check_puts(struct sim_run *run, const uint64_t *queued)
             continue;
         if (sim_row_is_grant(&change->row))
             check_grant(run, &change->row, queued[i]);
-        if (change->row.kind != ROW_FLOOR)
-            row_add(&oracle->state, &change->row);
-    }
-    for (size_t i = 0; i < oracle->batch_count; i++) {
-        struct change *change = &oracle->batch[i];
-
-        if (change->kind != CHANGE_ROW || change->is_delete ||
-            change->row.kind != ROW_FLOOR)
-            continue;
-        check_floor(run, &change->row);
         row_add(&oracle->state, &change->row);
     }
 }

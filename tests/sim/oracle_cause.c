@@ -54,7 +54,6 @@ static bool has(const struct sim_oracle *oracle, const struct wanted *wanted)
 
         if (change->kind != CHANGE_ROW ||
             change->is_delete != wanted->is_delete ||
-            change->row.kind == ROW_FLOOR ||
             sim_row_is_grant(&change->row) != wanted->of_grants ||
             change->row.key != wanted->like->key)
             continue;
@@ -88,9 +87,7 @@ static void row_ends(struct sim_run *run, const struct change *change,
         .of_grants = true, .like = row, .same_grant = true};
     bool waits = row->kind == ROW_WAIT;
 
-    if (row->kind == ROW_FLOOR)
-        expect(run, HF_EVENT_FREED, row);
-    else if (waits && has(oracle, &granted))
+    if (waits && has(oracle, &granted))
         /* The waiter got the key, which is reported as a grant instead. */
         return;
     else if (change->by_lease)
@@ -123,9 +120,6 @@ static void row_begins(struct sim_run *run, const struct row *row,
     case ROW_WAIT:
         if (row->created == row->changed)
             expect(run, HF_EVENT_QUEUED, row);
-        break;
-    case ROW_FLOOR:
-        expect(run, HF_EVENT_KEPT, row);
         break;
     }
 }

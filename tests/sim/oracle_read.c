@@ -123,7 +123,6 @@ void sim_change_read(const struct hf_change *from, struct change *to)
         {"hold/", ROW_HOLD},
         {"share/", ROW_SHARE},
         {"wait/", ROW_WAIT},
-        {"floor/", ROW_FLOOR},
     };
     /* The simulated store terminates each key with a NUL. */
     const char *path = from->record.key.data;

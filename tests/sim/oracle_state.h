@@ -15,11 +15,10 @@ enum { ROWS_MAX = 256, SESSIONS_MAX = 256, BATCH_MAX = 512 };
 
 /*
  * The kinds of record that belong to a key: an exclusive hold (hold/KEY), a
- * shared hold (share/KEY//GRANT), a place in the queue (wait/KEY//GRANT), and a
- * minimum hold (floor/KEY), which keeps the key locked for some time even after
- * its release. GRANT is the grant id, which identifies one request for the key.
+ * shared hold (share/KEY//GRANT), and a place in the queue (wait/KEY//GRANT).
+ * GRANT is the grant id, which identifies one request for the key.
  */
-enum row_kind { ROW_HOLD, ROW_SHARE, ROW_WAIT, ROW_FLOOR };
+enum row_kind { ROW_HOLD, ROW_SHARE, ROW_WAIT };
 
 struct row {
     enum row_kind kind;
@@ -46,7 +45,7 @@ static inline bool sim_row_is_grant(const struct row *row)
  */
 static inline bool sim_row_is_single(const struct row *row)
 {
-    return row->kind == ROW_HOLD || row->kind == ROW_FLOOR;
+    return row->kind == ROW_HOLD;
 }
 
 struct session {

@@ -26,10 +26,10 @@ static const char *const fault_words[] = {
 static const uint32_t kind_faults[SIM_KIND_COUNT] = {
     [SIM_EMBEDDED] = BIT(UNKNOWN) | BIT(FAILED) | BIT(WATCH) | BIT(SPACE) |
                      BIT(PAUSE) | BIT(CRASH) | BIT(CANCEL) | BIT(RESTORE) |
-                     BIT(ADVANCE) | BIT(KEEP) | BIT(SHARED),
+                     BIT(ADVANCE) | BIT(JOBS) | BIT(SHARED),
     [SIM_SHARED] = BIT(UNKNOWN) | BIT(LATE) | BIT(LOST) | BIT(FAILED) |
                    BIT(DELAY) | BIT(WATCH) | BIT(SPACE) | BIT(PAUSE) |
-                   BIT(CRASH) | BIT(CANCEL) | BIT(ADVANCE) | BIT(KEEP) |
+                   BIT(CRASH) | BIT(CANCEL) | BIT(ADVANCE) | BIT(JOBS) |
                    BIT(SHARED),
     [SIM_SERVER] = SIM_FAULTS_ALL,
 };
@@ -184,10 +184,8 @@ static void draw_clients(struct hf_sim_random *random, struct sim_plan *plan)
         plan->crash_chance = chance(random, 30000);
     if (sim_plan_has(plan, SIM_FAULT_CRASH))
         plan->cut_off_chance = chance(random, 20000);
-    if (sim_plan_has(plan, SIM_FAULT_KEEP)) {
-        plan->keep_chance = chance(random, 65536);
-        plan->keep_max = seconds(random, 1, 2 * ttl_s);
-    }
+    if (sim_plan_has(plan, SIM_FAULT_JOBS))
+        plan->job_chance = chance(random, 65536);
     if (sim_plan_has(plan, SIM_FAULT_PAUSE)) {
         plan->pause_every = seconds(random, 1, 6 * ttl_s);
         plan->pause_max = seconds(random, 1, 3 * ttl_s);

@@ -60,7 +60,7 @@ struct sim_plan {
     /* The longest time that a job's write takes to arrive. */
     struct hf_span write_max;
     /*
-     * The five members from `shared_chance` to `keep_chance` are probabilities
+     * The five members from `shared_chance` to `job_chance` are probabilities
      * per process, in units of 1/65536.
      */
     uint32_t shared_chance;
@@ -68,8 +68,7 @@ struct sim_plan {
     uint32_t crash_chance;
     /* The process dies between a store request and its answer. */
     uint32_t cut_off_chance;
-    uint32_t keep_chance;
-    struct hf_span keep_max;
+    uint32_t job_chance;
     /* The mean interval at which some client is paused, or 0 for never. */
     struct hf_span pause_every;
     /*

@@ -211,9 +211,9 @@ static struct hf_time liveness_deadline(const struct sim_run *run)
     const struct sim_plan *plan = &run->plan;
     struct hf_span needed = {
         4 * (plan->wait_max.ns + plan->hold_max.ns + plan->pause_max.ns +
-             plan->idle_max.ns + plan->keep_max.ns +
-             12 * hf_span_ms(plan->ttl_ms).ns + plan->store.faults.late_max.ns +
-             plan->store.faults.expiry_max.ns + 40 * plan->answer_limit.ns)};
+             plan->idle_max.ns + 12 * hf_span_ms(plan->ttl_ms).ns +
+             plan->store.faults.late_max.ns + plan->store.faults.expiry_max.ns +
+             40 * plan->answer_limit.ns)};
 
     return hf_time_add(plan->faults_end_at, needed);
 }

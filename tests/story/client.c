@@ -115,6 +115,36 @@ static void acquired(struct story *story, struct client *client)
     hf_request_clear(request);
 }
 
+static void describe_run(struct story *story, struct client *client,
+                         struct hf_acquire_in *in)
+{
+    struct hf_job_run *run = &in->run;
+
+    in->clock_ms = story_wall.ns / 1000000;
+    run->started_ms = in->clock_ms - 12 * HF_PERIOD_HOUR +
+                      story_duration_ms(story, story_word(story, 4));
+    if (story_has(story, "per")) {
+        run->period_ms = story_duration_ms(story, story_word(story, 6));
+        run->period_start_ms =
+            run->started_ms - run->started_ms % run->period_ms;
+    }
+    run->until_success = story_has(story, "until-success");
+    run->may_repeat = story_has(story, "may-repeat");
+    if (!story_has(story, "same-run"))
+        client->run = ++story->grants;
+    run->id[0] = client->run;
+}
+
+static struct hf_result result_of(const struct story *story)
+{
+    if (story_has(story, "unstarted"))
+        return (struct hf_result){.ending = HF_ENDING_NOT_STARTED};
+    if (story_has(story, "succeeded") || story_has(story, "failing"))
+        return (struct hf_result){.ending = HF_ENDING_EXIT,
+                                  .status = story_has(story, "failing")};
+    return (struct hf_result){.ending = HF_ENDING_UNKNOWN};
+}
+
 static void do_acquire(struct story *story, struct client *client, int number)
 {
     struct hf_request *request = &client->acquire;
@@ -130,13 +160,10 @@ static void do_acquire(struct story *story, struct client *client, int number)
         if (strcmp(story->words[i], "wait") == 0)
             request->in.acquire.wait_ms =
                 story_duration_ms(story, story_word(story, i + 1));
-        if (strcmp(story->words[i], "keep") == 0)
-            request->in.acquire.hold_min_ms =
-                story_duration_ms(story, story_word(story, i + 1));
     }
     request->in.acquire.owner_id[0] = client->machine;
-    if (story_has(story, "batch"))
-        memcpy(request->class_name, "batch", sizeof("batch"));
+    if (story_has(story, "started"))
+        describe_run(story, client, &request->in.acquire);
     if (story_has(story, "two-slots"))
         memcpy(request->class_name, "two-slots", sizeof("two-slots"));
     if (story_has(story, "again"))
@@ -204,6 +231,7 @@ static void do_release(struct story *story, struct client *client)
     if (sscanf(story_word(story, 2), "T%d", &name) == 1)
         hold.token = story->tokens[name];
     hf_request_set_hold(&request, &hold);
+    request.in.hold.result = result_of(story);
     request.in.hold.last = story_has(story, "last");
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
@@ -211,27 +239,6 @@ static void do_release(struct story *story, struct client *client)
     }
     if (request.in.hold.last)
         client->session.revision = 0;
-    compare(story, plain_answer(&request, text));
-    hf_request_clear(&request);
-}
-
-static void do_end_min_hold(struct story *story, struct client *client)
-{
-    struct hf_request request;
-    char text[LINE_MAX_];
-    int name;
-
-    story_start_request(client, &request, HF_REQUEST_END_MIN_HOLD);
-    memcpy(request.key, client->hold.key, sizeof(request.key));
-    if (sscanf(story_word(story, 2), "T%d", &name) == 1) {
-        request.session = (struct hf_session_ref){0};
-        request.in.hold.token = story->tokens[name];
-        request.in.hold.owner_id[0] = client->machine;
-    }
-    if (!story_ask(story, client, &request)) {
-        compare(story, "silence");
-        return;
-    }
     compare(story, plain_answer(&request, text));
     hf_request_clear(&request);
 }
@@ -357,8 +364,8 @@ static void do_freeze(struct story *story, struct client *client,
     story_start_request(client, &request, kind);
     memcpy(request.key, "t/n/", sizeof("t/n/"));
     request.caller.sees_all = true;
-    request.in.freeze =
-        (struct hf_freeze_in){.until_wall_ms = 60000, .why = "repair"};
+    request.in.freeze = (struct hf_freeze_in){
+        .until_wall_ms = story_wall.ns / 1000000 + 60000, .why = "repair"};
     compare(story, story_ask(story, client, &request)
                        ? plain_answer(&request, text)
                        : "silence");
@@ -425,8 +432,6 @@ void story_do_client(struct story *story, struct client *client, int number)
                           story_wall);
         client->waiting = false;
         story_run_services(story);
-    } else if (strcmp(verb, "ends-min-hold") == 0) {
-        do_end_min_hold(story, client);
     } else if (strcmp(verb, "on-machine") == 0) {
         client->machine = (uint8_t)strtol(story_word(story, 2), NULL, 10);
     } else if (strcmp(verb, "forces") == 0) {

@@ -10,15 +10,14 @@ STORIES = \
 	tests/story/force.story \
 	tests/story/freeze.story \
 	tests/story/grant.story \
-	tests/story/keep.story \
+	tests/story/once.story \
 	tests/story/many.story \
 	tests/story/queue.story \
 	tests/story/release.story \
 	tests/story/shared.story \
 	tests/story/slots.story \
 	tests/story/unknown.story \
-	tests/story/watch.story \
-	tests/story/window.story
+	tests/story/watch.story
 EXTRA_DIST += $(STORIES) tests/story/run
 SUITES += story
 suite_story = tests/story/run

@@ -8,7 +8,6 @@ c2 open -> done
 c1 acquire k -> granted T1
 c2 steals c1
 c2 renew -> lost
-c2 ends-min-hold -> lost
 c2 close -> lost
 c2 acquire j -> lost
 c2 release -> not-held

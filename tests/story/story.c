@@ -19,17 +19,14 @@
  *   c1 release [T1] [last] -> done | not-held | failed WORD
  *                             releases T1, or else the client's newest grant;
  *                             "last" also ends the session
- *   c1 acquire KEY keep TIME ...  with a minimum hold, which keeps the key
- *                             locked for TIME, even after a release
- *   c1 acquire KEY batch ...  with a class that has a duplicate window: the
- *                             answer is "duplicate" if another owner has just
- *                             run the same job
+ *   c1 acquire KEY started TIME ...  as a run of a job, which was started that
+ *                             long after 00:00; the service's clock says 12:00
+ *   c1 acquire KEY started TIME per PERIOD [until-success] [may-repeat] ...
+ *                             with a period; the answer may be "duplicate"
+ *   c1 acquire KEY started TIME same-run ...  as a retry of c1's last run
+ *   c1 release succeeded|failing|unstarted ...  with the outcome of the run
  *   c1 on-machine N           sets the owner id of c1 to N, or with 0 to none;
  *                             an owner is an identity with an owner id
- *   c1 ends-min-hold [T1] -> done | not-held | failed WORD
- *                             ends a minimum hold; with T1, c1 acts as the
- *                             owner of hold T1; without T1, c1 reports that
- *                             its job has not started
  *   c1 acquire KEY two-slots ...  with a class that has two slots
  *   c1 acquire KEY again ...  repeats the acquire with the same grant id
  *   c1 forgets                c1's service is restarted while c1 waits
@@ -77,7 +74,7 @@ static const struct hf_class two_slots = {
 static const struct hf_class *const class_list[] = {
     &hf_class_default, &hf_class_batch, &two_slots};
 static const struct hf_core_classes classes = {.list = class_list, .count = 3};
-const struct hf_wall story_wall = {INT64_C(1000000000)};
+const struct hf_wall story_wall = {12 * HF_PERIOD_HOUR * 1000000};
 
 void story_wrong(struct story *story, const char *what, const char *got)
 {

@@ -17,6 +17,7 @@ struct client {
     struct hf_store *store;
     char identity[8];
     uint8_t machine; /* The client's owner id, or 0 if it has none. */
+    uint8_t run;     /* The id of the client's last run of a job. */
     struct hf_session_ref session;
     struct hf_hold_ref hold;
     /* The grant id of the client's last acquire. */

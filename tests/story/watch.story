@@ -56,17 +56,6 @@ c1 dies
 c2 acquire k -> granted T2
 c9 sees ended c1 granted c2
 
-chapter a_kept_key_is_reported_and_also_when_it_is_free_again
-c1 open 60s -> done
-c2 open 60s -> done
-c9 watches
-c1 acquire k keep 2s -> granted T1
-c1 release -> done
-c9 sees granted c1 kept c1 released c1
-pass 3s
-c2 acquire k -> granted T2
-c9 sees freed c1 granted c2
-
 chapter an_advance_of_the_epoch_is_reported_as_the_cause
 c1 open 60s -> done
 c2 open 60s -> done

@@ -4,9 +4,7 @@
  *
  * A "line" (struct line in checker.h) is one job of the workload: a command
  * line that several hosts run repeatedly under the same key. A "run" is one
- * attempt of one host to run a line. A "minimum hold" keeps a key locked for a
- * fixed time after its grant, even if the job ends sooner. A "duplicate window"
- * is similar, but only keeps other hosts from repeating the job.
+ * attempt of one host to run a line.
  */
 #include "tests/sim/fleet/checker.h"
 
@@ -17,6 +15,7 @@
 
 #include "api/token.h"
 #include "tests/sim/fleet/auditor.h"
+#include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/verdict.h"
 
@@ -76,25 +75,9 @@ static bool has_asking_run(const struct line *line)
 }
 
 /*
- * Return whether this run sets a duplicate window, and respects those of other
- * hosts. A duplicate window is a period after a grant in which other hosts must
- * not start the same job.
- */
-static bool uses_window(const struct run *run)
-{
-    return run->line->plan->class == CLASS_BATCH && !run->wait &&
-           !run->is_shared;
-}
-
-static int64_t min_hold_until(const struct line *line)
-{
-    return line->min_hold_until ? line->min_hold_until + LEASE_SLACK : 0;
-}
-
-/*
  * Return the last time at which the key may have been unavailable to everybody:
- * held, frozen, or blocked by an abandoned lease or a dead waiter. Minimum
- * holds and requests in flight are not considered.
+ * held, frozen, or blocked by an abandoned lease or a dead waiter. Requests in
+ * flight are not considered.
  */
 static int64_t taken_until(const struct line *line)
 {
@@ -105,26 +88,13 @@ static int64_t taken_until(const struct line *line)
                MAX(line->frozen_until, dead_until));
 }
 
-/*
- * Like taken_until, but also consider a minimum hold or a duplicate window that
- * applies to this run.
- */
-static int64_t blocked_until(const struct run *run)
-{
-    const struct line *line = run->line;
-    bool is_bound = line->plan->class == CLASS_MIN_HOLD ||
-                    (uses_window(run) && line->window_owner != run->host);
-
-    return MAX(taken_until(line), is_bound ? min_hold_until(line) : 0);
-}
-
 void checker_disturbance(void)
 {
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         struct line *line = &lines[i];
 
         if (!TAILQ_EMPTY(&line->runs) || line->has_stray_requests ||
-            MAX(taken_until(line), min_hold_until(line)) + SECOND >= world.now)
+            taken_until(line) + SECOND >= world.now)
             abandon(line);
     }
 }
@@ -203,15 +173,17 @@ void checker_key_busy(const struct run *run)
     const struct line *line = run->line;
     bool is_alone = TAILQ_FIRST(&line->runs) == run && !TAILQ_NEXT(run, entry);
 
-    if (is_alone && blocked_until(run) < run->asked_at)
+    if (is_alone && taken_until(run->line) < run->asked_at)
         verdict_fail(
             "busy",
             "%s finds its key taken, but nobody can have had it for %.1f s",
-            run->name, seconds(world.now - blocked_until(run)));
+            run->name, seconds(world.now - taken_until(run->line)));
 }
 
 void checker_refused(const struct run *run, const struct hf_error *error)
 {
+    if (error->code == HF_ERR_CLOCK && once_may_refuse_clock(run))
+        return;
     if (run->line->frozen_until < run->asked_at &&
         run->line->may_stop_until < run->asked_at &&
         paths_promised_since(run->host, MAY_REFUSE) <= run->asked_at)
@@ -232,10 +204,10 @@ static int64_t wait_limit(const struct run *run)
  */
 static void check_wait(struct run *run)
 {
-    int64_t since = MAX(MAX(run->asked_at, blocked_until(run)),
+    int64_t since = MAX(MAX(run->asked_at, taken_until(run->line)),
                         paths_promised_since(run->host, MAY_REFUSE));
 
-    if (run->line->abandoned_until > world.now)
+    if (run->line->abandoned_until > world.now || once_may_refuse_clock(run))
         run->waited_while_free = 0;
     if (since < world.now - HAND_OVER)
         run->waited_while_free += TICK;
@@ -375,49 +347,11 @@ void checker_advanced(const struct cluster *cluster, uint32_t epoch,
     }
 }
 
-/*
- * Fail if the job starts within the minimum hold or duplicate window of the
- * previous run. Otherwise record the hold or window that this run sets. A
- * window does not apply to the host whose run has set it. The checker does not
- * know exactly when the previous hold or window began. So it uses the earliest
- * possible time, which is when the previous run requested the key.
- */
-static void check_min_hold(const struct run *run)
-{
-    struct line *line = run->line;
-    bool is_window = line->plan->class == CLASS_BATCH;
-
-    if (!(is_window && line->window_owner == run->host) &&
-        line->min_hold_since > line->may_stop_until &&
-        run->asked_at > line->may_stop_until &&
-        world.now < line->min_hold_since + HOLD_MIN * 99 / 100)
-        verdict_fail(
-            is_window ? "duplicate" : "min-hold",
-            "%s starts %.1f s after the run before it has begun to ask",
-            run->name, seconds(world.now - line->min_hold_since));
-    line->min_hold_since = run->asked_at;
-    line->min_hold_until = world.now + HOLD_MIN;
-    line->window_owner = run->host;
-}
-
-/*
- * A run whose job did not start sets no minimum hold and no duplicate window
- * (the time in which other hosts may not repeat the job). But if an earlier run
- * on the same host had opened such a window, this run's grant has made that
- * window begin again.
- */
 void checker_job_not_started(struct run *run)
 {
-    struct line *line = run->line;
-
     run->stage = RUN_FINISHING;
-    if (line->grants_under_way)
-        line->grants_under_way--;
-    if (uses_window(run) && line->abandoned_until >= run->asked_at)
-        abandon(line);
-    if (uses_window(run) && line->window_owner == run->host &&
-        min_hold_until(line) >= run->asked_at)
-        line->min_hold_until = world.now + HOLD_MIN;
+    if (run->line->grants_under_way)
+        run->line->grants_under_way--;
 }
 
 /* Simulate a fenced job that presents its token and then reads the counter. */
@@ -445,8 +379,7 @@ void checker_job_starts(struct run *run)
     auditor_job_starts(run);
     check_overlap(run);
     note_epoch(run->line, hf_token_epoch(run->token));
-    if (class == CLASS_MIN_HOLD || uses_window(run))
-        check_min_hold(run);
+    once_job_starts(run);
     if (class == CLASS_FENCED)
         claim(run);
 }

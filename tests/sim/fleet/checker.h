@@ -8,21 +8,18 @@
  *
  * A "line" is one command line that several hosts run under the same key
  * (plan.h). A host has a "healthy path" if it can reach an arbiter that can
- * reach a quorum of etcd (paths.h). A "minimum hold" keeps a key locked for a
- * fixed time after its grant. A "duplicate window" is similar, but only keeps
- * other hosts from repeating the job. The "epoch" is the high part of every
+ * reach a quorum of etcd (paths.h). The "epoch" is the high part of every
  * token. An operator's advance of the epoch ends all holds, and waits for their
  * jobs to stop unless it has the option --now.
  *
  * The names of the checks, and when each fails:
+ *   twice, skipped: see once.h.
  *   overlap: two jobs of one line run at the same time.
  *   unlocked: a job runs without a lock, although its host has a healthy path.
  *   stopped: a job loses its lock, although its host has a healthy path.
  *   renewed: a renewal succeeds after a later epoch has begun.
  *   advanced: an epoch advance without --now finishes while a job of an earlier
  *     epoch is running.
- *   min-hold: a job starts before the previous job's minimum hold has ended.
- *   duplicate: a job starts within the duplicate window of another host.
  *   refused: a client gets an error, although its host has a healthy path.
  *   busy: a key is reported as taken, although nobody can be holding it.
  *   wait: a client keeps waiting, although nobody can be holding the key.
@@ -59,6 +56,9 @@ struct run {
     struct hf_result result;
     /* Private to the auditor: 1 + the index of this run's record, or 0. */
     size_t job_record;
+    /* These two are set by once_begin. */
+    struct hf_job_run job_run;
+    size_t attempt;
 
     /* The remaining members are maintained by the checker. */
     enum { RUN_ASKING, RUN_WORKING, RUN_FINISHING } stage;
@@ -106,15 +106,6 @@ struct line {
     int64_t granted_at;
     /* How many recent grants have not yet reached their clients. */
     int grants_under_way;
-    /* When the latest minimum hold or duplicate window ends. */
-    int64_t min_hold_until;
-    /* When the run that set this minimum hold or window requested the key. */
-    int64_t min_hold_since;
-    /*
-     * The host whose run set the duplicate window. During the window, only this
-     * host may start the job again.
-     */
-    const struct host *window_owner;
     /* The latest epoch seen so far, in an epoch advance or in a job's token. */
     uint32_t epoch;
     int64_t epoch_since;

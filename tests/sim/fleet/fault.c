@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "tests/sim/fleet/checker.h"
+#include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
@@ -539,7 +540,8 @@ static void clock_step(struct fault *fault)
 {
     static const int64_t longest[] = {5 * SECOND, 20 * SECOND, 600 * SECOND,
                                       400 * 86400 * SECOND};
-    struct machine *machine = one_in(&fault->random, 3)
+    bool is_host = one_in(&fault->random, 3);
+    struct machine *machine = is_host
                                   ? fleet_any_host(&fault->random)->machine
                                   : fleet_any_server(&fault->random)->machine;
     int64_t most = PICK(&fault->random, longest);
@@ -547,10 +549,12 @@ static void clock_step(struct fault *fault)
 
     SAY("the clock of %s steps by %+.0f s", machine->name, seconds(step));
     machine->wall_offset += step;
+    once_clock_was_set(machine, is_host);
     if (!sleep_through(fault))
         return;
     SAY("the clock of %s steps back", machine->name);
     machine->wall_offset -= step;
+    once_clock_was_set(machine, is_host);
 }
 
 /* ---- running the faults of the plan -------------------------------------- */

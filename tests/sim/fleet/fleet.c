@@ -45,13 +45,12 @@ struct host *fleet_any_host(struct hf_sim_random *random)
 static void write_classes(void)
 {
     static const char *const names[CLASS_KINDS] = {
-        "default", "fenced", "open", "named", "kept", "batch"};
+        "default", "fenced", "open", "named", "once", "batch"};
 
     for (size_t i = 0; i < CLASS_KINDS; i++) {
         struct hf_class *class = &fleet.classes[i];
 
         *class = hf_class_batch;
-        class->duplicate_window_ms = i == CLASS_BATCH ? HOLD_MIN / MS : 0;
         snprintf(class->name, sizeof(class->name), "%s", names[i]);
         snprintf(class->operators, sizeof(class->operators),
                  "cert:alice cert:bob");
@@ -61,7 +60,6 @@ static void write_classes(void)
     fleet.classes[CLASS_FENCED].fenced = true;
     fleet.classes[CLASS_FENCED].correctness = true;
     fleet.classes[CLASS_OPEN].fails_open = true;
-    fleet.classes[CLASS_MIN_HOLD].hold_min_ms = HOLD_MIN / MS;
     snprintf(fleet.classes[CLASS_NAMED].key,
              sizeof(fleet.classes[CLASS_NAMED].key), "site/v0/{command path}");
 }

@@ -11,13 +11,6 @@
 #include "tests/sim/fleet/plan.h"
 #include "tests/sim/fleet/server.h"
 
-/*
- * How long after a grant a job may not be started again. In CLASS_MIN_HOLD this
- * applies to all hosts (a minimum hold). In CLASS_BATCH it applies only to the
- * other hosts (a duplicate window).
- */
-#define HOLD_MIN (8 * SECOND)
-
 struct host {
     struct machine *machine;
     /* The index of the first server in this host's list of arbiters. */

@@ -9,6 +9,8 @@
 
 #include "client/fail_open.h"
 #include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/once.h"
+#include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
 
 struct process {
@@ -81,6 +83,7 @@ static void request_key(struct process *process)
 
     process->rules = *hf_session_rules(process->session);
     want.digest = process->rules.digest;
+    want.run = run->job_run;
     if (process->rules.fails_open)
         run->host->open_rules = process->rules;
     if (run->line->plan->class == CLASS_NAMED)
@@ -210,6 +213,23 @@ static bool await_session_end(struct process *process)
     return event == HF_SESSION_RELEASED && !error_of(process)->code;
 }
 
+/* Release the key, and return as await_session_end does. */
+static bool release(struct process *process, const struct hf_result *result)
+{
+    const struct hf_request *request = hf_session_busy(process->session);
+    bool is_clean;
+
+    once_job_ends(process->run, result, false);
+    hf_session_set_result(process->session, result);
+    hf_session_release(process->session, NOW(process));
+    is_clean = await_session_end(process);
+    once_job_ends(process->run, result,
+                  is_clean && request->answer == HF_ANSWER_DONE &&
+                      paths_promised_since(process->run->host, MAY_REFUSE) <=
+                          process->run->asked_at);
+    return is_clean;
+}
+
 /* Behave as if the job's command were not installed on this host. */
 static bool fail_to_start(struct process *process)
 {
@@ -218,9 +238,7 @@ static bool fail_to_start(struct process *process)
 
     SAY(process, "has its key, but cannot be started");
     checker_job_not_started(process->run);
-    hf_session_set_result(process->session, &result);
-    hf_session_release(process->session, NOW(process));
-    return await_session_end(process) || task_is_killed();
+    return release(process, &result) || task_is_killed();
 }
 
 static bool run_locked(struct process *process)
@@ -246,9 +264,7 @@ static bool run_locked(struct process *process)
         checker_job_writes(run);
     run->result = result;
     checker_job_ends(run);
-    hf_session_set_result(process->session, &result);
-    hf_session_release(process->session, NOW(process));
-    is_clean = await_session_end(process);
+    is_clean = release(process, &result);
     if (!task_is_killed())
         SAY(process, "has ended, and %s",
             is_clean ? "has released its key" : "could not release its key");
@@ -259,12 +275,19 @@ static bool run_line(struct process *process)
 {
     struct run *run = process->run;
     enum hf_session_event event = get_key(process);
+    const struct hf_acquire_out *answer =
+        &hf_session_busy(process->session)->out.acquire;
 
     if (task_is_killed())
         return true;
     if (event == HF_SESSION_GRANTED)
         return one_in(&run->random, 16) ? fail_to_start(process)
                                         : run_locked(process);
+    if (event == HF_SESSION_BUSY && answer->is_duplicate) {
+        SAY(process, "is a duplicate of a run on %s", answer->earlier.host);
+        once_duplicate(run, &answer->earlier);
+        return true;
+    }
     if (event == HF_SESSION_BUSY) {
         SAY(process, "finds its key taken");
         checker_key_busy(run);
@@ -294,6 +317,7 @@ bool lockrun(struct run *run)
         .run = run, .machine = machine, .transport = transport};
     bool is_clean;
 
+    once_begin(run);
     open_session(&process);
     is_clean = run_line(&process);
     hf_session_free(process.session, NOW(&process));

@@ -15,9 +15,11 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/job_move.h"
 #include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/checker.h"
 #include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/workload.h"
@@ -258,6 +260,22 @@ static bool is_drained(const struct server *server,
     return is_free;
 }
 
+static bool call_for_jobs(void *context, struct hf_request *request)
+{
+    const struct server *const *server = context;
+
+    return call_as_root(*server, request);
+}
+
+static bool move_jobs(const struct server *server,
+                      const struct cluster_view *view)
+{
+    const struct hf_map_config config = {.clusters = "a,b", .map = fleet.map};
+
+    return hf_jobs_move_out(&config, view->cluster->name, call_for_jobs,
+                            &server);
+}
+
 static void write_map(const struct server *server,
                       const struct cluster_view *view, bool finishes)
 {
@@ -307,7 +325,8 @@ static bool take_step_of_move(const struct server *server)
         }
     }
     for (size_t i = 0; i < 2; i++) {
-        if (is_moving(&views[i]) && !is_drained(server, &views[i]))
+        if (is_moving(&views[i]) &&
+            !(is_drained(server, &views[i]) && move_jobs(server, &views[i])))
             return false;
     }
     for (size_t i = 0; i < 2; i++) {
@@ -423,6 +442,7 @@ static void restore(struct fault *fault, struct cluster *cluster,
     bool hits_servers = one_in(&fault->random, 2);
 
     begin_ending_holds(false);
+    once_may_forget_until(NEVER);
     if (task_is_killed())
         return;
     for (size_t i = 0; hits_servers && i < fleet.plan.server_count; i++)
@@ -432,6 +452,7 @@ static void restore(struct fault *fault, struct cluster *cluster,
     advance_until_done(&fault->random, cluster, false);
     if (fleet.plan.cluster_count > 1)
         move_until_done(&fault->random);
+    once_may_forget_until(world.now);
     finish_ending_holds();
 }
 

@@ -178,8 +178,8 @@ static void print_line(const struct line_plan *line)
         [CLASS_FENCED] = "a fenced class",
         [CLASS_OPEN] = "a class with quorum_loss: open",
         [CLASS_NAMED] = "a class that names its keys",
-        [CLASS_MIN_HOLD] = "a class with a minimum hold",
-        [CLASS_BATCH] = "a class with a duplicate window",
+        [CLASS_ONCE] = "a class with a period",
+        [CLASS_BATCH] = "the class batch",
     };
 
     printf("  %2zu  line %zu runs on %zu hosts in %s, with a TTL of %d s, and ",

@@ -52,10 +52,8 @@ enum class_kind {
     /* Has quorum_loss: open, so jobs may run without a lock in an outage. */
     CLASS_OPEN,
     CLASS_NAMED, /* Makes its keys from a template, which operators change. */
-    /* A key stays locked for a fixed time after its grant (a minimum hold). */
-    CLASS_MIN_HOLD,
-    /* After a grant, other hosts may not repeat the job for a fixed time. */
-    CLASS_BATCH,
+    CLASS_ONCE,  /* Its lines run once in each period (once.h). */
+    CLASS_BATCH, /* The same, but the owner of a run may repeat it. */
     CLASS_KINDS
 };
 
