@@ -8,7 +8,7 @@ spec:
   schedule: "30 2 * * *"
   jobTemplate:
     spec:
-      # Do not retry a failed job. The retry would find the lock still taken (--hold-min) and
+      # Do not retry a failed job. The retry would count as a duplicate (--once-per) and
       # exit with 0 (--skip), which would hide the failure.
       backoffLimit: 0
       template:
@@ -22,9 +22,9 @@ spec:
             - name: report
               image: localhost/holdfast:latest
               imagePullPolicy: IfNotPresent
-              # A pod may start minutes late, so --hold-min keeps the lock taken for ten minutes.
-              # With --skip, a pod that finds the lock taken exits with 0.
-              command: [lockrun, --require-arbiter, --key=shop/report, --hold-min=10m, --skip, --]
+              # A pod may start minutes late, so name the period. Its days are those of UTC,
+              # unless the pod sets TZ. With --skip, a duplicate exits with 0.
+              command: [lockrun, --require-arbiter, --key=shop/report, --once-per=day, --skip, --]
               args: [/usr/local/bin/report]
               securityContext:
                 allowPrivilegeEscalation: false
