@@ -67,14 +67,14 @@ teardown() { lockrun_teardown; }
     exits 0 'hold-min 30s' "${L[@]}" --cluster-cron --dry-run true
 }
 
-@test "the lines of cluster.crontab and of the manual work as printed" {
+@test "the lines of cluster.crontab work as printed" {
+    stay_in_period 86400 30
     for job in send-invoices report backup; do
         printf '#!/bin/sh\necho ran\n' >$job
         chmod +x $job
         [ "$(as_cron cluster.crontab $job JOBS="$D")" = ran ]
     done
     [ -z "$(as_cron cluster.crontab report JOBS="$D" 2>&1)" ]
-    sed 's,$JOBS/,,' "$HF_SRC/examples/cluster.crontab" | grep -xF "$(recipe holdfast-recipes.7 'cron/invoices')"
 }
 
 @test "a waiter that has lost its turns queues again" {

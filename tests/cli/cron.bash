@@ -2,17 +2,19 @@
 # Helpers that run the lines of examples/*.crontab and the recipes of the manuals as cron
 # would. $D must be the directory of the test.
 . "$HF_SRC/tests/lib/recipe.bash"
+. "$HF_SRC/tests/lib/period.bash"
 
 # as_cron CRONTAB WORD [NAME=VALUE...]: run the only line of that crontab that contains
-# WORD, with sh, in the root directory, and with empty input. The environment has only
-# the variables of the crontab and the given values.
+# WORD, with its SHELL, in the root directory, and with empty input. The environment has only
+# the variables above the line and the given values.
 as_cron() {
-    local file=$HF_SRC/examples/$1 word=$2 line given=() command=
+    local file=$HF_SRC/examples/$1 word=$2 line given=() command= shell=/bin/sh
     shift 2
     while IFS= read -r line; do
         case $line in
         '#'* | '') ;;
-        [A-Z]*=*) given+=("$line") ;;
+        SHELL=*/lockrun) [ -n "$command" ] || shell=$(type -P lockrun) ;;
+        [A-Z]*=*) [ -n "$command" ] || given+=("$line") ;;
         *"$word"*)
             [ -z "$command" ] || { echo "two lines have $word"; return 99; }
             command=$(cut -d ' ' -f 6- <<<"$line")
@@ -22,7 +24,7 @@ as_cron() {
     [ -n "$command" ] || { echo "no line has $word"; return 99; }
     (cd / && env -i HOME="$D" LOGNAME=nobody "${given[@]}" \
         EXAMPLES="$HF_SRC/examples" PATH="$PATH" HOLDFAST_STORE="${PLACE:-$D/store/db}" "$@" \
-        /bin/sh -c "$command" </dev/null)
+        SHELL="$shell" "$shell" -c "$command" </dev/null)
 }
 
 # in_cron: run the script or all crontab lines on standard input, up to the first that fails.

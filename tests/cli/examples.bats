@@ -131,7 +131,8 @@ ends_first() {
     ran $'scrub\ntrim'
 }
 
-@test "plain.crontab: the key of a quick job stays taken, so a second run is skipped" {
+@test "plain.crontab: a daily job that is started again is skipped" {
+    stay_in_period 86400 30
     job send-digest
     plain send-digest
     [ "$status" = 0 ]

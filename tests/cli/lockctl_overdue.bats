@@ -65,16 +65,14 @@ is_silent() {
 
 @test "a job that was refused its lock is not said to have never started" {
     lockrun --key t/cold --expect-every 1s -- true
-    lockrun --key t/kept --expect-every 1s --hold-min 10m -- true
     lockrun --key t/new -- true
-    within 30 reports 't/kept: overdue*never started'
-    lockrun --key t/kept --expect-every 1s --skip -- true
+    within 30 reports 't/cold: overdue*never started'
     lockctl freeze t/ --until 1h --why night
     run lockrun --key t/cold --expect-every 1s -- true
     run lockrun --key t/new --expect-every 1s -- true
     lockctl thaw t/
     within 30 reports 't/new: overdue'
-    [ "$(grep -c '; it was started at 20.*, but did not get the lock' <<<"$output")" = 3 ]
+    [ "$(grep -c '; it was started at 20.*, but did not get the lock' <<<"$output")" = 2 ]
     lockrun --key t/cold --expect-every 1s -- true
     within 30 eval 'lockctl jobs --check t/cold | grep "never started"'
 }
@@ -143,7 +141,7 @@ is_silent() {
 
 @test "the success of a run that was going on does not undo forget" {
     run lockrun --key t/k --expect-every 1h -- lockctl forget t/k
-    [[ $status == 0 && $output == *'this success is not recorded: '*retired* ]]
+    [[ $status == 0 && $output == 'forgot '* ]]
     [[ $(lockctl jobs) != *t/k* ]]
     lockrun --key t/k --expect-every 1h -- true
     says '"last_success":"' lockctl jobs --json t/k

@@ -94,12 +94,6 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     within 15 says '"change":"wait-ended"' cat "$D/seen"
 }
 
-@test "a key that is still kept by --hold-min is reported as such" {
-    watches --json
-    lockrun --key t/n/k --hold-min 2s -- true
-    within 15 changes_are granted kept released
-}
-
 @test "an advance of the epoch is reported as the cause" {
     holds a t/n/k
     watches --json

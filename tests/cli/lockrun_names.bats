@@ -83,15 +83,11 @@ refuses() {
 }
 
 # bats test_tags=embedded:files
-@test "the boot id of a container ends no minimum hold, and no lease of a job that may run" {
+@test "the boot id of a container ends no lease of a job that may run" {
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     cat /proc/sys/kernel/random/uuid >boot_id
     inside() { unshare -m sh -c 'mount --bind boot_id /proc/sys/kernel/random/boot_id && "$@"' - "$@"; }
-    lockrun --key=t/n/once --hold-min=10m -- true
-    inside lockrun --key=t/n/inside --hold-min=10m -- true
     leaves_unproved t/n/k
-    for key in once inside k; do
-        exits 75 '' inside lockrun -n --key=t/n/$key -- true
-        exits 75 '' lockrun -n --key=t/n/$key -- true
-    done
+    exits 75 '' inside lockrun -n --key=t/n/k -- true
+    exits 75 '' lockrun -n --key=t/n/k -- true
 }

@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests a job that locks its own key again (--nested), and the options --hold-min and
-# --jitter.
+# Tests a job that locks its own key again (--nested), and the option --jitter.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -81,16 +80,16 @@ teardown() { lockrun_teardown; }
 
 @test "options that have no effect on a joined lock are reported" {
     runs "${L[@]}" -- lockrun --key t/n/k --nested=join --max-run=1h --on-doubt=true \
-        --leftover=kill --hold-min 1s -- echo joined
+        --leftover=kill --once-per 1s -- echo joined
     [ "$status" = 0 ]
-    for option in max-run on-doubt leftover hold-min; do
+    for option in max-run on-doubt leftover once-per; do
         [[ $output == *"--$option has no effect with --nested=join: the outer lockrun (pid "* ]] || { echo "$output"; false; }
     done
     [ "${#lines[@]}" = 5 ]
     [ "${lines[4]}" = joined ]
-    # Here no outer job holds the key, so --max-run and --hold-min take effect, and lockrun
+    # Here no outer job holds the key, so --max-run and --once-per take effect, and lockrun
     # must not warn about them.
-    runs "${L[@]}" --nested=join --max-run=1h --hold-min 1s -- echo alone
+    runs "${L[@]}" --nested=join --max-run=1h --once-per 1s -- echo alone
     [ "$output" = alone ]
 }
 
@@ -141,68 +140,10 @@ teardown() { lockrun_teardown; }
     false
 }
 
-@test "--hold-min keeps the key taken after the job, but lockrun exits immediately" {
-    run "${L[@]}" --hold-min 30s -- true
-    [ "$status" = 0 ]
-    run "${L[@]}" -n -- touch ran
-    [ "$status" = 75 ]
-    [[ $output == *"is blocked by --hold-min of"* ]]
+@test "--jitter checks its limit" {
+    run "${L[@]}" --jitter 2d -- touch ran
+    [ "$status" = 64 ]
     [ ! -e ran ]
-    run "${L[@]}" --key t/n/short --hold-min 2s -- true
-    [ "$status" = 0 ]
-    run "${L[@]}" --key t/n/short -w 30 -- touch ran
-    [ "$status" = 0 ]
-    [ -e ran ]
-}
-
-@test "a job with --hold-min can run again once its user has released the key" {
-    local token
-    token=$("${L[@]}" --hold-min 23h -- printenv LOCK_TOKEN)
-    run "${L[@]}" -- true
-    [ "$status" = 75 ]
-    run lockctl release t/n/k --token $((token + 1))
-    run "${L[@]}" -- true
-    [ "$status" = 75 ]
-    lockctl release t/n/k --token "$token"
-    "${L[@]}" -- true
-}
-
-@test "a job that cannot be started keeps nothing with --hold-min" {
-    printf '#!/no/such/shell\n' >broken
-    chmod +x broken
-    run "${L[@]}" --hold-min 23h -- ./broken
-    [ "$status" != 0 ]
-    "${L[@]}" -- true
-}
-
-@test "--hold-min still counts after kill -9 of everything" {
-    begins --ttl 5s --hold-min 10s -- sh -c 'touch began; exec sleep 60'
-    appears began
-    kill -9 "$started" $(pgrep -P "$started") 2>/dev/null || :
-    wait "$started" || :
-    run "${L[@]}" -n -- touch ran
-    [ "$status" = 75 ]
-    run "${L[@]}" -w 30 -- touch ran
-    [ "$status" = 0 ]
-}
-
-@test "a job started twice within a second runs once" {
-    for round in {1..50}; do
-        "${L[@]}" --key "t/n/r$round" -n --skip --hold-min 30s -- sh -c "echo $round >>log" &
-        "${L[@]}" --key "t/n/r$round" -n --skip --hold-min 30s -- sh -c "echo $round >>log" &
-        wait
-    done
-    [ "$(sort log | uniq -c | awk '$1 != 1')" = "" ]
-    [ "$(wc -l <log)" = 50 ]
-}
-
-@test "--hold-min and --jitter check their limits" {
-    for words in "--hold-min 500ms" "--hold-min 25h" "--hold-min forever" "--jitter 2d" \
-        "--hold-min 2s -s"; do
-        run "${L[@]}" $words -- touch ran
-        [ "$status" = 64 ]
-        [ ! -e ran ]
-    done
     run "${L[@]}" --jitter 50ms --verbose -- true
     [ "$status" = 0 ]
     [[ $output == "lockrun: starting in "* ]]

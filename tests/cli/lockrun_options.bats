@@ -282,12 +282,12 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     [ -z "$(ls "$D/store")" ]
 }
 
-@test "--dry-run prints the limits for waiting and running, --hold-min, and the note" {
-    run lockrun --key t/n/k -w 90 --max-run 2h --hold-min 5s --note 'a b' --dry-run -- true
+@test "--dry-run prints the limits for waiting and running, the period, and the note" {
+    run lockrun --key t/n/k -w 90 --max-run 2h --once-per day --note 'a b' --dry-run -- true
     [ "$status" = 0 ]
     [[ ${lines[2]} == 'wait     1m30s' ]]
     [[ ${lines[3]} == 'max-run  2h' ]]
-    [[ ${lines[4]} == 'hold-min 5s' ]]
+    [[ ${lines[4]} == 'once per day: skipped if it has been started since '*T00:00:00Z ]]
     [[ ${lines[-1]} == 'note     a b' ]]
     run lockrun --key t/n/k -w forever --dry-run -- true
     [[ ${lines[2]} == 'wait     1d, the maximum of the class' ]]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests `lockrun --slots`, which lets a limited number of jobs share a key, and the fields
-# slots, one_per_host and hold_min in class files.
+# slots and one_per_host in class files.
 load kinds
 
 setup() { lockrun_setup; }
@@ -64,16 +64,6 @@ teardown() { lockrun_teardown; }
 @test "a job does not wait for a second slot" {
     exits 64 'would never end' "${L[@]}" --slots 2 "${L[@]}" --slots 2 true
     exits 0 slot-1 "${L[@]}" --slots 2 "${L[@]}" --slots 2 --nested=join printenv LOCK_KEY
-}
-
-@test "hold_min of a class keeps a slot, but no turn and no shared hold" {
-    echo 'hold_min: 1h' >classes/rare.yaml
-    reload_classes
-    exits 64 'shorter than class rare' "${L[@]}" --class rare --hold-min 1m true
-    "${L[@]}" --class rare -s true
-    "${L[@]}" --class rare --slots 1 --one-per-host true
-    exits 75 'blocked by --hold-min' "${L[@]}" --slots 1 true
-    [ "$(lockctl ls | grep -c t/n/k)" = 1 ]
 }
 
 @test "the report counts the first in line as a waiter, not as a holder" {

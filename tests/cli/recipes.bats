@@ -70,7 +70,7 @@ name_persons() {
 
 @test "guide: the line runs again at once, and an overlap is reported without a hash" {
     program job.sh '[ ! -e slow ] || exec sleep 300'
-    line=$(recipe docs/cron.md '*/5' | script_of_crontab)
+    line=$(recipe README.md './job.sh')
     is_silent <<<"$line; $line"
     have_run job.sh job.sh
     touch slow
@@ -83,11 +83,50 @@ name_persons() {
     have_run job.sh
 }
 
-@test "guide: a directory of tasks is run with run-parts" {
-    program etc/cluster.hourly/first
-    program etc/cluster.hourly/second
-    recipe docs/cron.md 'run-parts' | is_silent
-    have_run first second
+@test "guide: a line with a pipe is locked as a whole, for each host" {
+    program bin/pg_dump 'echo "$LOCK_CLASS"'
+    recipe docs/cron.md 'pg_dump' | is_silent
+    [ "$(zcat shop.sql.gz)" = default ]
+}
+
+@test "guide: the line of a fleet needs an arbiter, and can be repeated by hand" {
+    program start-cache
+    program srv/shop/send-invoices 'echo "$LOCK_KEY"'
+    recipe docs/cron.md '@reboot' | mails 78 '*needs an arbiter*'
+    through_arbiter
+    recipe docs/cron.md '@reboot' | is_silent
+    recipe docs/cron.md '--once-per=off' | is_silent
+    have_run start-cache start-cache send-invoices send-invoices
+    [ "$(uniq srv/shop/invoices.log | wc -l)" = 1 ]
+}
+
+@test "L13: guide: the hourly line, the timer and the line for anacron run once" {
+    stay_in_period 86400 30
+    program job.sh
+    for name in report reindex; do program bin/$name; done
+    for expected in 0 75; do
+        recipe docs/cron.md '--until-success' | mails $expected ''
+        recipe docs/cron.md 'ExecStart=' | cut -d= -f2- | is_silent
+        recipe docs/cron.md '7 10 reindex' | cut -d' ' -f4- | is_silent
+    done
+    have_run job.sh report reindex
+}
+
+@test "L15: a long task of a framework's scheduler does not cost the next minute" {
+    program bin/php 'exec >/dev/null 2>&1' 'while [ -e ran ]; do sleep 0.1; done'
+    for minute in 1 2; do recipe holdfast-recipes.7 'artisan' | is_silent; done
+    have_run php php
+}
+
+@test "L15: a monitor hears the result of the job, and nothing of a skip" {
+    program bin/backup 'until [ -e go ]; do sleep 0.1; done; exit 3'
+    program bin/curl 'echo "$2" >>pings'
+    behind first "$(recipe holdfast-recipes.7 'MONITOR' | script_of_crontab)"
+    appears ran
+    recipe holdfast-recipes.7 'MONITOR' | mails 75 '*is held by backup, curl*'
+    touch go
+    within 20 gone "$started"
+    [ "$(cat pings)" = /3 ]
 }
 
 @test "guide: no mail for a job that succeeds; one that fails in silence is reported twice" {
@@ -99,14 +138,6 @@ name_persons() {
     within 30 mails_check
 }
 mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
-
-@test "guide: a job with --hold-min is run again" {
-    token=$(lockrun --key=daily --hold-min=23h -- printenv LOCK_TOKEN)
-    exits 75 '' lockrun --key=daily -- true
-    says "$token" lockctl show daily
-    recipe docs/cron.md 'lockctl release' | sed "s/KEY/daily/; s/TOKEN/$token/" | mails 0 '*'
-    lockrun --key=daily -- true
-}
 
 @test "guide: two people can force a lock of each built-in class, and a refusal says how to set that up" {
     two_persons
@@ -131,6 +162,18 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 }
 
 # ---- lockrun(1) ---------------------------------------------------------------
+
+@test "lockrun(1): the lines with a period, and the whole line, work as printed" {
+    stay_in_period 86400 30
+    for name in report.sh prune.sh pg_dump; do program bin/$name; done
+    mkdir -p srv/backup
+    for expected in 0 75; do
+        recipe lockrun.1 'once-per=day -- report.sh' | mails $expected ''
+        recipe lockrun.1 'once-per=day --key=prune' | mails $expected ''
+    done
+    recipe lockrun.1 'LOCKRUN_OPTIONS=' | is_silent
+    have_run report.sh prune.sh pg_dump
+}
 
 @test "lockrun(1): the lines that run a job print nothing" {
     for name in poll.sh backup.sh query.sh rebuild.sh prune create; do program bin/$name; done
@@ -227,7 +270,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     through_arbiter
     program bin/import 'until [ -e go ]; do sleep 0.05; done'
     program bin/send-invoices
-    program etc/cluster.hourly/task
+    stay_in_period 300 20
     recipe holdfast-recipes.7 'cron/nightly' >crontab
     behind first "$(head -n 1 crontab | script_of_crontab)"
     appears ran
@@ -237,7 +280,7 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
     within 20 gone "$started"
     is_silent <crontab
     is_silent <crontab
-    have_run send-invoices task
+    have_run send-invoices
     for host in 1 2; do recipe holdfast-recipes.7 'cron/invoices' | is_silent; done
     have_run send-invoices
 }
@@ -291,7 +334,8 @@ mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 }
 
 @test "lockctl(1): a key is freed by its owner alone, and by two people" {
-    token=$(lockrun --key=backup --hold-min=1h -- printenv LOCK_TOKEN)
+    leaves_unproved local/default/backup
+    token=$(token_of backup)
     recipe lockctl.1 'release backup' | sed "s/TOKEN/$token/" | mails 0 '*'
     lockrun --key=backup true
     two_persons

@@ -54,6 +54,21 @@ END
     done
 }
 
+# The arbiter's machine gets the crontab without the two variables, for comparison.
+@test "a user gets an everyday crontab, below the two variables of the guide" {
+    local name minute
+    recipe docs/cron.md '@reboot' | grep -E '^(SHELL|LOCKRUN_OPTIONS)=' >"$D/variables"
+    for name in locks $hosts; do on $name 'useradd -m -G holdfast app; runuser -u app mkdir ~app/out'; done
+    minute=$(date -d '+80 seconds' +%M)
+    sed "s/^[*]/$minute/" "$BATS_TEST_DIRNAME/everyday.crontab" >"$D/crontab"
+    on locks 'crontab -u app -' <"$D/crontab"
+    for name in $hosts; do
+        sed "/^# LOCKRUN/r $D/variables" "$D/crontab" | on $name 'crontab -u app -'
+    done
+    run on web1 'runuser -u app lockctl doctor'
+    [ "$(grep ' crontab ' <<<"$output" | xargs)" = 'ok crontab this host: checked 30 lines with lockrun' ]
+}
+
 @test "the other recipes of arbiter(8) work as printed" {
     on web1 "systemd-run $(recipe arbiter.8 'sleep 60')"
     within 60 on web2 'lockctl ls | grep team/jobs/nightly'
@@ -83,12 +98,6 @@ END
 @test "two people who were set up by the guide force the lock of a cron line" {
     recipe docs/cron.md 'persons:' | at_arbiter
     within 150 on locks 'lockctl ls | grep stuck.sh'
-    # Wait until the other hosts have skipped their runs of this minute. For a while after
-    # one host has got the key, the others skip the job as a duplicate (duplicate_window). A
-    # force-release ends that period, so a host that started after it would run the job.
-    for name in web2 web3; do
-        within 60 on $name 'journalctl | grep "CMD.*stuck[.]sh" && ! pgrep -f "stuck[.]sh"'
-    done
     force_by_guide locks local/batch/root/stuck.sh
 }
 
@@ -119,6 +128,31 @@ has_run_thrice() { [[ $(runs_of short | uniq | wc -l) -ge 3 && $(runs_of slow | 
 @test "the first host could not start a job and has sent a mail, and another host has run it" {
     has_one_mail carol '^lockrun: .*broken.sh'
     [ "$(runs_of broken | wc -l)" = 1 ]
+}
+
+# effects_on MACHINE...: the checksum of each file that the everyday crontab has written there,
+# and the subject and text of each mail about it.
+effects_on() {
+    for name; do
+        on "$name" 'cd ~app/out; find . -type f -exec cksum {} +; python3 -' <<'END'
+import mailbox
+for mail in mailbox.mbox("/var/mail/app"):
+    print(mail["Subject"].split(">", 1)[1], repr(mail.get_payload().strip()))
+END
+    done | sort
+}
+
+@test "each everyday line has run on one host, with the same effects and mail as without Holdfast" {
+    has_same_effects() {
+        effects_on locks >"$D/without"
+        effects_on $hosts | grep -v "& .lockrun: .*still running" | diff "$D/without" -
+    }
+    within 60 has_same_effects
+    [ "$(wc -l <"$D/without")" = 29 ]
+    for name in $hosts; do
+        on $name 'rm /run/crond.reboot; systemctl restart cron'
+        within 60 on $name 'test -s ~app/booted'
+    done
 }
 
 @test "a revoked host is refused" {

@@ -51,9 +51,8 @@ declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
     done
 }
 
-# The cron line must run on only one machine each minute. After a run, the key stays
-# reserved for a while, and only the same user on the same machine may take it again
-# (duplicate_window in holdfast-class(5)). The servers must count as different machines,
+# The cron line must run on only one machine each minute. Only the same user on the same
+# machine may repeat a run in its minute. The servers must count as different machines,
 # although root has the same identity on all of them.
 @test "cron and a long job start" {
     for name in "${!ip[@]}"; do

@@ -1,0 +1,107 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Tests whole crontab lines: lockrun as cron's shell, and the warnings about lines that are
+# locked only in part. tests/hosts/cron.bats does so under a real cron.
+load kinds
+
+setup() {
+    lockrun_setup
+    stay_in_period 86400 60
+}
+teardown() { lockrun_teardown; }
+
+# line OPTIONS LINE: run LINE as cron does below the two variables.
+line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
+
+@test "L10: a skipped line leaves its backup alone" {
+    line --once-per=day 'seq 1000 | gzip >db.gz'
+    exits 75 '' line --once-per=day 'seq 1000 | gzip >db.gz'
+    [ -z "$output" ]
+    [ "$(zcat db.gz | wc -l)" = 1000 ]
+}
+
+@test "the job and the hooks see the real shell, and not the options" {
+    local show='echo $SHELL ${BASH_VERSION:+bash} $LOCKRUN_OPTIONS $LOCKRUN_SHELL'
+    [ "$(line --class=batch "$show \$LOCK_CLASS")" = '/bin/sh batch' ]
+    [ "$(LOCKRUN_SHELL=/bin/bash line --class=batch "$show")" = '/bin/bash bash' ]
+    exits 1 '' line "--on-failure='$show >hook'" false
+    [ "$(cat hook)" = /bin/sh ]
+    [ "$(echo input | line --class=batch 'lockrun --key=inner -c cat')" = input ]
+}
+
+@test "a line is the same job as lockrun -c, and a comment makes it another" {
+    line --once-per=day 'echo >>log'
+    exits 75 '' lockrun --once-per=day -c 'echo >>log'
+    line --once-per=day 'echo >>log # again'
+    [ "$(wc -l <log)" = 2 ]
+}
+
+@test "missing or wrong variables run nothing, and are named" {
+    exits 78 'LOCKRUN_OPTIONS is not set' env SHELL=/usr/bin/lockrun lockrun -c 'touch ran'
+    exits 78 'LOCKRUN_OPTIONS is not set' line ' ' 'touch ran'
+    for options in --clas=batch,x\ -Z "--note='a" '--class=batch --' --key batch --hold-min=1h; do
+        exits 64 LOCKRUN_OPTIONS line "$options" 'touch ran'
+    done
+    LOCKRUN_SHELL=/usr/bin/lockrun exits 78 LOCKRUN_SHELL line --class=batch 'touch ran'
+    [ ! -e ran ]
+}
+
+@test "views name a line by its programs, and never by its secrets" {
+    line --class=batch 'cd / && A=secret B="x; secret" /bin/echo secret '\''| secret'\'' \
+        $(echo x; echo secret) \; secret 2>&1 | >/dev/null gzip # ; secret'
+    for view in jobs 'jobs --json' 'history --json'; do
+        within 30 exits 0 'echo, gzip' lockctl $view
+        [[ $output != *secret* ]]
+    done
+}
+
+@test "L10: a skipped job warns if the shell has opened a pipe or emptied a file for it" {
+    local job='lockrun --once-per=day --skip -- seq 9'
+    $job
+    for rest in '| gzip >db.gz' '>db'; do
+        exits 0 "ran without the lock, and may have emptied a file; lock the whole line with lockrun -c" \
+            sh -c "$job $rest"
+    done
+    for rest in '' '>>log' '>/dev/null' '2>&1 | cat'; do
+        exits 0 '' sh -c "$job $rest"
+        [ -z "$output" ]
+    done
+}
+
+# Runs lockctl doctor on a machine whose only crontab is standard input.
+doctor_on_crontab() {
+    mkdir -p etc/cron.d
+    cat >etc/cron.d/app
+    unshare --map-root-user --mount sh -c \
+        'mount --bind etc /etc && mount -t tmpfs none /var/spool && lockctl doctor' | grep ' crontab '
+}
+
+@test "L10: doctor names the plain mistakes of a crontab, and nothing else" {
+    unshare --map-root-user --mount true 2>/dev/null || skip 'no namespaces here'
+    doctor_on_crontab >found <<'END'
+0 3 * * * root lockrun --class=batch -- dump -psecret | gzip >db.gz
+0 3 * * * root nice /usr/bin/lockrun -- test -x renew && ./renew
+@daily    root lockrun -- dump > db
+0 3 * * * root dump | lockrun -- upload
+0 3 * * * root lockrun --cluster-cron -- job
+0 3 * * * root cd /srv && lockrun -c 'a | b >c' >/dev/null 2>&1 || true
+0 3 * * * root command -v lockrun >/dev/null && lockrun -- mail x >>log%a | b
+0 3 * * * root grep lockrun log | mail root
+SHELL = "/usr/bin/lockrun"
+0 3 * * * root early
+LOCKRUN_OPTIONS=--class=batch
+@reboot   root start
+0 3 * * * root lockrun --class=batch -- job
+0 3 * * * root lockrun --key=db -w 1h -- dump | gzip >db.gz
+0 3 * * * root sync%one
+0 4 * * * root sync%two
+0 5 * * * root sync # third
+0 5 * * * news sync
+SHELL=/bin/bash
+0 3 * * * root late
+END
+    cat found
+    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 5 10 12 13 16 20' ]
+    grep 'app:16: its command equals that of /etc/cron.d/app:15' found
+    [[ $(cat found) != *secret* ]]
+}
