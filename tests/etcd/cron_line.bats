@@ -103,8 +103,8 @@ revision() {
     on web1 lockrun --key=t/n/k --once-per=minute -- true
     stop first KILL
     stop second KILL
-    etcd_kill one 1
-    etcd_member one 1
+    etcd_kill one 0
+    etcd_member one 0
     for name in first second; do serve $name; done
     for name in first second; do within 60 is_ready $name; done
     is_a_duplicate on web2
@@ -144,7 +144,9 @@ revision() {
 @test "one arbiter with a wrong clock stops no job" {
     fleet_start first second
     stop first
-    LD_PRELOAD=$("$with_clock" +0 printenv LD_PRELOAD) FAKETIME=+1h FAKETIME_DONT_FAKE_MONOTONIC=1 serve first
+    # libfaketime hangs in jemalloc, so the C library comes before that.
+    LD_PRELOAD="$("$with_clock" +0 printenv LD_PRELOAD) libc.so.6" \
+        FAKETIME=+1h FAKETIME_DONT_FAKE_MONOTONIC=1 serve first
     within 60 is_ready first
     enroll web1 first second
     exits 0 '"code":"clock"' curl -sS --unix-socket first http://localhost/v1/locks/t/n/k -d "{\"period_ms\":1000,
