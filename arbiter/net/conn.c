@@ -110,8 +110,10 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
     /* The socket is registered edge-triggered, so that requests need no
      * epoll_ctl calls. EPOLLOUT is added only while output is buffered, because
      * a Unix socket would report EPOLLOUT every time the client reads
-     * something. */
-    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET,
+     * something. With TLS it is always on, because a read may have to write,
+     * and TCP reports it again only after the socket has been full. */
+    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET |
+                                          (tls ? EPOLLOUT : 0),
                                 .data = {.ptr = conn}};
 
     if (conn && tls)
@@ -126,6 +128,7 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
     }
     conn->server = server;
     conn->fd = fd;
+    conn->read_at = now;
     conn->exchange.connection = server->count.accepted;
     conn->exchange.peer = &conn->peer;
     hf_http_reader_init(&conn->reader, HF_HTTP_REQUEST,
@@ -219,14 +222,15 @@ size_t hf_conn_unsent(const struct hf_conn *conn)
 }
 
 /* Turn EPOLLOUT on or off. It wakes the server when the client has read some of
- * the output. */
+ * the output. With TLS it stays on; see hf_conn_new. */
 static void watch_writes(struct hf_conn *conn, bool is_watched)
 {
     struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET |
                                           (is_watched ? EPOLLOUT : 0),
                                 .data = {.ptr = conn}};
 
-    if (epoll_ctl(conn->server->epoll, EPOLL_CTL_MOD, conn->fd, &event) != 0)
+    if (!conn->tls &&
+        epoll_ctl(conn->server->epoll, EPOLL_CTL_MOD, conn->fd, &event) != 0)
         hf_conn_close(conn);
 }
 

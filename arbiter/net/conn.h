@@ -34,7 +34,7 @@ size_t hf_conn_unsent(const struct hf_conn *conn);
 /* Send as much of the buffered output as the socket accepts. */
 void hf_conn_flush(struct hf_conn *conn, struct hf_time now);
 /* Read from a plain or a TLS connection. Returns the number of bytes, 0 at the
- * end of the input, or -errno. */
+ * end of the input, or -errno. hf_tls_conn_read explains -EINTR. */
 ssize_t hf_conn_read(struct hf_conn *conn, void *to, size_t size);
 /* Shut down our side of the connection. The connection then stays in the state
  * ENDING until the client closes its side, or until a timeout. */

@@ -390,8 +390,26 @@ static void identify_peer(struct hf_conn *conn, const union address *address)
  * this on sending its request. */
 #define SLOW_REQUEST hf_span_ms(1000)
 /* make_room examines at most this many connections in the state RECEIVING, to
- * find a source (a user or an IP address) that floods the server. */
+ * find one for which is_suspect is true. */
 enum { SILENT_SEARCHED = 128 };
+
+/*
+ * Has this connection never sent a request, and is it unlikely to send one?
+ * That is so if it has fallen silent, or if its source (a user or an IP
+ * address) has opened many such connections. A connection whose input is
+ * waiting for the server is not silent.
+ */
+static bool is_suspect(const struct hf_conn *conn, struct hf_time now)
+{
+    const struct hf_server *server = conn->server;
+    bool is_silent =
+        !conn->can_read &&
+        hf_time_reached(hf_time_add(conn->read_at, SLOW_REQUEST), now);
+    bool is_from_flood = server->newcomers[conn->peer.source] >
+                         HF_CROWD + server->options.connections_max / 4;
+
+    return !conn->has_asked && (is_silent || is_from_flood);
+}
 
 /* Close the least important connection, to make room for a new one. Returns
  * false if no connection may be closed. */
@@ -399,16 +417,11 @@ static bool make_room(struct hf_server *server, struct hf_time now)
 {
     static const enum hf_conn_state order[] = {
         HF_CONN_ENDING, HF_CONN_IDLE, HF_CONN_RECEIVING, HF_CONN_WAITING};
-
-    /* The first choice is a connection from a source that has opened many
-     * connections without sending a request on them. */
     struct hf_conn *silent = server->states[HF_CONN_RECEIVING].first;
 
     for (int i = 0; silent && i < SILENT_SEARCHED;
          i++, silent = silent->after) {
-        if (!silent->has_asked &&
-            server->newcomers[silent->peer.source] >
-                HF_CROWD + server->options.connections_max / 4) {
+        if (is_suspect(silent, now)) {
             hf_conn_shed(silent, now);
             return true;
         }

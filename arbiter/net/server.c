@@ -22,14 +22,9 @@
 
 /* These limits keep one turn (the calls of hf_server_next until it returns
  * NULL) to about 10 ms. Work is counted in steps: serving a connection once
- * costs one step, or HANDSHAKE_STEPS if the connection uses TLS and has not
- * sent a request yet. */
-enum {
-    EVENTS_MAX = 128,
-    TURN_POLLS = 16,
-    TURN_STEPS = 1024,
-    HANDSHAKE_STEPS = 128
-};
+ * costs one step, and a read with TLS costs another step for each STEP_NS that
+ * it takes. */
+enum { EVENTS_MAX = 128, TURN_POLLS = 16, TURN_STEPS = 1024, STEP_NS = 10000 };
 
 /* How long a client may take to close the connection after the last answer. */
 #define ENDING_LIMIT hf_span_ms(2000)
@@ -86,10 +81,8 @@ static struct hf_conn *next_ready(struct hf_server *server)
 
         if (!conn || server->spent[rank] >= TURN_STEPS)
             continue;
-        if (conn->tls && !conn->has_asked && !conn->is_lost)
-            server->spent[rank] += HANDSHAKE_STEPS;
-        else
-            server->spent[rank]++;
+        server->serving = rank;
+        server->spent[rank]++;
         list->first = conn->next_ready;
         if (!list->first)
             list->last = NULL;
@@ -281,6 +274,28 @@ static bool deliver_request(struct hf_conn *conn,
     return true;
 }
 
+static int64_t monotonic_ns(void)
+{
+    struct timespec now = {0};
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+}
+
+/* Read up to `size` bytes into server->in, like hf_conn_read, and charge the
+ * work of TLS to the connection's queue. That work is measured, because it
+ * depends on the algorithms and certificates that the client chooses. */
+static ssize_t read_and_charge(struct hf_conn *conn, size_t size)
+{
+    struct hf_server *server = conn->server;
+    int64_t began = conn->tls ? monotonic_ns() : 0;
+    ssize_t done = hf_conn_read(conn, server->in, size);
+
+    if (conn->tls)
+        server->spent[server->serving] += (monotonic_ns() - began) / STEP_NS;
+    return done;
+}
+
 /* Read from the socket until a request is complete. Returns true if there is a
  * request for the caller. */
 static bool read_request(struct hf_conn *conn, struct hf_time now)
@@ -311,11 +326,16 @@ static bool read_request(struct hf_conn *conn, struct hf_time now)
         if (reads == 2) {
             /* Continue later, so that one connection cannot starve the
              * others. */
-            server->spent[HF_RANK_KNOWN] += 16;
+            server->spent[server->serving] += 16;
             hf_conn_set_ready(conn);
             break;
         }
-        done = hf_conn_read(conn, server->in, room);
+        conn->read_at = now;
+        done = read_and_charge(conn, room);
+        if (done == -EINTR) {
+            hf_conn_set_ready(conn);
+            break;
+        }
         if (done == -EAGAIN) {
             conn->can_read = false;
             break;
@@ -393,7 +413,8 @@ static void poll_all(struct hf_server *server, struct hf_time now)
 
         if (hf_is_listener(server, events[i].data.ptr))
             continue;
-        if (events[i].events & ~(uint32_t)EPOLLOUT)
+        if ((events[i].events & ~(uint32_t)EPOLLOUT) ||
+            (conn->tls && hf_tls_conn_wants_write(conn->tls)))
             conn->can_read = true;
         if (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
             conn->is_hung_up = true;

@@ -31,7 +31,8 @@ struct hf_conn {
     struct hf_conn *before; /* neighbours in the list of its state */
     struct hf_conn *after;
     struct hf_conn *next_ready;
-    struct hf_time since; /* when it entered its state */
+    struct hf_time since;   /* when it entered its state */
+    struct hf_time read_at; /* when it was accepted, or last read from */
     struct hf_http_reader reader;
     /* Output for the client. The first `sent` bytes have already been written
      * to the socket. */
@@ -102,8 +103,9 @@ struct hf_server {
     struct hf_conn_list ready[HF_RANKS]; /* connections with work to do */
     /* How much of its budget (TURN_STEPS) each `ready` queue has used in this
      * turn of the event loop. */
-    int spent[HF_RANKS];
-    int polls; /* calls of epoll_wait in this turn */
+    int64_t spent[HF_RANKS];
+    enum hf_conn_rank serving; /* the queue of the connection being served */
+    int polls;                 /* calls of epoll_wait in this turn */
     /* For each source (a hash of the client's uid or IP address; see struct
      * hf_peer), the number of connections that have not sent a request yet. */
     unsigned int newcomers[HF_SOURCES];

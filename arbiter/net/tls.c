@@ -19,6 +19,18 @@
  * new connection. Its certificate must still be valid when it resumes. */
 enum { RESUME_SECONDS = 3600 };
 
+/*
+ * One call into OpenSSL may read from the socket this many times. OpenSSL
+ * returns only when it has application data or the socket is empty. Without
+ * this limit, a client could keep it busy for ever with records of other kinds,
+ * such as key updates or requests to renegotiate. A record takes two reads.
+ */
+enum { READS_PER_CALL = 32 };
+
+/* The limit for a client's certificate chain. OpenSSL parses all of the chain
+ * in one call, before it knows whether the client can be trusted. */
+enum { CLIENT_CHAIN_BYTES_MAX = 16384 };
+
 struct hf_tls {
     SSL_CTX *context;
     char *chain;
@@ -31,6 +43,7 @@ struct hf_tls {
 struct hf_tls_conn {
     SSL *ssl;
     struct hf_tls_names names;
+    int reads; /* attempts to read the socket in the current call of OpenSSL */
 };
 
 /* ---- files -------------------------------------------------------------- */
@@ -139,6 +152,19 @@ bool hf_tls_has_changed(const struct hf_tls *tls)
     return version_of_files(tls) != tls->version;
 }
 
+/*
+ * Leave out the large finite-field groups, with which a client could make a key
+ * exchange hundreds of times as expensive. From version 3.5 on, OpenSSL's
+ * default leaves them out, and has post-quantum groups that we want to keep.
+ */
+static bool exclude_slow_groups(SSL_CTX *context)
+{
+    /* The second list is for FIPS mode, which may lack X25519. */
+    return OPENSSL_VERSION_PREREQ(3, 5) ||
+           SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521") == 1 ||
+           SSL_CTX_set1_groups_list(context, "P-256:P-384:P-521") == 1;
+}
+
 enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
 {
     static const unsigned char session_id[] = "holdfast";
@@ -152,7 +178,8 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
         SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
         SSL_CTX_set_session_id_context(context, session_id,
                                        sizeof(session_id) - 1) != 1 ||
-        SSL_CTX_set_num_tickets(context, 1) != 1) {
+        SSL_CTX_set_num_tickets(context, 1) != 1 ||
+        !exclude_slow_groups(context)) {
         SSL_CTX_free(context);
         ERR_clear_error();
         return hf_error_set(error, HF_ERR_NOMEM, "TLS: out of memory");
@@ -160,6 +187,7 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION |
                                            SSL_OP_NO_COMPRESSION |
                                            SSL_OP_CIPHER_SERVER_PREFERENCE);
+    (void)SSL_CTX_set_max_cert_list(context, CLIENT_CHAIN_BYTES_MAX);
     /* With RELEASE_BUFFERS, idle connections hold no buffers. */
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS |
                                         SSL_MODE_ENABLE_PARTIAL_WRITE |
@@ -238,6 +266,32 @@ void hf_tls_free(struct hf_tls *tls)
 
 /* ---- connections -------------------------------------------------------- */
 
+/* OpenSSL calls this before and after each operation on the socket. It makes
+ * the socket appear empty after READS_PER_CALL reads. */
+static long limit_reads(BIO *bio, int operation, const char *data, size_t size,
+                        int argi, long argl, int result, size_t *done)
+{
+    struct hf_tls_conn *conn = (void *)BIO_get_callback_arg(bio);
+
+    (void)data;
+    (void)size;
+    (void)argi;
+    (void)argl;
+    (void)done;
+    if (operation != BIO_CB_READ || ++conn->reads <= READS_PER_CALL)
+        return result;
+    BIO_clear_retry_flags(bio);
+    BIO_set_retry_read(bio);
+    return -1;
+}
+
+/* Prepare for a call into OpenSSL that may use the socket. */
+static void begin_call(struct hf_tls_conn *conn)
+{
+    ERR_clear_error();
+    conn->reads = 0;
+}
+
 struct hf_tls_conn *hf_tls_conn_new(struct hf_tls *tls, int fd)
 {
     struct hf_tls_conn *conn = calloc(1, sizeof(*conn));
@@ -250,6 +304,8 @@ struct hf_tls_conn *hf_tls_conn_new(struct hf_tls *tls, int fd)
         hf_tls_conn_free(conn);
         return NULL;
     }
+    BIO_set_callback_arg(SSL_get_rbio(conn->ssl), (char *)conn);
+    BIO_set_callback_ex(SSL_get_rbio(conn->ssl), limit_reads);
     SSL_set_accept_state(conn->ssl);
     return conn;
 }
@@ -272,6 +328,7 @@ static ssize_t result_of_failure(const struct hf_tls_conn *conn, int code)
     ERR_clear_error();
     switch (kind) {
     case SSL_ERROR_WANT_READ:
+        return conn->reads > READS_PER_CALL ? -EINTR : -EAGAIN;
     case SSL_ERROR_WANT_WRITE:
         return -EAGAIN;
     case SSL_ERROR_ZERO_RETURN:
@@ -288,7 +345,7 @@ ssize_t hf_tls_conn_read(struct hf_tls_conn *conn, void *to, size_t size)
     size_t done;
     int code;
 
-    ERR_clear_error();
+    begin_call(conn);
     code = SSL_read_ex(conn->ssl, to, size, &done);
     return code > 0 ? (ssize_t)done : result_of_failure(conn, code);
 }
@@ -299,15 +356,21 @@ ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
     size_t done;
     int code;
 
-    ERR_clear_error();
+    begin_call(conn);
     code = SSL_write_ex(conn->ssl, from, size, &done);
     return code > 0 ? (ssize_t)done : result_of_failure(conn, code);
+}
+
+bool hf_tls_conn_wants_write(const struct hf_tls_conn *conn)
+{
+    return conn->ssl && SSL_want_write(conn->ssl);
 }
 
 void hf_tls_conn_end(struct hf_tls_conn *conn)
 {
     if (!conn->ssl)
         return;
+    begin_call(conn);
     (void)SSL_shutdown(conn->ssl);
     ERR_clear_error();
     SSL_free(conn->ssl);

@@ -63,10 +63,17 @@ void hf_tls_conn_free(struct hf_tls_conn *conn);
  * writable first, and -EPROTO for any TLS error. After -EAGAIN from a write,
  * the next write must begin with the same bytes; they may be at another
  * address, and more bytes may follow them.
+ *
+ * One call handles a bounded number of TLS records. If none of them had
+ * application data, it returns -EINTR. The socket may then still have input, so
+ * call again later, without waiting for an event.
  */
 ssize_t hf_tls_conn_read(struct hf_tls_conn *conn, void *to, size_t size);
 ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
                           size_t size);
+/* Did the last call stop because the socket was not writable? That can also
+ * happen to a read, for example during the handshake. */
+bool hf_tls_conn_wants_write(const struct hf_tls_conn *conn);
 /* Send close_notify, without waiting for the client's reply. The connection
  * cannot be read or written afterwards, but the names from hf_tls_conn_peer
  * stay valid. */

@@ -135,6 +135,35 @@ static void an_idle_client_that_asks_again_is_kept(void **state)
         (void)close(fds[i]);
 }
 
+/*
+ * Clients 0 to 5 are idle. Clients 6 and 7 connected a second ago. The request
+ * of client 6 is just arriving, and client 7 has sent nothing.
+ */
+static void a_silent_client_is_closed_before_an_idle_one(void **state)
+{
+    struct net_lab *lab = *state;
+    int fds[9];
+
+    net_lab_start(lab);
+    for (int i = 0; i < 6; i++) {
+        fds[i] = net_lab_connect(lab);
+        net_lab_send(fds[i], GET("/a"));
+        net_lab_answer(lab, net_lab_request(lab, "GET /a"), "");
+        assert_string_equal(net_lab_received(fds[i], text), "200 ");
+    }
+    fds[6] = net_lab_connect(lab);
+    fds[7] = net_lab_connect(lab);
+    net_lab_quiet(lab);
+    net_lab_pass(lab, 1000);
+    net_lab_send(fds[6], "GET");
+    fds[8] = net_lab_connect(lab);
+    net_lab_quiet(lab);
+    for (int i = 0; i < 9; i++) {
+        assert_int_equal(is_open(fds[i]), i != 7);
+        (void)close(fds[i]);
+    }
+}
+
 static void a_new_client_queues_if_no_connection_can_be_closed(void **state)
 {
     struct net_lab *lab = *state;
@@ -327,6 +356,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_least_important_connection_is_closed_first),
         TEST(an_idle_client_that_asks_again_is_kept),
+        TEST(a_silent_client_is_closed_before_an_idle_one),
         TEST(a_new_client_queues_if_no_connection_can_be_closed),
         TEST(waiting_clients_leave_a_reserve),
         TEST(running_out_of_descriptors_is_survived),

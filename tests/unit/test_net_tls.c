@@ -4,16 +4,19 @@
  * and which names they get.
  */
 #include <malloc.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "arbiter/net/state.h"
 #include "arbiter/net/tls.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
@@ -29,6 +32,8 @@ struct pending_request {
 static char *folder; /* The directory of the certificates. */
 static struct net_lab lab;
 static struct hf_tls *tls;
+/* If set, OpenSSL's next allocation takes longer than a turn may take. */
+static bool is_openssl_slow;
 
 /*
  * Return the path of the PEM file `name`. The returned string is overwritten
@@ -475,6 +480,182 @@ static void a_large_answer_arrives(void **state)
     stop();
 }
 
+/* ---- the work of one turn ------------------------------------------------ */
+
+/* Return the server's side of the oldest connection that has no request yet. */
+static struct hf_conn *first_new_connection(void)
+{
+    return lab.server->states[HF_CONN_RECEIVING].first;
+}
+
+static int unread_bytes(const struct hf_conn *conn)
+{
+    int count;
+
+    assert_int_equal(ioctl(conn->fd, FIONREAD, &count), 0);
+    return count;
+}
+
+/* Run both sides until the client has completed its handshake. */
+static void shake_hands(struct client *client)
+{
+    struct pollfd sides[] = {
+        {.fd = client->fd, .events = POLLIN},
+        {.fd = hf_server_fd(lab.server), .events = POLLIN}};
+    int code;
+
+    while ((code = SSL_connect(client->ssl)) != 1) {
+        assert_true(is_in_progress(client, code));
+        assert_true(poll(sides, 2, 10000) > 0);
+        net_lab_quiet(&lab);
+    }
+    net_lab_quiet(&lab);
+}
+
+/* Collect the client's output in memory from now on. The client owns the BIO.
+ */
+static BIO *capture_output(struct client *client)
+{
+    BIO *output = BIO_new(BIO_s_mem());
+
+    SSL_set0_wbio(client->ssl, output);
+    return output;
+}
+
+/* Send `records`, and check that one turn with a slow OpenSSL leaves most of
+ * them unread. */
+static void expect_turn_to_end_early(struct client *client, BIO *records)
+{
+    struct hf_conn *conn = first_new_connection();
+    char *bytes;
+    long size = BIO_get_mem_data(records, &bytes);
+
+    assert_int_equal(send(client->fd, bytes, (size_t)size, 0), size);
+    while (unread_bytes(conn) < size)
+        (void)usleep(1000);
+    is_openssl_slow = true;
+    assert_null(hf_server_next(lab.server, lab.now));
+    assert_true(unread_bytes(conn) > size / 2);
+}
+
+static void key_updates_do_not_prolong_a_turn(void **state)
+{
+    struct client client;
+    BIO *records;
+
+    (void)state;
+    start(NULL, false);
+    client = client_new(NULL, 0, NULL);
+    shake_hands(&client);
+    records = capture_output(&client);
+    for (int i = 0; i < 200; i++) {
+        assert_int_equal(
+            SSL_key_update(client.ssl, SSL_KEY_UPDATE_NOT_REQUESTED), 1);
+        assert_int_equal(SSL_do_handshake(client.ssl), 1);
+    }
+    assert_true(SSL_write(client.ssl, GET, (int)strlen(GET)) > 0);
+    expect_turn_to_end_early(&client, records);
+    /* The request is found, although epoll reports no further event. */
+    (void)net_lab_request(&lab, "GET /a");
+    client_free(&client);
+    stop();
+}
+
+static void fragments_of_a_handshake_do_not_prolong_a_turn(void **state)
+{
+    BIO *records = BIO_new(BIO_s_mem());
+    struct client client;
+    char *hello;
+    BIO *output;
+    long size;
+
+    (void)state;
+    start(NULL, false);
+    client = client_new(NULL, 0, NULL);
+    while (!first_new_connection())
+        net_lab_quiet(&lab);
+    output = capture_output(&client);
+    assert_true(is_in_progress(&client, SSL_connect(client.ssl)));
+    size = BIO_get_mem_data(output, &hello);
+    /* Put each byte of the ClientHello into a record of its own. */
+    for (long i = SSL3_RT_HEADER_LENGTH; i < size; i++) {
+        const char record[] = {SSL3_RT_HANDSHAKE, 3, 1, 0, 1, hello[i]};
+
+        assert_true(BIO_write(records, record, sizeof(record)) > 0);
+    }
+    expect_turn_to_end_early(&client, records);
+    assert_int_equal(SSL_set_wfd(client.ssl, client.fd), 1);
+    assert_non_null(ask(&client));
+    BIO_free(records);
+    client_free(&client);
+    stop();
+}
+
+static void a_slow_key_exchange_is_not_chosen(void **state)
+{
+    struct client client;
+
+    (void)state;
+    start(NULL, false);
+    client = client_new(NULL, 0, NULL);
+    assert_int_equal(SSL_set1_groups_list(client.ssl, "ffdhe8192:P-256"), 1);
+    assert_non_null(ask(&client));
+    assert_int_equal(SSL_get_negotiated_group(client.ssl),
+                     NID_X9_62_prime256v1);
+    client_free(&client);
+    stop();
+}
+
+static void a_huge_certificate_chain_is_refused(void **state)
+{
+    struct client client;
+
+    (void)state;
+    start(file("ca"), false);
+    client = client_new("host", 0, NULL);
+    for (int i = 0; i < 60; i++)
+        assert_int_equal(
+            SSL_add1_chain_cert(client.ssl, SSL_get_certificate(client.ssl)),
+            1);
+    assert_null(ask(&client));
+    client_free(&client);
+    stop();
+}
+
+static void a_handshake_continues_when_the_socket_has_room(void **state)
+{
+    static char filler[4096];
+    const int buffer_size = sizeof(filler);
+    struct client client;
+    ssize_t unread = 0;
+    ssize_t done;
+    int fd;
+
+    (void)state;
+    start(NULL, false);
+    client = client_new(NULL, 0, NULL);
+    assert_true(is_in_progress(&client, SSL_connect(client.ssl)));
+    /* This turn only accepts the connection. */
+    while (!first_new_connection())
+        assert_null(hf_server_next(lab.server, lab.now));
+    /* Fill the server's socket, so that it cannot answer the ClientHello. */
+    fd = first_new_connection()->fd;
+    while ((done = send(fd, filler, sizeof(filler), MSG_EOR)) > 0)
+        unread += done;
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &buffer_size,
+                                sizeof(buffer_size)),
+                     0);
+    net_lab_quiet(&lab);
+    while (unread > 0) {
+        done = recv(client.fd, filler, sizeof(filler), 0);
+        unread -= done > 0 ? done : 0;
+    }
+    shake_hands(&client);
+    assert_non_null(ask(&client));
+    client_free(&client);
+    stop();
+}
+
 /* ---- memory ------------------------------------------------------------- */
 
 /*
@@ -486,6 +667,9 @@ static void *ssl_malloc(size_t size, const char *name, int line)
 {
     (void)name;
     (void)line;
+    if (is_openssl_slow)
+        (void)usleep(20000);
+    is_openssl_slow = false;
     return malloc(size);
 }
 
@@ -608,11 +792,19 @@ int main(void)
         cmocka_unit_test(the_end_of_the_certificate_is_known),
         cmocka_unit_test(a_handshake_has_a_limit),
         cmocka_unit_test(a_large_answer_arrives),
+        cmocka_unit_test(key_updates_do_not_prolong_a_turn),
+        cmocka_unit_test(fragments_of_a_handshake_do_not_prolong_a_turn),
+        cmocka_unit_test(a_slow_key_exchange_is_not_chosen),
+        cmocka_unit_test(a_huge_certificate_chain_is_refused),
+        cmocka_unit_test(a_handshake_continues_when_the_socket_has_room),
         cmocka_unit_test(each_allocation_may_fail),
         cmocka_unit_test(idle_connections_cost_little),
     };
 
     if (CRYPTO_set_mem_functions(ssl_malloc, ssl_realloc, ssl_free) != 1)
+        return 1;
+    /* A strict openssl.cnf would hide what the server itself allows. */
+    if (OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, NULL) != 1)
         return 1;
 
     return cmocka_run_group_tests(tests, make_certificates,
