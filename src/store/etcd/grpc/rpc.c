@@ -61,11 +61,13 @@ static size_t size_of_message(const char *at)
 
 bool hf_rpc_take(struct hf_rpc *call, const uint8_t **data, size_t *size)
 {
-    const char *at = call->in.data + call->taken;
     size_t left = call->in.size - call->taken;
+    const char *at;
 
-    if (call->is_broken || left < PREFIX_SIZE ||
-        left - PREFIX_SIZE < size_of_message(at))
+    if (call->is_broken || left < PREFIX_SIZE)
+        return false;
+    at = call->in.data + call->taken;
+    if (left - PREFIX_SIZE < size_of_message(at))
         return false;
     *size = size_of_message(at);
     *data = (const uint8_t *)at + PREFIX_SIZE;
