@@ -101,6 +101,6 @@ suite_quality = tests/quality/valgrind tests/quality/asan \
 
 # The suites that are run again in the special builds: those for asan and ubsan, those for
 # valgrind, which must consist of test programs, and the quick ones for make distcheck.
-SANITIZED_SUITES = unit store story sim fuzz
+SANITIZED_SUITES = unit store story sim
 VALGRIND_SUITES = unit store
 DISTCHECK_SUITES = arch unit store story

@@ -2,11 +2,15 @@
 /* Helpers that the fuzz targets share; see fuzz.h. */
 #include "tests/fuzz/fuzz.h"
 
+#include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/utf8.h"
+#include "tests/lib/folder.h"
 
 void fuzz_broken(const char *file, int line, const char *condition)
 {
@@ -65,4 +69,43 @@ char *fuzz_text(struct fuzz_input *input, size_t size)
     input->data += there;
     input->size -= there;
     return text;
+}
+
+char *fuzz_line(struct fuzz_input *input)
+{
+    const uint8_t *end = memchr(input->data, '\n', input->size);
+    char *line = fuzz_text(input, end ? (size_t)(end - input->data) : SIZE_MAX);
+
+    (void)fuzz_byte(input);
+    return line;
+}
+
+static char *folder;
+
+static void remove_folder(void)
+{
+    folder_free(folder);
+}
+
+const char *fuzz_folder(void)
+{
+    if (!folder) {
+        folder = folder_new();
+        must(atexit(remove_folder) == 0);
+    }
+    return folder;
+}
+
+const char *fuzz_file(const char *name, const void *bytes, size_t size)
+{
+    static char path[PATH_MAX];
+    int fd;
+
+    snprintf(path, sizeof(path), "%s/%s", fuzz_folder(), name);
+    /* Truncating the old file instead would make ext4 write it to the disk. */
+    (void)unlink(path);
+    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    must(fd >= 0 && write(fd, bytes, size) == (ssize_t)size);
+    must(close(fd) == 0);
+    return path;
 }

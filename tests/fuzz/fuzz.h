@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The interface and the helpers of the fuzz targets. A target is one function
- * that tests one input, and aborts if it finds a fault. drive.c calls it with
- * the files of a corpus and with mutations of them. tests/fuzz/guided links a
- * coverage-guided fuzzer in place of drive.c.
+ * that tests one input, and aborts if it finds a fault. replay.c calls it with
+ * the files of a corpus. tests/fuzz/guided links libFuzzer in place of
+ * replay.c.
  */
 #ifndef HF_TESTS_FUZZ_H
 #define HF_TESTS_FUZZ_H
@@ -13,6 +13,9 @@
 #include <stdint.h>
 
 #include "base/err.h"
+
+/* A limit for buffers that is far above the size of any input. */
+enum { FUZZ_BYTES_MAX = 1024 * 1024 };
 
 /* The target, under the name that libFuzzer expects. It always returns 0. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -43,5 +46,13 @@ void fuzz_fill(struct fuzz_input *input, void *to, size_t size);
  * so that a sanitizer detects reads beyond its end.
  */
 char *fuzz_text(struct fuzz_input *input, size_t size);
+/* Like fuzz_text, for one line. The newline is consumed, but not returned. */
+char *fuzz_line(struct fuzz_input *input);
+
+/* Return the path of a temporary directory, which is removed at exit. */
+const char *fuzz_folder(void);
+/* Create or replace the file `name` in that directory. Returns its path, which
+ * is valid until the next call. */
+const char *fuzz_file(const char *name, const void *bytes, size_t size);
 
 #endif

@@ -1,59 +1,37 @@
 # SPDX-License-Identifier: Apache-2.0
-# Fuzz targets, each with its own corpus. For a new fuzz_X.c add its name and its
-# libraries below, and a directory corpus/X. tests/fuzz/guided runs the same targets
-# under a coverage-guided fuzzer.
-fuzz_programs = \
-	tests/fuzz/fuzz_arguments \
-	tests/fuzz/fuzz_class \
-	tests/fuzz/fuzz_http \
-	tests/fuzz/fuzz_key \
-	tests/fuzz/fuzz_mark \
-	tests/fuzz/fuzz_record \
-	tests/fuzz/fuzz_rows \
-	tests/fuzz/fuzz_session \
-	tests/fuzz/fuzz_state \
-	tests/fuzz/fuzz_wire \
-	tests/fuzz/fuzz_words
-check_PROGRAMS += $(fuzz_programs)
-EXTRA_DIST += tests/fuzz/run tests/fuzz/guided tests/fuzz/corpus
+# Fuzz targets. To add one, create fuzz_X.c and a directory corpus/X with a few valid inputs.
+# The suite "fuzz" replays the corpora, and tests/fuzz/guided searches for new inputs. Both
+# make the target fuzz-programs in a build with sanitizers.
+EXTRA_DIST += tests/fuzz/run tests/fuzz/guided tests/fuzz/corpus \
+	$(wildcard $(top_srcdir)/tests/fuzz/*.[ch])
+if HAVE_ETCD
+if HAVE_CURL
 SUITES += fuzz
 suite_fuzz = tests/fuzz/run
-needs_fuzz = $(fuzz_programs)
 
-check_LIBRARIES += tests/fuzz/libhf_fuzz.a
-tests_fuzz_libhf_fuzz_a_SOURCES = \
-	tests/fuzz/fuzz.c \
-	tests/fuzz/fuzz.h \
-	tests/fuzz/memory.c \
-	tests/fuzz/memory.h
+fuzz_programs = $(patsubst obj/%.o,%,$(call objects,tests/fuzz/fuzz_*.c))
+CLEANFILES += $(fuzz_programs)
+fuzz-programs: $(fuzz_programs)
 
-HF_FUZZ_DRIVE = tests/fuzz/drive.c
-HF_FUZZ_LIBS = tests/fuzz/libhf_fuzz.a
+# What provides main(). tests/fuzz/guided replaces it with libFuzzer.
+FUZZ_MAIN = obj/tests/fuzz/replay.o
+$(fuzz_programs): %: obj/%.o $(filter %.o,$(FUZZ_MAIN)) obj/tests/fuzz/fuzz.o \
+    obj/tests/fuzz/memory.o obj/tests/lib/folder.o $(ARBITER_LIBS)
+	$(AM_V_CCLD)$(MKDIR_P) $(@D) && $(LINK) $(filter -%,$(FUZZ_MAIN)) $(filter %.o,$^) \
+	    -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(ETCD_LIBS) $(CURL_LIBS) \
+	    $(JOSE_LIBS) $(ZSTD_LIBS) $(HF_EXTERN_LIBS) -pthread $(LIBS)
 
-tests_fuzz_fuzz_arguments_SOURCES = tests/fuzz/fuzz_arguments.c \
-	$(HF_FUZZ_DRIVE) cmd/lockctl/options.c cmd/lockfence/options.c \
-	cmd/lockrun/mailed.c cmd/lockrun/options.c
-tests_fuzz_fuzz_arguments_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS)
-tests_fuzz_fuzz_class_SOURCES = tests/fuzz/fuzz_class.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_class_LDADD = $(HF_FUZZ_LIBS) $(HF_SERVICE_LIBS) $(YAML_LIBS)
-tests_fuzz_fuzz_http_SOURCES = tests/fuzz/fuzz_http.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_http_LDADD = $(HF_FUZZ_LIBS) $(HF_HTTP_LIBS)
-tests_fuzz_fuzz_key_SOURCES = tests/fuzz/fuzz_key.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_key_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS)
-tests_fuzz_fuzz_mark_SOURCES = tests/fuzz/fuzz_mark.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_mark_LDADD = $(HF_FUZZ_LIBS) $(HF_FENCE_LIBS) $(JANSSON_LIBS)
-tests_fuzz_fuzz_record_SOURCES = tests/fuzz/fuzz_record.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_record_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS) $(JANSSON_LIBS)
-tests_fuzz_fuzz_rows_SOURCES = tests/fuzz/fuzz_rows.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_rows_LDADD = $(HF_FUZZ_LIBS) src/service/libhf_service.a \
-	src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
-tests_fuzz_fuzz_session_SOURCES = tests/fuzz/fuzz_session.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_session_LDADD = $(HF_FUZZ_LIBS) $(HF_SQLITE_LIBS)
-tests_fuzz_fuzz_state_SOURCES = tests/fuzz/fuzz_state.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_state_LDADD = $(HF_FUZZ_LIBS) src/client/libhf_client.a \
-	$(HF_BASE_LIBS)
-tests_fuzz_fuzz_wire_SOURCES = tests/fuzz/fuzz_wire.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_wire_LDADD = $(HF_FUZZ_LIBS) \
-	src/http/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
-tests_fuzz_fuzz_words_SOURCES = tests/fuzz/fuzz_words.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_words_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS)
+# What targets need beyond the libraries of the arbiter.
+tests/fuzz/fuzz_archive tests/fuzz/fuzz_settings: src/blob/libhf_blob.a
+tests/fuzz/fuzz_arguments: $(call objects,cmd/lockctl/options.c cmd/lockfence/options.c \
+	cmd/lockrun/mailed.c cmd/lockrun/options.c)
+tests/fuzz/fuzz_enrollment: obj/src/client/enroll_ca.o
+tests/fuzz/fuzz_jwt tests/fuzz/fuzz_key_set: obj/arbiter/daemon/jwt.o
+tests/fuzz/fuzz_mark: $(call objects,src/fence/file*.c src/fence/rule.c)
+tests/fuzz/fuzz_rows: tests/sim/store/libhf_sim.a
+tests/fuzz/fuzz_s3: src/blob/libhf_blob.a obj/src/fence/s3_object.o obj/src/fence/rule.o
+tests/fuzz/fuzz_settings: $(filter-out %/main.o,$(ARBITER_OBJS))
+obj/tests/fuzz/fuzz_grpc.o: private AM_CPPFLAGS += $(ETCD_INCLUDES)
+obj/tests/fuzz/fuzz_grpc.o: src/store/etcd/etcd.pb-c.h
+endif
+endif
