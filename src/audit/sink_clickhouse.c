@@ -27,6 +27,7 @@ struct clickhouse {
     struct hf_sink sink; /* must be the first member */
     const char *url;
     CURL *easy;
+    CURLSH *pool;
     struct curl_slist *headers;
     char why[CURL_ERROR_SIZE];
     struct hf_buf sql;
@@ -46,7 +47,8 @@ static enum hf_err run_statement(struct clickhouse *clickhouse,
 
     hf_buf_reset(&clickhouse->answer);
     clickhouse->why[0] = '\0';
-    if (!clickhouse->sql.failed) {
+    if (!clickhouse->sql.failed &&
+        hf_curl_renew(&clickhouse->easy, clickhouse->pool)) {
         curl_easy_setopt(clickhouse->easy, CURLOPT_POSTFIELDS,
                          clickhouse->sql.data);
         result = curl_easy_perform(clickhouse->easy);
@@ -283,6 +285,7 @@ static void clickhouse_close(struct hf_sink *sink)
     struct clickhouse *clickhouse = (struct clickhouse *)sink;
 
     curl_easy_cleanup(clickhouse->easy);
+    curl_share_cleanup(clickhouse->pool);
     curl_slist_free_all(clickhouse->headers);
     hf_buf_clear(&clickhouse->sql);
     hf_buf_clear(&clickhouse->answer);
@@ -347,8 +350,9 @@ static enum hf_err set_up(struct clickhouse *clickhouse, struct hf_error *error)
     CURL *easy = curl_easy_init();
 
     clickhouse->easy = easy;
+    clickhouse->pool = hf_curl_pool_new();
     clickhouse->headers = curl_slist_append(NULL, "Content-Type: text/plain");
-    if (!clickhouse->headers ||
+    if (!clickhouse->pool || !clickhouse->headers ||
         !curl_slist_append(clickhouse->headers, "Expect:") ||
         hf_buf_printf(&clickhouse->sql, "%s%c" SETTINGS, clickhouse->url,
                       strchr(clickhouse->url, '?') ? '&' : '?'))

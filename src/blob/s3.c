@@ -27,6 +27,7 @@ struct hf_s3 {
     const struct hf_s3_config *config;
     const char *user_agent;
     CURL *easy;
+    CURLSH *pool;
     char error_text[CURL_ERROR_SIZE];
 };
 
@@ -191,10 +192,16 @@ enum hf_err hf_s3_new(struct hf_sys *sys, const struct hf_s3_config *config,
                             "cannot initialize libcurl");
     new = malloc(sizeof(*new));
     if (new)
-        *new = (struct hf_s3){sys, config, user_agent, curl_easy_init(), ""};
+        *new =
+            (struct hf_s3){sys, config, user_agent, curl_easy_init(), NULL, ""};
     if (!new || !new->easy) {
         free(new);
         curl_global_cleanup();
+        return hf_error_set(error, HF_ERR_NOMEM, "no memory for S3");
+    }
+    new->pool = hf_curl_pool_new();
+    if (!new->pool) {
+        hf_s3_free(new);
         return hf_error_set(error, HF_ERR_NOMEM, "no memory for S3");
     }
     *s3 = new;
@@ -206,6 +213,7 @@ void hf_s3_free(struct hf_s3 *s3)
     if (!s3)
         return;
     curl_easy_cleanup(s3->easy);
+    curl_share_cleanup(s3->pool);
     free(s3);
     curl_global_cleanup();
 }
@@ -318,7 +326,8 @@ static enum hf_err perform(struct hf_s3 *s3, const struct hf_s3_call *call,
     hf_buf_init(&answer->body, HF_S3_ANSWER_MAX);
     s3->error_text[0] = '\0';
     curl_easy_reset(s3->easy);
-    if (!list || !set_request(s3, &transfer, url, list)) {
+    if (!list || !hf_curl_renew(&s3->easy, s3->pool) ||
+        !set_request(s3, &transfer, url, list)) {
         curl_slist_free_all(list);
         return hf_error_set(error, HF_ERR_NOMEM, "no memory for a request");
     }

@@ -42,6 +42,28 @@ bool hf_curl_set_up(CURL *easy, const struct hf_curl_options *options)
     return bad == CURLE_OK;
 }
 
+CURLSH *hf_curl_pool_new(void)
+{
+    CURLSH *pool = curl_share_init();
+
+    if (pool && curl_share_setopt(pool, CURLSHOPT_SHARE,
+                                  CURL_LOCK_DATA_CONNECT) == CURLSHE_OK)
+        return pool;
+    curl_share_cleanup(pool);
+    return NULL;
+}
+
+bool hf_curl_renew(CURL **easy, CURLSH *pool)
+{
+    CURL *new = curl_easy_duphandle(*easy);
+
+    if (!new)
+        return false;
+    curl_easy_cleanup(*easy);
+    *easy = new;
+    return curl_easy_setopt(new, CURLOPT_SHARE, pool) == CURLE_OK;
+}
+
 const char *hf_curl_why(CURLcode result, const char *why)
 {
     return why[0] ? why : curl_easy_strerror(result);

@@ -25,6 +25,20 @@ struct hf_curl_options {
  * memory.
  */
 bool hf_curl_set_up(CURL *easy, const struct hf_curl_options *options);
+/* Create a pool of connections for hf_curl_renew, for use by one thread. Free
+ * it with curl_share_cleanup, after its handles. Returns NULL if out of memory.
+ */
+CURLSH *hf_curl_pool_new(void);
+/*
+ * Replace *easy by a new handle that has the same options, and that keeps its
+ * connections in `pool`. Returns false if out of memory; *easy is still valid
+ * then.
+ *
+ * No handle may serve two requests. Before version 8.1, libcurl would use
+ * freed memory if the first header of the second answer began with a blank
+ * (https://github.com/curl/curl/pull/11103).
+ */
+bool hf_curl_renew(CURL **easy, CURLSH *pool);
 /* Return the most specific message for a failed transfer: the text in the error
  * buffer `why`, or else libcurl's text for `result`. */
 const char *hf_curl_why(CURLcode result, const char *why);
