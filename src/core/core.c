@@ -270,16 +270,6 @@ void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms)
     hf_op_send(op, &op->txn.send);
 }
 
-void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease)
-{
-    struct hf_store_request *store =
-        hf_op_lease_request(op, HF_STORE_LEASE_PHASE, lease);
-
-    store->phase = HF_PHASE_STARTED;
-    store->cgroup = NULL;
-    hf_op_send(op, &op->txn.send);
-}
-
 void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease)
 {
     (void)hf_op_lease_request(op, HF_STORE_LEASE_REVOKE, lease);

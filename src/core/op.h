@@ -437,13 +437,10 @@ struct hf_store_request *hf_op_lease_request(struct hf_op *op,
                                              hf_lease_id lease);
 
 /*
- * Get a fixed-term lease, which is never renewed and outlives its client, in
- * two steps. The first function grants the lease. The second marks the lease as
- * started, because otherwise the SQLite store would end the lease as soon as
- * this process exits. Each answer goes to kind->answer.
+ * In an arbiter, get a fixed-term lease, which is never renewed and outlives
+ * its client. The answer goes to kind->answer.
  */
 void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms);
-void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);
 
 /* Revoke a lease of any kind. The answer goes to kind->answer. */
 void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease);

@@ -18,7 +18,7 @@
 #include "core/op.h"
 #include "core/policy.h"
 
-enum { START, LEASE, PHASE, PUT, RELEASE };
+enum { START, LEASE, PUT, RELEASE };
 enum { RETRIES_MAX = 3 };
 
 static const char *hold_path(const struct hf_op *op)
@@ -39,15 +39,10 @@ static void withdraw_start(struct hf_op *op)
     hf_op_grant_fixed_lease(op, HF_WITHDRAWN_MS);
 }
 
-static void start_lease(struct hf_op *op)
-{
-    op->u.withdraw.lease = op->txn.send.store.lease;
-    op->state = PHASE;
-    hf_op_start_fixed_lease(op, op->u.withdraw.lease);
-}
-
 static void put_record(struct hf_op *op)
 {
+    if (op->state == LEASE)
+        op->u.withdraw.lease = op->txn.send.store.lease;
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, hold_path(op));
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.job);
@@ -115,8 +110,6 @@ static void withdraw_answer(struct hf_op *op, struct hf_send *send)
     else if (store->outcome != HF_OUTCOME_COMMITTED)
         hf_op_fail_with(op, &store->error);
     else if (op->state == LEASE)
-        start_lease(op);
-    else if (op->state == PHASE)
         put_record(op);
     else if (op->state == PUT)
         release_stray_hold(op);

@@ -224,26 +224,6 @@ the_guardian_is_told_until_a_renewal_that_the_key_is_wanted(void **state)
     lab_close(late.holder);
 }
 
-static void a_minimum_hold_has_no_guardian_to_wait_for(void **state)
-{
-    struct lab *lab = *state;
-    struct hf_store *holder = lab_open(lab);
-    struct hf_store *other = lab_open(lab);
-    struct hf_store_request grant = {
-        .kind = HF_STORE_LEASE_GRANT, .ttl_ms = TTL_MS, .is_fixed = true};
-    hf_lease_id lease;
-
-    lab_run(lab, holder, &grant);
-    lease = grant.lease;
-    hf_store_request_clear(&grant);
-    assert_true(lab_take(lab, holder, "held", lease));
-    lab_phase(lab, holder, lease, HF_PHASE_STARTED, NULL);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS));
-    assert_true(lab_take(lab, other, "held", 0));
-    lab_close(other);
-    lab_close(holder);
-}
-
 /* ---- which cgroup is killed ---- */
 
 /*
@@ -451,7 +431,6 @@ int main(void)
         LAB_TEST(the_phase_of_the_job_counts_when_its_client_is_dead),
         LAB_TEST(the_next_holder_waits_for_a_running_job_but_not_forever),
         LAB_TEST(the_guardian_is_told_until_a_renewal_that_the_key_is_wanted),
-        LAB_TEST(a_minimum_hold_has_no_guardian_to_wait_for),
         LAB_TEST(the_cgroup_of_the_job_is_killed),
         LAB_TEST(a_cgroup_of_another_owner_is_not_killed),
         LAB_TEST(a_cgroup_that_lockrun_did_not_create_is_not_killed),

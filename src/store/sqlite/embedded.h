@@ -100,7 +100,6 @@ struct hf_sqlite_lease {
     int fd;
     ino_t ino;  /* the inode number of the session file */
     char *path; /* the path of the session file */
-    bool is_fixed;
     /* As far as this handle knows, the lease has keys. This is also set if a
      * commit that gave it keys has an unknown outcome. */
     bool has_keys;

@@ -120,7 +120,6 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
         return hf_db_check(&sq->db, SQLITE_NOMEM);
     *own = (struct hf_sqlite_lease){.next = sq->leases,
                                     .ttl_ms = request->ttl_ms,
-                                    .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
     /* After a recovery, a handle must run hf_sqlite_reclaim before it may renew

@@ -266,7 +266,6 @@ static void describe_job(struct hf_sqlite *sq,
                                   .booted_wall_ns = booted_wall_ns(sq->sys),
                                   .pid = sq->pid,
                                   .phase = lease->phase,
-                                  .is_fixed = lease->is_fixed,
                                   .left_wall_ms = lease->left.wall_ms,
                                   .left_status = lease->left.status};
     memcpy(job->id, sq->super.id, sizeof(job->id));
@@ -456,7 +455,6 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
     is_empty = (sq->waits_for_jobs && sq->late_job == job->lease) ||
                hf_sqlite_cgroup_kill(sq, session->cgroup, job, &found->about);
     if (sq->waits_for_jobs && found->proof == HF_PROOF_LIVES &&
-        !job->is_fixed &&
         !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
         /* Note in the file that the keys are wanted. The job's guardian (the
          * process that should kill the job) then stops waiting for a renewal,

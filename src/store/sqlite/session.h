@@ -45,10 +45,8 @@ struct hf_sqlite_session {
         uint64_t cgroup_parent_ino;
         int64_t left_wall_ms; /* the two members of struct hf_lease_left */
         int64_t left_status;
-        /* The lease is never renewed. It has no job, so there is no need to
-         * wait for a job to be killed when it expires. */
-        uint64_t is_fixed;
-        uint64_t sum; /* the checksum of the members above and of `cgroup` */
+        uint64_t unused; /* keeps the layout of version 0.9.0 */
+        uint64_t sum;    /* the checksum of the members above and of `cgroup` */
     } job;
     uint8_t unused[56];
     /* Another process that wants the keys of an expired lease copies
