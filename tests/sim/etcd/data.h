@@ -79,6 +79,12 @@ void etcd_data_free(struct etcd_data *data);
 struct etcd_data *etcd_data_copy(const struct etcd_data *data, int64_t bump);
 /* Return the current revision. */
 int64_t etcd_data_revision(const struct etcd_data *data);
+/*
+ * Return the next existing key that begins with `prefix`, or NULL. Set *at to 0
+ * before the first call. The result belongs to `data`.
+ */
+const Hf__KeyValue *etcd_data_next(const struct etcd_data *data,
+                                   const char *prefix, size_t *at);
 /* Set the time of the requests that follow, in milliseconds from any origin. */
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
 /*

@@ -137,6 +137,25 @@ int64_t etcd_data_revision(const struct etcd_data *data)
     return data->revision;
 }
 
+const Hf__KeyValue *etcd_data_next(const struct etcd_data *data,
+                                   const char *prefix, size_t *at)
+{
+    ProtobufCBinaryData from = {strlen(prefix), (uint8_t *)(uintptr_t)prefix};
+
+    if (!*at)
+        *at = history_find(data, from);
+    while (*at < data->key_count) {
+        const struct etcd_change *change = data->keys[(*at)++];
+
+        if (change->kv.key.len < from.len ||
+            memcmp(change->kv.key.data, prefix, from.len) != 0)
+            break;
+        if (!change->is_delete)
+            return &change->kv;
+    }
+    return NULL;
+}
+
 void etcd_data_set_time(struct etcd_data *data, int64_t now_ms)
 {
     data->now_ms = now_ms;

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "store/etcd/grpc/rpc.h"
+#include "tests/sim/fleet/promise.h"
 
 #define CALL_TIMEOUT (7 * SECOND)
 #define RETRY_EVERY (100 * MS)
@@ -205,6 +206,7 @@ static void execute(struct call *call)
 {
     struct cluster *cluster = call->member->cluster;
     Hf__Header header = header_of(call->member);
+    int64_t revision = etcd_data_revision(cluster->data);
 
     header.raft_term = cluster->term;
     etcd_data_set_time(cluster->data, world.now / MS);
@@ -215,6 +217,8 @@ static void execute(struct call *call)
         call->status = etcd_data_execute(cluster->data, &header, &call->request,
                                          &call->answer);
     call->stage = CALL_EXECUTED;
+    if (etcd_data_revision(cluster->data) != revision)
+        promises_check_commit(cluster->data);
     if (is_write(call)) {
         cluster->applied_index++;
         replicate(cluster);

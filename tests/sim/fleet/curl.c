@@ -10,6 +10,7 @@
 #include "api/wire.h"
 #include "base/hex.h"
 #include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/promise.h"
 #include "tests/sim/fleet/task.h"
 
 #define RETRY_AFTER (SECOND / 2)
@@ -74,6 +75,7 @@ static int renew(struct script *script, int64_t limit)
     if (status == 200) {
         checker_renewed(script->run, sent_at);
         set_deadline(script->run, sent_at);
+        promise_made_to(script->run);
     }
     return status;
 }
@@ -175,9 +177,12 @@ static bool run_script(struct script *script)
     run->token = script->grant.out.acquire.token;
     say(script, "starts", status);
     checker_job_starts(run);
+    promise_made_to(run);
     if (!run_job(script))
         say(script, "has lost its lease", 0);
     checker_job_ends(run);
+    if (!task_is_killed())
+        promise_waived(run, run->token);
     return release(script);
 }
 

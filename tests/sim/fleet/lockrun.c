@@ -11,6 +11,7 @@
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/paths.h"
+#include "tests/sim/fleet/promise.h"
 #include "tests/sim/fleet/task.h"
 
 struct process {
@@ -172,10 +173,12 @@ static struct hf_result supervise(struct process *process)
     enum hf_session_event event;
 
     do {
-        if (!run->is_unlocked)
+        if (!run->is_unlocked) {
             run->deadline = machine_when(
                 process->machine,
                 hf_deadline_kill_at(hf_session_deadline(process->session)));
+            promise_made_to(run);
+        }
         event = next_event(process, MIN(ends_at, world.now + SECOND));
         if (run->is_unlocked ||
             (event != HF_SESSION_TERM && event != HF_SESSION_KILL))
@@ -263,6 +266,7 @@ static bool run_locked(struct process *process)
     if (result.ending == HF_ENDING_EXIT)
         checker_job_writes(run);
     run->result = result;
+    promise_waived(run, run->token);
     checker_job_ends(run);
     is_clean = release(process, &result);
     if (!task_is_killed())

@@ -21,6 +21,7 @@
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/paths.h"
+#include "tests/sim/fleet/promise.h"
 #include "tests/sim/fleet/task.h"
 #include "tests/sim/fleet/workload.h"
 
@@ -197,8 +198,12 @@ void operator_advance(struct fault *fault)
     if (!wait_for_turn(&is_ending_holds))
         return;
     begin_ending_holds(is_now);
+    if (is_now)
+        promises_suspend_until(NEVER);
     advance_until_done(&fault->random, fleet_any_cluster(&fault->random),
                        is_now);
+    if (is_now)
+        promises_suspend_until(world.now);
     finish_ending_holds();
 }
 
@@ -427,6 +432,7 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
     if (task_is_killed())
         return;
     cluster_restore(cluster, snapshot, bump, is_renamed);
+    promises_note_restore();
     for (size_t i = 0; i < cluster->member_count; i++)
         member_start(&cluster->members[i]);
     cluster_notice_change(cluster);

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compares what clients were told with the data of etcd; see promise.h. */
+#include "tests/sim/fleet/promise.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "api/token.h"
+#include "base/array.h"
+#include "tests/sim/fleet/records.h"
+#include "tests/sim/fleet/verdict.h"
+
+enum { PATH_SIZE = HF_KEY_SIZE + 64 };
+
+static struct promise *promises;
+static size_t promise_count, promise_room;
+static int64_t restored_at = INT64_MIN;
+static int64_t suspended_until = INT64_MIN;
+
+/* Return a hold of `key` that was written at `revision`, or NULL. */
+static const Hf__KeyValue *find_hold(const struct etcd_data *data,
+                                     const char *key, bool is_shared,
+                                     int64_t revision)
+{
+    char path[PATH_SIZE];
+    const Hf__KeyValue *hold;
+    size_t at = 0;
+
+    snprintf(path, sizeof(path),
+             is_shared ? RECORD_SHARE "%s//" : RECORD_HOLD "%s", key);
+    while ((hold = etcd_data_next(data, path, &at))) {
+        if (hold->mod_revision == revision &&
+            (is_shared || hold->key.len == strlen(path)))
+            return hold;
+    }
+    return NULL;
+}
+
+/*
+ * A hold whose lease has no record is as good as gone, because any arbiter may
+ * delete it at any time. The name of that record begins with the id of the etcd
+ * lease to which the hold is attached.
+ */
+static bool has_lease_record(const struct etcd_data *data,
+                             const Hf__KeyValue *hold)
+{
+    char prefix[PATH_SIZE];
+    size_t at = 0;
+
+    snprintf(prefix, sizeof(prefix), RECORD_LEASE "%012" PRIx64,
+             (uint64_t)hold->lease);
+    return etcd_data_next(data, prefix, &at) != NULL;
+}
+
+static bool is_binding(const struct promise *promise)
+{
+    return world.now < promise->until && promise->sent_at > suspended_until &&
+           (!promise->line ||
+            promise->sent_at > promise->line->may_overlap_until);
+}
+
+static _Noreturn void fail(const char *check, const struct promise *promise,
+                           const char *what)
+{
+    verdict_fail(check,
+                 "%s is promised to token %" PRIu32 ":%" PRIu64
+                 " for another %.3f s, but %s",
+                 promise->key, hf_token_epoch(promise->token),
+                 hf_token_revision(promise->token),
+                 seconds(promise->until - world.now), what);
+}
+
+static void check_not_ended(const struct promise *promise)
+{
+    const char *what = "the hold is gone";
+
+    if (promise->sent_at <= restored_at)
+        return;
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++) {
+        const struct etcd_data *data = fleet.clusters[i].data;
+        const Hf__KeyValue *hold =
+            find_hold(data, promise->key, promise->is_shared,
+                      (int64_t)hf_token_revision(promise->token));
+
+        if (hold && has_lease_record(data, hold))
+            return;
+        if (hold)
+            what = "its lease has ended";
+    }
+    fail("ended", promise, what);
+}
+
+static void check_not_granted(const struct promise *promise,
+                              const struct etcd_data *data)
+{
+    int64_t revision = etcd_data_revision(data);
+
+    if (find_hold(data, promise->key, false, revision) ||
+        (!promise->is_shared && find_hold(data, promise->key, true, revision)))
+        fail("granted", promise, "is granted again");
+}
+
+void promise_made(const struct promise *promise)
+{
+    promise_waived(promise->client, promise->token);
+    if (!is_binding(promise))
+        return;
+    check_not_ended(promise);
+    hf_assert(HF_ARRAY_RESERVE(promises, promise_count, promise_room));
+    promises[promise_count++] = *promise;
+}
+
+void promise_made_to(const struct run *run)
+{
+    struct promise promise = {.client = run,
+                              .line = run->line,
+                              .token = run->token,
+                              .is_shared = run->is_shared,
+                              .sent_at = run->deadline - run->line->plan->ttl,
+                              .until = run->deadline};
+
+    memcpy(promise.key, run->key, sizeof(promise.key));
+    promise_made(&promise);
+}
+
+void promise_waived(const void *client, uint64_t token)
+{
+    for (size_t i = promise_count; i-- > 0;) {
+        if (promises[i].client == client && promises[i].token == token)
+            promises[i] = promises[--promise_count];
+    }
+}
+
+void promises_check_commit(const struct etcd_data *data)
+{
+    for (size_t i = promise_count; i-- > 0;) {
+        if (is_binding(&promises[i])) {
+            check_not_granted(&promises[i], data);
+            check_not_ended(&promises[i]);
+        } else {
+            promises[i] = promises[--promise_count];
+        }
+    }
+}
+
+void promises_note_restore(void)
+{
+    restored_at = world.now;
+}
+
+void promises_suspend_until(int64_t until)
+{
+    suspended_until = until;
+}

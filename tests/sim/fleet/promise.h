@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A grant or a renewal promises a client that it holds a key until its
+ * deadline. This module compares the promises with the data of etcd, when they
+ * are made and after each commit. So a broken promise is found even if no other
+ * client wants the key at that moment.
+ *
+ * The names of the checks, and when each fails:
+ *   ended: a promised hold, or the record of its lease, is not in etcd.
+ *   granted: etcd commits a hold that conflicts with a promised one.
+ *
+ * The exceptions are acts of operators. A forced release in a fenced class and
+ * an epoch advance with --now suspend both checks. A restore may lose a hold,
+ * but its key must still not be granted. No exception covers a renewal that was
+ * sent after the act had finished.
+ */
+#ifndef TESTS_SIM_FLEET_PROMISE_H
+#define TESTS_SIM_FLEET_PROMISE_H
+
+#include "tests/sim/fleet/checker.h"
+
+struct promise {
+    /* Tells apart shared holders with the same token. Never dereferenced. */
+    const void *client;
+    /* The line that the key belongs to (checker.h), or NULL. */
+    const struct line *line;
+    char key[HF_KEY_SIZE];
+    uint64_t token;
+    bool is_shared;
+    /* The request from which `until` counts was not sent before this time. */
+    int64_t sent_at;
+    int64_t until;
+};
+
+/*
+ * Report a promise, which replaces the client's earlier one for that hold. It
+ * is copied, and stays in force even if the client dies.
+ */
+void promise_made(const struct promise *promise);
+/* Report that `run` was promised its key until run->deadline. */
+void promise_made_to(const struct run *run);
+/* Report that `client` is about to release its hold with this token. */
+void promise_waived(const void *client, uint64_t token);
+
+/* Check all promises. Call this when `data` has got a new revision. */
+void promises_check_commit(const struct etcd_data *data);
+/* Report that an operator has just replaced the data of a cluster. */
+void promises_note_restore(void);
+/*
+ * Report that an epoch advance with --now may end any hold until this time.
+ * Pass NEVER when it begins, and the current time when it has finished.
+ */
+void promises_suspend_until(int64_t until);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The keys in etcd that the simulator has to recognize. They are described in
+ * src/core/record.h and docs/internals/etcd-store.md.
+ */
+#ifndef TESTS_SIM_FLEET_RECORDS_H
+#define TESTS_SIM_FLEET_RECORDS_H
+
+#include <string.h>
+
+#include "tests/sim/etcd/data.h"
+
+#define RECORD_STORE "/holdfast/store"
+#define RECORD_EPOCH "/holdfast/kv/holdfast/epoch"
+/* These are prefixes. */
+#define RECORD_LEASE "/holdfast/lease/"
+#define RECORD_HOLD "/holdfast/kv/holdfast/hold/"
+#define RECORD_SHARE "/holdfast/kv/holdfast/share/"
+
+static inline bool has_prefix(ProtobufCBinaryData key, const char *prefix)
+{
+    return key.len >= strlen(prefix) &&
+           memcmp(key.data, prefix, strlen(prefix)) == 0;
+}
+
+#endif
