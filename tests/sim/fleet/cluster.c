@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "store/etcd/grpc/rpc.h"
+#include "tests/sim/fleet/aim.h"
 #include "tests/sim/fleet/promise.h"
 
 #define CALL_TIMEOUT (7 * SECOND)
@@ -47,6 +48,7 @@ struct call {
     } stage;
     uint64_t term;
     int64_t timeout_at;
+    struct mishap mishap;
     struct etcd_status status;
     struct hf_buf answer;
 };
@@ -154,6 +156,10 @@ static void catch_up(struct member *member)
     member->revision = etcd_data_revision(cluster->data);
     member->applied_index = cluster->applied_index;
     member->term = cluster->term;
+    if (world.now < cluster->watches_resume_at) {
+        event_set(&member->catch_up, world.now + RETRY_EVERY);
+        return;
+    }
     header = header_of(member);
     TAILQ_FOREACH(connection, &member->connections, entry)
     {
@@ -254,7 +260,9 @@ static void propose(struct call *call)
                          cluster->commit_time);
     call->stage = CALL_PROPOSED;
     call->term = cluster->term;
-    event_set(&call->event, world.now + takes);
+    event_set(&call->event, world.now + takes + call->mishap.request_delay);
+    if (call->mishap.is_outcome_unknown)
+        fail_call(call, "etcdserver: request timed out");
 }
 
 /*
@@ -270,7 +278,8 @@ static bool decide(struct call *call)
         has_majority(cluster->leader, NEVER)) {
         execute(call);
         event_set(&call->event,
-                  world.now + delay_between(cluster->leader, call->member));
+                  world.now + delay_between(cluster->leader, call->member) +
+                      call->mishap.answer_delay);
         return true;
     }
     if (is_write(call))
@@ -455,6 +464,7 @@ static void answer_locally(struct client_connection *connection, int32_t stream,
 static void take_message(struct client_connection *connection, int32_t stream,
                          struct etcd_request request, bool is_last)
 {
+    struct cluster *cluster = connection->member->cluster;
     struct call *call;
 
     if (etcd_access_of(&request) == ETCD_LOCAL) {
@@ -470,8 +480,11 @@ static void take_message(struct client_connection *connection, int32_t stream,
     call->request = request;
     call->is_last = is_last;
     call->timeout_at = world.now + CALL_TIMEOUT;
+    call->mishap = aim_at_request(connection->socket->remote, &request);
+    cluster->watches_resume_at =
+        MAX(cluster->watches_resume_at, world.now + call->mishap.watch_delay);
     hf_buf_init(&call->answer, ANSWER_MAX);
-    TAILQ_INSERT_TAIL(&call->member->cluster->calls, call, entry);
+    TAILQ_INSERT_TAIL(&cluster->calls, call, entry);
     run_call(&call->event);
 }
 

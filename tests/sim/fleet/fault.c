@@ -10,7 +10,9 @@
 
 #include <sys/param.h>
 
+#include "tests/sim/fleet/aim.h"
 #include "tests/sim/fleet/checker.h"
+#include "tests/sim/fleet/erratic.h"
 #include "tests/sim/fleet/once.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/paths.h"
@@ -25,6 +27,11 @@
 static size_t below(struct fault *fault, size_t count)
 {
     return (size_t)between(&fault->random, 0, (int64_t)count - 1);
+}
+
+static struct server *server_of(struct fault *fault)
+{
+    return fault->target ? fault->target : fleet_any_server(&fault->random);
 }
 
 /* Pick a member of `cluster`. At least half of the time this is the leader. */
@@ -173,7 +180,7 @@ static void cut_host(struct fault *fault)
     struct link_fault links =
         draw_cut(fault, fleet_any_host(&fault->random)->machine);
 
-    impair_one_link(fault, links, fleet_any_server(&fault->random)->machine);
+    impair_one_link(fault, links, server_of(fault)->machine);
 }
 
 static void slow_host(struct fault *fault)
@@ -181,29 +188,27 @@ static void slow_host(struct fault *fault)
     struct link_fault links =
         draw_delay(fault, fleet_any_host(&fault->random)->machine);
 
-    impair_one_link(fault, links, fleet_any_server(&fault->random)->machine);
+    impair_one_link(fault, links, server_of(fault)->machine);
 }
 
 static void cut_arbiter(struct fault *fault)
 {
-    struct link_fault links =
-        draw_cut(fault, fleet_any_server(&fault->random)->machine);
+    struct link_fault links = draw_cut(fault, server_of(fault)->machine);
 
     impair_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void slow_arbiter(struct fault *fault)
 {
-    struct link_fault links =
-        draw_delay(fault, fleet_any_server(&fault->random)->machine);
+    struct link_fault links = draw_delay(fault, server_of(fault)->machine);
 
     impair_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void refuse(struct fault *fault)
 {
-    struct link_fault links = {
-        .from = fleet_any_server(&fault->random)->machine, .there.refusals = 1};
+    struct link_fault links = {.from = server_of(fault)->machine,
+                               .there.refusals = 1};
 
     impair_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
@@ -221,7 +226,7 @@ static void cut_link(struct fault *fault)
 {
     struct cluster *cluster = fleet_any_cluster(&fault->random);
     struct machine *from = one_in(&fault->random, 2)
-                               ? fleet_any_server(&fault->random)->machine
+                               ? server_of(fault)->machine
                                : member_of(fault, cluster)->machine;
     struct link_fault links = draw_cut(fault, from);
 
@@ -242,7 +247,7 @@ static struct link_fault cut_from_all(struct machine *machine)
 
 static struct machine *any_server_or_member(struct fault *fault)
 {
-    return one_in(&fault->random, 2) ? fleet_any_server(&fault->random)->machine
+    return one_in(&fault->random, 2) ? server_of(fault)->machine
                                      : any_member(fault)->machine;
 }
 
@@ -290,7 +295,7 @@ static void start_later(const struct fault *fault, struct server *server)
 
 static void kill_arbiter(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
 
     SAY("%s is killed", server->machine->name);
     kill_server(server);
@@ -304,7 +309,7 @@ static void kill_arbiter(struct fault *fault)
  */
 static void power_off(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
     struct link_fault links = cut_from_all(server->machine);
 
     SAY("%s loses its power", server->machine->name);
@@ -320,7 +325,7 @@ static void power_off(struct fault *fault)
 
 static void wipe(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
 
     SAY("%s is killed, and loses its disk", server->machine->name);
     kill_server(server);
@@ -330,7 +335,7 @@ static void wipe(struct fault *fault)
 
 static void damage(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
 
     SAY("%s is killed, and its trail is damaged", server->machine->name);
     kill_server(server);
@@ -340,7 +345,7 @@ static void damage(struct fault *fault)
 
 static void trim(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
     int64_t until = hf_sum_ns(world.now, fault->duration);
     int64_t pause_max = between(&fault->random, 200 * MS, 5 * SECOND);
 
@@ -364,7 +369,7 @@ static void stop_cleanly(struct server *server)
 
 static void stop_arbiter(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
 
     stop_cleanly(server);
     start_later(fault, server);
@@ -403,12 +408,12 @@ static void pause_machine(const struct fault *fault, struct machine *machine)
 
 static void pause_arbiter(struct fault *fault)
 {
-    pause_machine(fault, fleet_any_server(&fault->random)->machine);
+    pause_machine(fault, server_of(fault)->machine);
 }
 
 static void stall(struct fault *fault)
 {
-    struct machine *machine = fleet_any_server(&fault->random)->machine;
+    struct machine *machine = server_of(fault)->machine;
 
     SAY("%s will be paused for %.3f s when it has read its clock",
         machine->name, seconds(fault->duration));
@@ -422,7 +427,7 @@ static void stall(struct fault *fault)
 
 static void bad_disk(struct fault *fault)
 {
-    struct server *server = fleet_any_server(&fault->random);
+    struct server *server = server_of(fault);
     bool is_full = one_in(&fault->random, 3);
     int64_t delay =
         is_full ? 0 : between(&fault->random, 100 * MS, 10 * SECOND);
@@ -541,9 +546,8 @@ static void clock_step(struct fault *fault)
     static const int64_t longest[] = {5 * SECOND, 20 * SECOND, 600 * SECOND,
                                       400 * 86400 * SECOND};
     bool is_host = one_in(&fault->random, 3);
-    struct machine *machine = is_host
-                                  ? fleet_any_host(&fault->random)->machine
-                                  : fleet_any_server(&fault->random)->machine;
+    struct machine *machine = is_host ? fleet_any_host(&fault->random)->machine
+                                      : server_of(fault)->machine;
     int64_t most = PICK(&fault->random, longest);
     int64_t step = between(&fault->random, -most, most);
 
@@ -555,6 +559,31 @@ static void clock_step(struct fault *fault)
     SAY("the clock of %s steps back", machine->name);
     machine->wall_offset -= step;
     once_clock_was_set(machine, is_host);
+}
+
+/* ---- aimed faults -------------------------------------------------------- */
+
+/*
+ * Again and again, wait until an arbiter has sent etcd a step of the protocol
+ * (aim.h), and inject a short fault before the answer arrives.
+ */
+static void hit_steps(struct fault *fault)
+{
+    static void (*const functions[])(struct fault *) = {
+        pause_arbiter, stall,  kill_arbiter, stop_arbiter,
+        cut_arbiter,   refuse, kill_member};
+    static const int64_t longest[] = {500 * MS, 4 * SECOND, 15 * SECOND};
+    int64_t until = world.now + fault->duration;
+    struct fault hit = *fault;
+
+    while (world.now < until && !task_is_killed()) {
+        int64_t most = PICK(&hit.random, longest);
+
+        hit.duration = between(&hit.random, most / 2, most);
+        hit.target = aim_await_step(&hit.random, world.now + 10 * SECOND);
+        if (hit.target)
+            PICK(&hit.random, functions)(&hit);
+    }
 }
 
 /* ---- running the faults of the plan -------------------------------------- */

@@ -116,6 +116,30 @@ static struct fault draw_fault(const struct plan *plan, size_t part,
     return fault;
 }
 
+/*
+ * In half of the plans, add the faults that provoke races, as the parts from
+ * `part` on. The other plans are needed for the checks of progress, which apply
+ * only after some seconds without a fault.
+ */
+static void add_races(struct plan *plan, size_t part, uint64_t parts)
+{
+    struct hf_sim_random random = world_random("races", 0);
+
+    if (one_in(&random, 2))
+        return;
+    for (enum fault_kind kind = FAULT_ERRATIC;
+         kind < FAULT_KINDS && part < PARTS_MAX; kind++, part++) {
+        bool is_left_out = one_in(&random, kind == FAULT_HIT_STEPS ? 2 : 8);
+
+        if (!is_left_out && (parts >> part & 1))
+            plan->faults[plan->fault_count++] =
+                (struct fault){.kind = kind,
+                               .part = part,
+                               .duration = plan->duration,
+                               .random = world_random("fault", part)};
+    }
+}
+
 void plan_draw(struct plan *plan, uint64_t parts)
 {
     static const int64_t most_faults[] = {3, 6, 12, 24, FAULTS_MAX};
@@ -130,7 +154,7 @@ void plan_draw(struct plan *plan, uint64_t parts)
     *plan = (struct plan){0};
     draw_fleet(plan);
     for (size_t i = 0; i < swarm_size; i++)
-        swarm[i] = (enum fault_kind)between(&random, 0, FAULT_KINDS - 1);
+        swarm[i] = (enum fault_kind)between(&random, 0, FAULT_ERRATIC - 1);
     for (size_t part = 0; part < line_count; part++) {
         if (parts >> part & 1)
             plan->lines[plan->line_count++] = draw_line(plan, part);
@@ -140,6 +164,7 @@ void plan_draw(struct plan *plan, uint64_t parts)
             plan->faults[plan->fault_count++] =
                 draw_fault(plan, part, swarm, swarm_size, has_lasting);
     }
+    add_races(plan, LINES_MAX + fault_count, parts);
 }
 
 uint64_t plan_parts(const struct plan *plan)

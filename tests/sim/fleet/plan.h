@@ -41,6 +41,8 @@ struct fault {
     int64_t at;
     /* NEVER for a fault that lasts until the end of the simulation. */
     int64_t duration;
+    /* The arbiter that the fault is aimed at, or NULL for a random one. */
+    struct server *target;
     /* Chooses the target of the fault, and all other details. */
     struct hf_sim_random random;
 };

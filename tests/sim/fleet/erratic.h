@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Erratic clients obey the safety rules of docs/protocol.md, but none of its
+ * advice. They send each request to a random arbiter, renew in bursts or just
+ * as the lease expires, give up on answers early, repeat old releases, and
+ * often fall silent. lockrun renews early and releases its key, so it seldom
+ * relies on a promise to its end. These clients do so all the time.
+ *
+ * They have keys of their own, and only the checks of promise.h apply to them.
+ */
+#ifndef TESTS_SIM_FLEET_ERRATIC_H
+#define TESTS_SIM_FLEET_ERRATIC_H
+
+#include "tests/sim/fleet/plan.h"
+
+/*
+ * The fault ERRATIC: start some clients, which open sessions for as long as the
+ * fault lasts. A plan has at most one such fault.
+ */
+void erratic_clients(struct fault *fault);
+
+#endif
