@@ -9,18 +9,6 @@
 #include "tests/sim/fleet/records.h"
 #include "tests/sim/fleet/task.h"
 
-enum step {
-    STEP_EPOCH,
-    STEP_GRANT,
-    STEP_RELEASE,
-    STEP_EXPIRY,
-    STEP_REVOCATION,
-    STEP_HAND_OVER,
-    STEP_NEW_TIMEKEEPER,
-    STEP_RENEWAL,
-    STEPS
-};
-
 static const char *const step_names[STEPS] = {
     [STEP_EPOCH] = "a write of the epoch or the store record",
     [STEP_GRANT] = "a grant",
@@ -132,32 +120,42 @@ static void note_unhealthy_etcd(void)
     checker_disturbance();
 }
 
+static int64_t draw_delay(void)
+{
+    static const int64_t longest[] = {30 * MS, SECOND, 2 * SECOND, 5 * SECOND};
+    int64_t most = PICK(&delays.random, longest);
+
+    return between(&delays.random, most / 4, most);
+}
+
 static struct mishap draw_mishap(const struct machine *sender, enum step step)
 {
-    static const int64_t longest[] = {30 * MS, SECOND, 2 * SECOND, 6 * SECOND};
-    static const char *const what[] = {"the request", "the request",
-                                       "the answer", "the watch events",
-                                       "the request, which seems to fail"};
-    int64_t most = PICK(&delays.random, longest);
-    int64_t delay = between(&delays.random, most / 4, most);
-    const struct mishap mishaps[] = {
-        {.request_delay = delay},
-        {.request_delay = delay},
-        {.answer_delay = delay},
-        {.watch_delay = delay},
-        {.request_delay = delay, .is_outcome_unknown = true}};
-    int64_t choice = between(&delays.random, 0, 4);
+    struct mishap mishap = {.is_outcome_unknown = one_in(&delays.random, 8)};
+    int64_t longest;
 
-    world_log(DETAIL_STORY, "FAULT", "%s sends %s; a delay of %.3f s hits %s",
-              sender->name, step_names[step], seconds(delay), what[choice]);
-    delays.last_mishap_ends = MAX(delays.last_mishap_ends, world.now + delay);
+    if (one_in(&delays.random, 4))
+        mishap.answer_delay = draw_delay();
+    else
+        mishap.request_delay = draw_delay();
+    if (one_in(&delays.random, 3))
+        mishap.watch_delay = mishap.request_delay + draw_delay();
+    longest =
+        MAX(mishap.request_delay + mishap.answer_delay, mishap.watch_delay);
+    delays.last_mishap_ends = MAX(delays.last_mishap_ends, world.now + longest);
+    world_log(
+        DETAIL_STORY, "FAULT",
+        "%s sends %s%s; delays: request %.3f s, answer %.3f s, watches %.3f s",
+        sender->name, step_names[step],
+        mishap.is_outcome_unknown ? ", which seems to fail" : "",
+        seconds(mishap.request_delay), seconds(mishap.answer_delay),
+        seconds(mishap.watch_delay));
     note_unhealthy_etcd();
-    return mishaps[choice];
+    return mishap;
 }
 
 void aim_delay_steps(struct fault *fault)
 {
-    static const int percents[] = {0, 10, 50, 90};
+    static const int percents[] = {0, 10, 30, 80};
 
     for (enum step step = 0; step < STEPS; step++)
         delays.percent[step] = PICK(&fault->random, percents);
@@ -190,10 +188,9 @@ static void wake_waiters(const struct machine *sender, enum step step)
     }
 }
 
-struct server *aim_await_step(struct hf_sim_random *random, int64_t until)
+struct server *aim_await_step(enum step step, int64_t until)
 {
-    struct waiter waiter = {.task = task_current(),
-                            .step = (enum step)between(random, 0, STEPS - 1)};
+    struct waiter waiter = {.task = task_current(), .step = step};
 
     LIST_INSERT_HEAD(&waiters, &waiter, entry);
     while (!waiter.server && world.now < until && !task_is_killed())

@@ -10,6 +10,18 @@
 
 #include "tests/sim/fleet/fleet.h"
 
+enum step {
+    STEP_EPOCH,
+    STEP_GRANT,
+    STEP_RELEASE,
+    STEP_EXPIRY,
+    STEP_REVOCATION,
+    STEP_HAND_OVER,
+    STEP_NEW_TIMEKEEPER,
+    STEP_RENEWAL,
+    STEPS
+};
+
 /* What goes wrong with one request to etcd. All zeros mean nothing. */
 struct mishap {
     int64_t request_delay; /* Later requests overtake this one. */
@@ -25,11 +37,11 @@ struct mishap aim_at_request(const struct machine *sender,
                              const struct etcd_request *request);
 
 /*
- * Choose a kind of step at random, and suspend the current task until an
- * arbiter's request for such a step has arrived at etcd. Returns that arbiter's
- * server, or NULL if the time `until` comes first or the task is killed.
+ * Suspend the current task until an arbiter's request for such a step has
+ * arrived at etcd. Returns that arbiter's server, or NULL if the time `until`
+ * comes first or the task is killed.
  */
-struct server *aim_await_step(struct hf_sim_random *random, int64_t until);
+struct server *aim_await_step(enum step step, int64_t until);
 
 /* The fault DELAY_STEPS: while it lasts, some kinds of step have mishaps. */
 void aim_delay_steps(struct fault *fault);

@@ -432,6 +432,17 @@ static void answer_members(const struct member *member, struct hf_buf *to)
     etcd_frame(&answer.base, to);
 }
 
+/* etcd ignores a request for a progress notification while a watch lags. */
+static bool is_ignored(const struct cluster *cluster,
+                       const struct etcd_request *request)
+{
+    const Hf__WatchRequest *watch = (const void *)request->message;
+
+    return request->method == ETCD_WATCH &&
+           watch->is_case == HF__WATCH_REQUEST__IS_PROGRESS &&
+           world.now < cluster->watches_resume_at;
+}
+
 static void answer_locally(struct client_connection *connection, int32_t stream,
                            const struct etcd_request *request)
 {
@@ -468,7 +479,8 @@ static void take_message(struct client_connection *connection, int32_t stream,
     struct call *call;
 
     if (etcd_access_of(&request) == ETCD_LOCAL) {
-        answer_locally(connection, stream, &request);
+        if (!is_ignored(cluster, &request))
+            answer_locally(connection, stream, &request);
         etcd_request_clear(&request);
         return;
     }

@@ -52,7 +52,7 @@ struct cluster {
     struct member *leader; /* NULL while there is no leader. */
     /* The longest time that the disks take to commit one write. */
     int64_t commit_time;
-    /* The watches lag: they get no events unasked before this time. */
+    /* Until this time the watches lag behind the data. */
     int64_t watches_resume_at;
     /* The percentage of the storage quota that the cluster reports as used. */
     int full_percent;

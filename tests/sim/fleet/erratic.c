@@ -10,12 +10,19 @@
 #include <sys/param.h>
 
 #include "api/token.h"
+#include "tests/sim/fleet/aim.h"
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/promise.h"
 #include "tests/sim/fleet/task.h"
 
 #define TTL (10 * SECOND)
-enum { CLIENTS = 6, HOLDS_MAX = 3, ATTEMPTS_MAX = 4, TARGET_SIZE = 512 };
+/*
+ * The first RIVALS clients compete for a few keys, which tests grants and
+ * releases. The others nearly always find their keys free, so they spend their
+ * time on renewals.
+ */
+enum { CLIENTS = 10, RIVALS = 4, RIVAL_KEYS = 2, OTHER_KEYS = 1000 };
+enum { HOLDS_MAX = 3, ATTEMPTS_MAX = 4, TARGET_SIZE = 512 };
 
 struct hold {
     char key[32];
@@ -25,7 +32,7 @@ struct hold {
 };
 
 struct session {
-    char id[80]; /* Empty until the first grant. */
+    char id[HF_SESSION_ID_SIZE]; /* Empty until the first grant. */
     /* When the request was sent that has opened or last renewed the session. */
     int64_t sent_at;
     bool is_unsure;
@@ -37,6 +44,7 @@ struct session {
 
 struct client {
     char name[16];
+    bool is_rival;
     struct hf_sim_random random;
     struct hf_http_client *http;
     size_t address;
@@ -46,8 +54,8 @@ struct client {
 };
 
 static struct host host;
+static struct host intruder;
 static struct client clients[CLIENTS];
-static int64_t key_count;
 static int64_t ends_at;
 
 /* ---- requests ---- */
@@ -140,14 +148,15 @@ static void take_grant(struct client *client, struct hold hold,
 static void acquire(struct client *client)
 {
     struct session *session = &client->session;
-    struct hold hold = {.is_shared = one_in(&client->random, 3)};
+    struct hold hold = {.is_shared = one_in(&client->random, 2)};
     int wait_ms = one_in(&client->random, 2) ? 4000 : 0;
     char target[TARGET_SIZE];
     json_t *body, *answer = NULL;
     int status = 0;
 
     snprintf(hold.key, sizeof(hold.key), "shop/erratic/%d",
-             (int)between(&client->random, 1, key_count));
+             (int)between(&client->random, 1,
+                          client->is_rival ? RIVAL_KEYS : OTHER_KEYS));
     snprintf(hold.grant, sizeof(hold.grant), "%032" PRIx64,
              hf_sim_random_next(&client->random));
     snprintf(target, sizeof(target), "/v1/locks/%s", hold.key);
@@ -224,6 +233,30 @@ static void release(struct client *client)
     repeat_release(client);
 }
 
+/* The arbiter must not confirm a hold under a token that it never had. */
+static void renew_with_wrong_token(struct client *client)
+{
+    client->session.holds[0].token--;
+    renew(client);
+    client->session.holds[0].token++;
+}
+
+/* Another identity tries to release a hold, whose promise stays in force. */
+static void release_as_intruder(struct client *client)
+{
+    const struct hold *hold = &client->session.holds[0];
+    struct hf_http_client *own = client->http;
+    char target[TARGET_SIZE];
+
+    snprintf(target, sizeof(target),
+             "/v1/locks/%s?token=%" PRIu64 "&grant=%s&mode=%s", hold->key,
+             hold->token, hold->grant, mode_of(hold));
+    client->http = http_client_new(&intruder);
+    (void)ask(client, "DELETE", target, NULL, NULL);
+    client->http->ops->close(client->http);
+    client->http = own;
+}
+
 /* ---- behaviour ---- */
 
 static void pause_briefly(struct client *client)
@@ -234,10 +267,14 @@ static void pause_briefly(struct client *client)
     task_sleep(between(&client->random, 0, most));
 }
 
-/* The arbiter's timer runs for the TTL and 1 %. */
-static void await_expiry(const struct client *client)
+/* Renew when an arbiter has just sent etcd the end of the lease. */
+static void renew_at_expiry(struct client *client)
 {
-    task_sleep(MAX(0, client->session.sent_at + TTL + TTL / 100 - world.now));
+    task_sleep(MAX(0, client->session.sent_at + TTL - world.now));
+    (void)aim_await_step(STEP_EXPIRY, world.now + 5 * SECOND);
+    if (one_in(&client->random, 2))
+        pause_briefly(client);
+    renew(client);
 }
 
 /* Use a session until it has no hold left, or abandon it at some point. */
@@ -247,13 +284,18 @@ static void run_session(struct client *client)
 
     *session = (struct session){.sent_at = world.now};
     acquire(client);
-    while (session->hold_count && !one_in(&client->random, 6) &&
+    while (session->hold_count &&
+           !one_in(&client->random, client->is_rival ? 20 : 4) &&
            !task_is_killed()) {
-        if (one_in(&client->random, 8))
-            await_expiry(client);
         pause_briefly(client);
-        if (one_in(&client->random, 6))
+        if (!client->is_rival && one_in(&client->random, 12))
+            renew_at_expiry(client);
+        else if (one_in(&client->random, client->is_rival ? 2 : 12))
             release(client);
+        else if (one_in(&client->random, 50))
+            release_as_intruder(client);
+        else if (one_in(&client->random, 50))
+            renew_with_wrong_token(client);
         else if (one_in(&client->random, 10))
             repeat_release(client);
         else if (one_in(&client->random, 8) && session->hold_count < HOLDS_MAX)
@@ -277,13 +319,12 @@ static void run_client(void *argument)
 
 void erratic_clients(struct fault *fault)
 {
-    static const int64_t key_counts[] = {3, 10, 100};
-
     host.machine = machine_new("erratic");
-    key_count = PICK(&fault->random, key_counts);
+    intruder.machine = machine_new("intruder");
     ends_at = world.now + fault->duration;
     for (size_t i = 0; i < CLIENTS; i++) {
         snprintf(clients[i].name, sizeof(clients[i].name), "erratic%zu", i + 1);
+        clients[i].is_rival = i < RIVALS;
         clients[i].random.state = hf_sim_random_next(&fault->random);
         (void)task_start(host.machine, run_client, &clients[i]);
     }

@@ -6,6 +6,9 @@
  * often fall silent. lockrun renews early and releases its key, so it seldom
  * relies on a promise to its end. These clients do so all the time.
  *
+ * Now and then they send a request that must be refused: a renewal with a wrong
+ * token, or a release under another identity.
+ *
  * They have keys of their own, and only the checks of promise.h apply to them.
  */
 #ifndef TESTS_SIM_FLEET_ERRATIC_H

@@ -580,7 +580,8 @@ static void hit_steps(struct fault *fault)
         int64_t most = PICK(&hit.random, longest);
 
         hit.duration = between(&hit.random, most / 2, most);
-        hit.target = aim_await_step(&hit.random, world.now + 10 * SECOND);
+        hit.target = aim_await_step((enum step)below(&hit, STEPS),
+                                    world.now + 10 * SECOND);
         if (hit.target)
             PICK(&hit.random, functions)(&hit);
     }

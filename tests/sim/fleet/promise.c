@@ -17,25 +17,6 @@ static size_t promise_count, promise_room;
 static int64_t restored_at = INT64_MIN;
 static int64_t suspended_until = INT64_MIN;
 
-/* Return a hold of `key` that was written at `revision`, or NULL. */
-static const Hf__KeyValue *find_hold(const struct etcd_data *data,
-                                     const char *key, bool is_shared,
-                                     int64_t revision)
-{
-    char path[PATH_SIZE];
-    const Hf__KeyValue *hold;
-    size_t at = 0;
-
-    snprintf(path, sizeof(path),
-             is_shared ? RECORD_SHARE "%s//" : RECORD_HOLD "%s", key);
-    while ((hold = etcd_data_next(data, path, &at))) {
-        if (hold->mod_revision == revision &&
-            (is_shared || hold->key.len == strlen(path)))
-            return hold;
-    }
-    return NULL;
-}
-
 /*
  * A hold whose lease has no record is as good as gone, because any arbiter may
  * delete it at any time. The name of that record begins with the id of the etcd
@@ -50,6 +31,28 @@ static bool has_lease_record(const struct etcd_data *data,
     snprintf(prefix, sizeof(prefix), RECORD_LEASE "%012" PRIx64,
              (uint64_t)hold->lease);
     return etcd_data_next(data, prefix, &at) != NULL;
+}
+
+/*
+ * Return whether `key` has a hold that was written at `revision`, and whose
+ * lease has not ended. One commit may write several shared holds; any counts.
+ */
+static bool has_hold(const struct etcd_data *data, const char *key,
+                     bool is_shared, int64_t revision)
+{
+    char path[PATH_SIZE];
+    const Hf__KeyValue *hold;
+    size_t at = 0;
+
+    snprintf(path, sizeof(path),
+             is_shared ? RECORD_SHARE "%s//" : RECORD_HOLD "%s", key);
+    while ((hold = etcd_data_next(data, path, &at))) {
+        if (hold->mod_revision == revision &&
+            (is_shared || hold->key.len == strlen(path)) &&
+            has_lease_record(data, hold))
+            return true;
+    }
+    return false;
 }
 
 static bool is_binding(const struct promise *promise)
@@ -72,22 +75,14 @@ static _Noreturn void fail(const char *check, const struct promise *promise,
 
 static void check_not_ended(const struct promise *promise)
 {
-    const char *what = "the hold is gone";
-
     if (promise->sent_at <= restored_at)
         return;
     for (size_t i = 0; i < fleet.plan.cluster_count; i++) {
-        const struct etcd_data *data = fleet.clusters[i].data;
-        const Hf__KeyValue *hold =
-            find_hold(data, promise->key, promise->is_shared,
-                      (int64_t)hf_token_revision(promise->token));
-
-        if (hold && has_lease_record(data, hold))
+        if (has_hold(fleet.clusters[i].data, promise->key, promise->is_shared,
+                     (int64_t)hf_token_revision(promise->token)))
             return;
-        if (hold)
-            what = "its lease has ended";
     }
-    fail("ended", promise, what);
+    fail("ended", promise, "the hold or its lease has ended");
 }
 
 static void check_not_granted(const struct promise *promise,
@@ -95,9 +90,35 @@ static void check_not_granted(const struct promise *promise,
 {
     int64_t revision = etcd_data_revision(data);
 
-    if (find_hold(data, promise->key, false, revision) ||
-        (!promise->is_shared && find_hold(data, promise->key, true, revision)))
+    if (has_hold(data, promise->key, false, revision) ||
+        (!promise->is_shared && has_hold(data, promise->key, true, revision)))
         fail("granted", promise, "is granted again");
+}
+
+static bool has_just_written(const struct etcd_data *data, const char *prefix)
+{
+    const Hf__KeyValue *record;
+    size_t at = 0;
+
+    while ((record = etcd_data_next(data, prefix, &at))) {
+        if (record->mod_revision == etcd_data_revision(data))
+            return true;
+    }
+    return false;
+}
+
+/* An advance waits only for the promises that were made before its seal. */
+static void check_seal(const struct etcd_data *data)
+{
+    static const char sealed[] = "\"sealed\":true";
+    size_t at = 0;
+    const Hf__KeyValue *epoch = etcd_data_next(data, RECORD_EPOCH, &at);
+
+    if (epoch && epoch->mod_revision < etcd_data_revision(data) &&
+        memmem(epoch->value.data, epoch->value.len, sealed, strlen(sealed)) &&
+        (has_just_written(data, RECORD_HOLD) ||
+         has_just_written(data, RECORD_SHARE)))
+        verdict_fail("sealed", "a key is granted while the store is sealed");
 }
 
 void promise_made(const struct promise *promise)
@@ -133,6 +154,7 @@ void promise_waived(const void *client, uint64_t token)
 
 void promises_check_commit(const struct etcd_data *data)
 {
+    check_seal(data);
     for (size_t i = promise_count; i-- > 0;) {
         if (is_binding(&promises[i])) {
             check_not_granted(&promises[i], data);
