@@ -27,7 +27,7 @@ print-link-tests/sim/fleet:
 
 RELEASE_SUITES += fleet_mutants fleet_coverage
 jobs_fleet_mutants = idle
-suite_fleet_mutants = tests/sim/fleet/mutants/run
+suite_fleet_mutants = tests/sim/fleet/mutants/run tests/sim/fleet/mutants/timekeeper
 needs_fleet_mutants = tests/sim/fleet/simulate
 jobs_fleet_coverage = idle
 suite_fleet_coverage = tests/sim/fleet/coverage
