@@ -86,7 +86,10 @@ tests_lib_libhf_test_a_SOURCES = \
 	tests/lib/sys_fake.h
 
 HF_UNIT_LIBS = tests/lib/libhf_test.a $(CMOCKA_LIBS)
-HF_NTH_MALLOC = -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
+# --wrap does not reach into shared libraries, so these tests link the static ones, whose
+# allocations must fail too. They come before their users, and so need --whole-archive.
+HF_NTH_MALLOC = -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc \
+	-Wl,--whole-archive,-l:libsqlite3.a,-l:libjansson.a,-l:libyaml.a,--no-whole-archive,-lm
 
 tests_unit_test_buf_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_buf_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
