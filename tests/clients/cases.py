@@ -121,6 +121,8 @@ def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(
         fate = dice.choice(["lose request", "lose answer", "repeat", *["pass"] * 7])
         if fate == "repeat":
             exchange.forward()
+            if exchange.kind == "release":
+                released_twice.add(int(exchange.members["token"]))
         answer = DROP if fate == "lose request" else exchange.forward()
         return DROP if fate == "lose answer" else answer
 
@@ -132,10 +134,13 @@ def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(
             time.sleep(0.1)
             assert scene.holder_token(scene.key) == token
             working.release()
-            assert client.release(scene.key) == "ok"
+            # If the proxy has repeated the release, the client sees only the second answer.
+            # It cannot tell that 412 from the answer for a hold that was forced.
+            result = client.release(scene.key)
+            assert result == "ok" or (result == "lost" and token in released_twice)
 
     clients = [scene.client(ttl=15) for _ in range(2)]
-    working, tokens = threading.Lock(), []
+    working, tokens, released_twice = threading.Lock(), [], set()
     scene.proxy.rule = meddle
     with ThreadPoolExecutor() as pool:
         list(pool.map(take_turns, clients))

@@ -5,13 +5,11 @@ The rules of the protocol are in the conformance suite, tests/clients.
 """
 
 import asyncio
-import copy
 import gc
 import os
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
@@ -22,75 +20,35 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
+from fixtures import KEY, WithArbiter
+
 import holdfast
-
-KEY = "t/n/k"
-
-
-class WithArbiter(unittest.TestCase):
-    def setUp(self) -> None:
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.store = f"unix:{self.folder}/socket"
-        options = [f"--store=sqlite:{self.folder}/lock.db", f"--listen={self.store}"]
-        arbiter = subprocess.Popen(
-            ["arbiter", *options, f"--classes={self.folder}"], stderr=subprocess.DEVNULL
-        )
-        self.addCleanup(arbiter.wait)
-        self.addCleanup(arbiter.kill)
-        self.client = self.enterContext(holdfast.Client(self.store))
-
-    def lockctl(self, *arguments: str) -> str:
-        return subprocess.check_output(["lockctl", f"--store={self.store}", *arguments], text=True)
-
-    def end_all_sessions(self) -> None:
-        self.lockctl("epoch", "advance", "--yes", "--now", "--why", "test")
+from holdfast._core import Core
 
 
 class Blocking(WithArbiter):
-    def test_with_records_the_outcome(self) -> None:
+    def test_outcome_is_recorded_only_on_request(self) -> None:
         with self.assertRaises(KeyError), self.client.lock(KEY):
             raise KeyError
-        self.assertIn("exit 1", self.lockctl("history", KEY))
+        self.assertNotIn("exit", self.arbiter.lockctl("history", KEY))
+        with self.client.lock(KEY) as lock:
+            lock.release(3)
+        self.assertIn("exit 3", self.arbiter.lockctl("history", KEY))
 
-    def test_busy_names_the_holder_and_a_minimum_hold_outlasts_the_release(self) -> None:
-        with self.client.lock(KEY, note="mine", min_hold=3600):
-            with self.assertRaises(holdfast.Busy) as busy:
-                self.client.lock(KEY, timeout=0).acquire()
-            self.assertEqual(busy.exception.holders[0].note, "mine")
-        self.assertRaises(holdfast.Busy, self.client.lock(KEY, timeout=0).acquire)
-
-    def test_with_ends_with_the_loss(self) -> None:
-        with self.assertRaises(holdfast.LockLost), self.client.lock(KEY, ttl=6) as lock:
-            self.assertFalse(lock.wait_lost(0))
-            self.end_all_sessions()
-            self.assertTrue(lock.wait_lost(60))
-            self.assertRaises(holdfast.LockLost, lock.check)
-
-    def test_leader_stands_again_after_a_loss(self) -> None:
-        tokens: list[int] = []
-
-        def leader(lock: holdfast.Lock) -> str:
-            tokens.append(lock.token)
-            if len(tokens) == 1:
-                self.end_all_sessions()
-                lock.wait_lost()
-            return "done"
-
-        self.assertEqual(self.client.lead(KEY, leader, ttl=6), "done")
-        self.assertLess(*tokens)
-        self.assertRaises(holdfast.ConfigError, self.client.lead, KEY, leader, lock_class="none")
+    def test_leader_gives_up_if_its_class_is_unknown(self) -> None:
+        self.assertRaises(holdfast.ConfigError, self.client.lead, KEY, print, lock_class="none")
 
     def test_interrupt_leaves_the_queue(self) -> None:
         def interrupt() -> None:
-            while '"waiting":1' not in self.lockctl("ls", "--json"):
+            while '"waiting":1' not in self.arbiter.lockctl("ls", "--json"):
                 time.sleep(0.05)
             signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
 
         signal.signal(signal.SIGINT, signal.default_int_handler)
         with self.client.lock(KEY):
             threading.Thread(target=interrupt).start()
-            self.assertRaises(KeyboardInterrupt, self.client.lock(KEY).acquire)
-        self.client.lock(KEY, timeout=0).acquire()
+            self.assertRaises(KeyboardInterrupt, self.client.lock(KEY, timeout=600).acquire)
+        self.assertTrue(self.client.lock(KEY, timeout=0).acquire())
 
     def test_child_of_fork_holds_nothing_and_releases_nothing(self) -> None:
         with self.client.lock(KEY) as lock:
@@ -98,18 +56,18 @@ class Blocking(WithArbiter):
                 lock.__exit__(None, None, None)
                 os._exit(lock.held)
             self.assertEqual(os.waitpid(child, 0)[1], 0)
-            self.assertIn(KEY, self.lockctl("ls"))
+            self.assertIn(KEY, self.arbiter.lockctl("ls"))
 
-    def test_close_fences(self) -> None:
-        fenced = threading.Event()
-        lock = self.client.lock(KEY, on_fence=fenced.set)
-        lock.acquire()
-        self.client.close()
-        self.assertTrue(fenced.is_set() and not lock.held)
-        self.assertRaises(holdfast.LockLost, lock.release)
+    def test_close_fences_a_block_and_leaves_its_key_taken(self) -> None:
+        fenced, client = threading.Event(), self.arbiter.client()
+        with self.assertRaises(holdfast.LockLost), client.lock(KEY, on_fence=fenced.set) as lock:
+            client.close()
+            self.assertTrue(fenced.is_set() and not lock.held)
+        self.assertTrue(self.client.holders(KEY))
 
     def test_close_may_race_with_close_and_with_acquire(self) -> None:
-        submit = asyncio.run_coroutine_threadsafe
+        self.client.holders(KEY)  # starts the client's thread
+        submit = Core._call_soon
 
         def submit_late(*arguments: Any) -> Any:
             time.sleep(0.1)  # so that the other threads check whether the client is closed
@@ -124,16 +82,16 @@ class Blocking(WithArbiter):
             ended.release()
 
         ended = threading.Semaphore(0)
-        with mock.patch("asyncio.run_coroutine_threadsafe", submit_late):
-            for work in self.client.close, self.client.close, acquire:
+        with mock.patch.object(Core, "_call_soon", submit_late):
+            for work in acquire, self.client.close, self.client.close:
                 threading.Thread(target=run, args=[work], daemon=True).start()
             self.assertTrue(all(ended.acquire(timeout=30) for _ in range(3)))
 
     def test_exit_in_a_callback_does_not_end_the_renewals(self) -> None:
         lock = self.client.lock(KEY, ttl=6, on_fence=sys.exit)
         lock.acquire()
-        with self.assertLogs("holdfast"):
-            self.end_all_sessions()
+        with self.assertLogs("holdfast", "ERROR"):
+            self.arbiter.lose(KEY)
             lock.wait_lost()
             self.assertRaises(holdfast.LockLost, lock.release)
 
@@ -148,8 +106,10 @@ class Blocking(WithArbiter):
     def test_two_releases_at_once_keep_the_other_keys_of_the_session(self) -> None:
         session = self.client.session()
         with session.lock("t/n/other") as other:
-            with suppress(holdfast.LockLost), session.lock(KEY) as lock:
-                copy.copy(lock).release()  # like a thread that has just passed the same checks
+            with session.lock(KEY) as lock:
+                use = lock._use
+                assert use
+                use.core.submit(use.release)  # like a thread that has just passed the same checks
             self.assertTrue(other.held)
 
     def test_host_names_are_looked_up_after_the_main_thread_has_ended(self) -> None:
@@ -172,7 +132,7 @@ class Blocking(WithArbiter):
     def test_mistakes_are_reported_at_once(self) -> None:
         self.assertRaises(holdfast.Invalid, self.client.lock, "t/n/../k")
         self.assertRaises(TypeError, self.client.lock, KEY, timeuot=1)
-        config = Path(self.folder, "holdfast.yml")
+        config = Path(self.arbiter.folder, "holdfast.yml")
         os.environ.pop("HOLDFAST_STORE", None)
         for text in (
             "",
@@ -187,28 +147,20 @@ class Blocking(WithArbiter):
 
 class Asyncio(WithArbiter, unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
-        self.locks = await self.enterAsyncContext(holdfast.AsyncClient(self.store))
-
-    async def test_fence_cancels_the_block(self) -> None:
-        with self.assertRaises(holdfast.LockLost):
-            async with self.locks.lock(KEY, ttl=6):
-                self.end_all_sessions()
-                await asyncio.sleep(60)
-                self.fail("the block goes on")
-        await asyncio.sleep(0)  # no cancellation is left over
+        self.locks = await self.enterAsyncContext(holdfast.AsyncClient(self.arbiter.store))
 
     async def test_cancellation_by_others_stays_one_and_releases(self) -> None:
         with self.assertRaises(TimeoutError):
             async with asyncio.timeout(None) as limit, self.locks.lock(KEY):
                 limit.reschedule(0)
                 await asyncio.sleep(60)
-        await self.locks.lock(KEY, timeout=0).acquire()
+        self.assertTrue(await self.locks.lock(KEY, timeout=0).acquire())
 
     async def test_cancelled_wait_logs_nothing(self) -> None:
         with self.assertNoLogs("asyncio", "ERROR"):
             async with self.locks.lock(KEY):
                 with suppress(TimeoutError):
-                    await asyncio.wait_for(self.locks.lock(KEY).acquire(), 0.1)
+                    await asyncio.wait_for(self.locks.lock(KEY).acquire(timeout=600), 0.1)
             gc.collect()
 
     async def test_release_wakes_wait_lost(self) -> None:
@@ -242,7 +194,7 @@ class Asyncio(WithArbiter, unittest.IsolatedAsyncioTestCase):
         async def leader(lock: holdfast.AsyncLock) -> None:
             tokens.append(lock.token)
             if len(tokens) == 1:
-                self.end_all_sessions()
+                self.arbiter.lose(KEY)
                 await asyncio.sleep(60)
 
         await self.locks.lead(KEY, leader, ttl=6)

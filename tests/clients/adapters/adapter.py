@@ -12,7 +12,6 @@ import threading
 import holdfast
 
 KINDS = {
-    holdfast.Busy: "busy",
     holdfast.Cancelled: "cancelled",
     holdfast.ConfigError: "config",
     holdfast.Denied: "denied",
@@ -59,6 +58,12 @@ class Adapter:
         )
         return self.locks[key]
 
+    def report(self, key, is_granted):
+        if is_granted:
+            say("granted", key, self.locks[key].token)
+        else:
+            say("refused", key, "busy")
+
     def ask(self, key):
         lock = self.locks[key]
         say("state", key, "held" if lock.held else "not-held", int(lock.remaining * 1000))
@@ -77,8 +82,7 @@ class Blocking(Adapter):
         event = {"acquire": "refused", "release": "released"}.get(command, "sql")
         try:
             if command == "acquire":
-                self.new_lock(key, *arguments).acquire()
-                say("granted", key, self.locks[key].token)
+                self.report(key, self.new_lock(key, *arguments).acquire())
                 return
             if command == "release":
                 self.locks[key].release()
@@ -115,8 +119,7 @@ class Asyncio(Adapter):
         event = {"acquire": "refused", "release": "released"}.get(command, "sql")
         try:
             if command == "acquire":
-                await self.new_lock(key, *arguments).acquire()
-                say("granted", key, self.locks[key].token)
+                self.report(key, await self.new_lock(key, *arguments).acquire())
                 return
             if command == "release":
                 await self.locks[key].release()

@@ -5,6 +5,7 @@ All of this module runs in the client's thread.
 """
 
 import asyncio
+import logging
 import math
 import os
 import re
@@ -16,11 +17,12 @@ from dataclasses import dataclass
 
 from ._clock import now, to_ms
 from ._core import CLEAN_UP_LIMIT, Core
-from ._endpoint import Answer, Members, Request
-from ._errors import Busy, Cancelled, Holder, HoldfastError, Invalid, LockLost, Unavailable
-from ._lease import Hold, Lease, Signals
+from ._endpoint import HEDGE_AFTER, Answer, Members, Request
+from ._errors import Busy, Holder, HoldfastError, Invalid, LockLost, Unavailable
+from ._lease import Hold, Lease
 from ._transport import has_ttl, is_done, is_failure
 
+ANSWER_ALLOWANCE = 1.0  # seconds after a timeout in which the arbiter's last answer may arrive
 _LOST_SESSIONS_MAX = 5  # sessions that may be lost after the wait has ended
 _LONGEST_POLL = 30.0
 _SEGMENT = re.compile(r"(?!\.\.?$)[A-Za-z0-9._@:+=%-]{1,128}")
@@ -51,7 +53,6 @@ class Wanted:
     ttl: float | None
     timeout: float | None
     mode: str
-    min_hold: float
     note: str
 
 
@@ -64,7 +65,7 @@ class Leases:
         self._leases: list[Lease] = []
         self._choosing = asyncio.Lock()
 
-    async def join(self, key: str, avoid: set[Lease]) -> tuple[Lease, bool]:
+    async def join(self, key: str, avoid: set[Lease], hedge_after: float) -> tuple[Lease, bool]:
         """Makes the caller a user of a lease that has room for the key and is not in `avoid`.
 
         Returns the lease, and whether it was opened for this key.
@@ -79,6 +80,7 @@ class Leases:
                 if lease not in avoid and lease.join(key):
                     return lease, False
             request = Request("POST", "sessions", lambda: {**self._members, "for_key": key}, fits)
+            request.hedge_after = hedge_after
             answer = await self._core.transport.call(request)
             self._leases.append(Lease(self._core, answer.members, answer.sent_at, key))
             return self._leases[-1], True
@@ -87,16 +89,17 @@ class Leases:
 class Acquisition:
     """The state of one call of `acquire`."""
 
-    def __init__(self, core: Core, leases: Leases | None, wanted: Wanted, signals: Signals) -> None:
+    def __init__(self, core: Core, leases: Leases | None, wanted: Wanted, asked_at: float) -> None:
         """If `leases` is None, the arbiter opens a session together with the grant."""
         self._core = core
         self._leases = leases
         self._wanted = wanted
-        self._signals = signals
+        self._asked_at = asked_at
         self._ttl = wanted.ttl
         self._wait_until = -math.inf
-        self._task: asyncio.Task[Hold] | None = None
-        self._is_cancelled = False
+        # A short timeout must leave time to get past an arbiter that is silent.
+        self._hedge_after = min(((wanted.timeout or math.inf) + ANSWER_ALLOWANCE) / 3, HEDGE_AFTER)
+        self._queued: Answer | None = None  # the last answer that said to go on waiting
         self._other_clusters: set[Lease] = set()
         # The grant id is a random id by which the arbiters recognize copies of one request.
         # Each attempt has a new grant id, and may use another lease.
@@ -104,37 +107,21 @@ class Acquisition:
         self._lease: Lease | None = None
         self._is_new_lease = False
 
-    async def run(self) -> Hold:
-        if self._is_cancelled:
-            raise Cancelled(f"the wait for {self._wanted.key} was cancelled")
-        self._task = self._core.spawn(self._get_key())
-        await asyncio.wait([self._task])
-        if self._task.cancelled():
-            raise Cancelled(f"the wait for {self._wanted.key} was cancelled")
-        return self._task.result()
-
-    async def cancel(self) -> None:
-        if self._task and not self._is_cancelled:
-            self._task.cancel()
-        self._is_cancelled = True
-
-    async def abandon(self) -> None:
-        """Cancels the wait because its caller has gone, and releases the key if it was granted."""
-        await self.cancel()
-        if self._task:
-            await asyncio.wait([self._task])
-            if not self._task.cancelled() and not self._task.exception():
-                with suppress(HoldfastError):
-                    await self._task.result().release({})
+    def timeout_error(self) -> HoldfastError:
+        """Returns the error for a timeout that has passed without a final answer."""
+        key, failure = self._wanted.key, self._core.transport.last_failure
+        if self._queued and not failure:
+            return _busy(key, self._queued)
+        return Unavailable(f"cannot get {key} in time: {failure or 'no arbiter has answered'}")
 
     @property
     def _is_waiting(self) -> bool:
         return now() < self._wait_until
 
-    async def _get_key(self) -> Hold:
-        asked_at, timeout = now(), self._wanted.timeout
+    async def run(self) -> Hold:
+        asked_at, timeout = self._asked_at, self._wanted.timeout
         if timeout != 0:
-            rules = await self._core.describe(self._wanted.lock_class)
+            rules = await self._core.describe(self._wanted.lock_class, self._hedge_after)
             self._ttl = self._ttl or rules["ttl_default_ms"] / 1000
             longest = rules.get("wait_max_ms", 0) / 1000
             self._wait_until = asked_at + (longest if timeout is None else min(timeout, longest))
@@ -147,11 +134,18 @@ class Acquisition:
             except HoldfastError as error:
                 if error.status == 421 and self._lease and not self._is_new_lease:  # L8
                     self._other_clusters.add(self._lease)
-                elif not (is_failure(error) and self._is_waiting):
+                elif not self._retries_after(error):
                     raise
         raise Unavailable(
             f"sessions keep ending before {self._wanted.key} is granted; use a longer TTL"
         )
+
+    def _retries_after(self, error: HoldfastError) -> bool:
+        """Tells whether the wait goes on. If so, the program gets no error, so it is logged."""
+        goes_on = is_failure(error) and self._is_waiting
+        if goes_on:
+            self._core.log.write(logging.WARNING, f"still asking for {self._wanted.key}: {error}")
+        return goes_on
 
     async def _attempt(self) -> Hold:
         """Asks for the key with one grant id.
@@ -162,9 +156,12 @@ class Acquisition:
         self._grant_id = secrets.token_hex(16)  # S2
         self._lease = None
         if self._leases:
-            self._lease, self._is_new_lease = await self._leases.join(key, self._other_clusters)
+            self._lease, self._is_new_lease = await self._leases.join(
+                key, self._other_clusters, self._hedge_after
+            )
             self._ttl = self._lease.ttl
         request = Request("POST", f"locks/{key}", self._members, self._fits)
+        request.hedge_after = self._hedge_after
         first_sent_at = now()  # S4
         answer = None
         try:
@@ -194,11 +191,10 @@ class Acquisition:
             "mode": self._wanted.mode,
             "ttl_ms": to_ms(self._ttl or 0),
             "wait_ms": to_ms(max(self._wait_until - now(), 0)),
-            "hold_min_ms": to_ms(self._wanted.min_hold),
             "owner_id": self._core.owner_id,
             "host": _cut(socket.gethostname(), 64),
             "pid": os.getpid(),
-            "uid": os.geteuid(),
+            "uid": os.geteuid() if hasattr(os, "geteuid") else None,
             "program": _cut(os.path.basename(sys.argv[0]), 128),
             "note": _cut(self._wanted.note, 200),
         }
@@ -232,13 +228,14 @@ class Acquisition:
             try:
                 answer = await self._core.transport.call(request)
             except Unavailable as error:
-                if is_failure(error) and self._is_waiting:
+                if self._retries_after(error):
                     continue
                 raise
             if answer.status == 201:
                 return answer
             if answer.status == 409:
                 raise _busy(self._wanted.key, answer)
+            self._queued = answer
             request.poll = min((self._ttl or math.inf) / 6, _LONGEST_POLL)
 
     async def _verify(self, answer: Answer, first_sent_at: float) -> Hold:
@@ -259,7 +256,6 @@ class Acquisition:
         except BaseException:
             hold.drop()
             raise
-        hold.signals = self._signals
         return hold
 
     async def _withdraw(self, token: str) -> None:
@@ -275,17 +271,25 @@ class Acquisition:
             await self._core.clean_up(request, CLEAN_UP_LIMIT, session_ended)
 
 
+async def hold_records(core: Core, key: str) -> list[Members]:
+    """Asks an arbiter for the holds of a key, without its waiters."""
+    request = Request("GET", f"locks/{key}", dict, lambda answer: answer.status == 200)
+    records = (await core.transport.call(request)).members.get("holders", [])
+    return [record for record in records if record.get("kind") in ("hold", "share")]
+
+
+def holder_of(record: Members) -> Holder:
+    return Holder(
+        identity=record.get("identity", ""),
+        host=record.get("host", ""),
+        program=record.get("program", ""),
+        pid=record.get("pid", 0),
+        note=record.get("note", ""),
+    )
+
+
 def _busy(key: str, answer: Answer) -> Busy:
-    holders = [
-        Holder(
-            identity=holder.get("identity", ""),
-            host=holder.get("host", ""),
-            program=holder.get("program", ""),
-            pid=holder.get("pid", 0),
-            note=holder.get("note", ""),
-        )
-        for holder in answer.members.get("holders", [])
-    ]
+    holders = [holder_of(record) for record in answer.members.get("holders", [])]
     by = "".join(f" by {h.program} (pid {h.pid}) on {h.host}" for h in holders[:1])
     error = Busy(f"{key} is taken{by}")
     error.holders, error.status = holders, answer.status

@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the blocking lock and the asyncio lock have in common."""
 
+import asyncio
+import math
+import threading
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future
 from contextlib import contextmanager
-from typing import TypedDict
+from dataclasses import replace
+from typing import Any, TypedDict
 
-from ._acquire import Acquisition, Leases, Wanted, complete_key
-from ._clock import now, to_ms
-from ._core import Core
-from ._errors import Closed, ConfigError, Denied, HoldfastError, Invalid, LockLost, StaleToken
-from ._lease import Hold, Signals
-
-CLAIM = "SELECT holdfast.claim(%s, %s, %s)"
-GUARD = "SELECT holdfast.guard(%s, %s, %s)"
-READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
+from ._acquire import Leases, Wanted, complete_key, hold_records, holder_of
+from ._errors import Closed, ConfigError, Denied, Holder, Invalid, LockLost
+from ._lease import Hold
+from ._runtime import Runtime
+from ._sync import PerProcess, Result
+from ._use import Turns, Use
 
 ELECTION_PAUSE = 1.0  # seconds before `lead` asks again; prevents a busy loop
 ERRORS_THAT_LAST = (ConfigError, Denied, Invalid)
@@ -25,11 +25,10 @@ class LockOptions(TypedDict, total=False):
 
     timeout: float | None
     """How long to wait while others hold the key: 0 tries once, and None, the default, waits
-    for as long as the class allows."""
+    for as long as the class allows. A timeout above 0 is kept to within a second, even if no
+    arbiter answers."""
     shared: bool
     """Other shared holders may have the key at the same time."""
-    min_hold: float
-    """The key stays taken for this long after the grant, even if it is released."""
     note: str
     """Up to 200 bytes that lockctl shows with the lock."""
     on_doubt: Callable[[bool], object]
@@ -40,11 +39,46 @@ class LockOptions(TypedDict, total=False):
     acquire or release."""
 
 
+def _checked_timeout(timeout: float | None) -> float | None:
+    if timeout is None or timeout in (-1, math.inf):  # threading.Lock uses -1
+        return None
+    if not timeout >= 0:
+        raise ValueError(f"a timeout must be at least 0, or -1 for none, not {timeout}")
+    return timeout
+
+
+def ask_for_holders(runtime: Runtime, name: str) -> Result[list[Holder]]:
+    core, key = runtime.core(), complete_key(name)
+
+    async def ask() -> list[Holder]:
+        return [holder_of(record) for record in await hold_records(core, key)]
+
+    return core.submit(ask)
+
+
+@contextmanager
+def lost_if_closed() -> Iterator[None]:
+    """Reports the release of a lock whose client is closed as a loss."""
+    try:
+        yield
+    except Closed:
+        raise LockLost("the client is closed") from None
+
+
+class BaseSession:
+    def __init__(self, runtime: Runtime, lock_class: str, ttl: float | None) -> None:
+        self._runtime, self._lock_class, self._ttl = runtime, lock_class, ttl
+        self._leases: PerProcess[Leases] = PerProcess()
+
+    def _own_leases(self) -> Leases:
+        return self._leases.get(lambda: Leases(self._runtime.core(), self._lock_class, self._ttl))
+
+
 class BaseLock:
     def __init__(
         self,
-        core: Core,
-        leases: Leases | None,
+        runtime: Runtime,
+        session: BaseSession | None,
         key: str,
         lock_class: str,
         ttl: float | None,
@@ -52,21 +86,18 @@ class BaseLock:
     ) -> None:
         if unknown := options.keys() - LockOptions.__annotations__.keys():
             raise TypeError(f"a lock has no option {min(unknown)!r}")
-        self._core = core
-        self._leases = leases
+        self._runtime = runtime
+        self._session = session
         self._options = options
         self._wanted = Wanted(
             key=complete_key(key),
             lock_class=lock_class,
             ttl=ttl,
-            timeout=options.get("timeout"),
+            timeout=_checked_timeout(options.get("timeout")),
             mode="shared" if options.get("shared") else "",
-            min_hold=options.get("min_hold", 0),
             note=options.get("note", ""),
         )
-        self._acquisition: Acquisition | None = None
-        self._hold: Hold | None = None
-        self._asked_at = self._granted_at = 0.0
+        self._turns: PerProcess[Turns] = PerProcess()
 
     @property
     def key(self) -> str:
@@ -114,66 +145,57 @@ class BaseLock:
         if error := self._granted().state().error:
             raise type(error)(*error.args)
 
+    def locked(self) -> bool:
+        """The same as `held`, under the name that `threading.Lock` uses.
+
+        To learn whether others hold the key, use the client's method `holders`.
+        """
+        return self.held
+
+    @property
+    def _use(self) -> Use | None:
+        turns = self._turns.peek()
+        return turns.current if turns else None
+
+    @property
+    def _hold(self) -> Hold | None:
+        use = self._use
+        return use.hold if use else None
+
     def _granted(self) -> Hold:
-        if self._hold is None:
+        if hold := self._hold:
+            return hold
+        raise Invalid(f"the lock on {self.key} is not acquired")
+
+    def _new_use(
+        self,
+        caller: threading.Thread | asyncio.Task[Any],
+        blocking: bool = True,
+        timeout: float | None = None,
+    ) -> Use:
+        wanted = self._wanted
+        if not blocking:
+            if _checked_timeout(timeout) is not None:
+                raise ValueError("a call with blocking=False cannot have a timeout")
+            wanted = replace(wanted, timeout=0)
+        elif timeout is not None:
+            wanted = replace(wanted, timeout=_checked_timeout(timeout))
+        leases = self._session._own_leases() if self._session else None
+        return Use(self._runtime.core(), self._turns.get(Turns), leases, wanted, caller)
+
+    def _begin_release(self, status: int | None) -> Result[None]:
+        if status is not None and not 0 <= status <= 255:
+            raise Invalid("the status must be from 0 to 255")
+        use = self._use
+        if use is None or use.hold is None:
             raise Invalid(f"the lock on {self.key} is not acquired")
-        return self._hold
+        return use.core.submit(lambda: use.release(status))
 
-    def _begin_acquire(self, signals: Signals) -> tuple[Acquisition, Future[Hold]]:
-        if self._acquisition or self._hold:
-            raise Invalid(f"this lock on {self.key} is in use; release it first")
-        acquisition = Acquisition(self._core, self._leases, self._wanted, signals)
-        self._asked_at = now()
-        granted = self._core.submit(acquisition.run)
-        self._acquisition = acquisition
-        return acquisition, granted
+    def _guard_values(self) -> tuple[str, str, str]:
+        hold = self._granted()
+        return self.key, str(hold.token), hold.lease.id
 
-    def _take(self, hold: Hold) -> None:
-        self._hold, self._granted_at = hold, now()
-
-    def _begin_release(self, status: int | None) -> Future[None]:
-        """Starts the release. The future raises LockLost if the lock was lost before."""
-        hold, outcome = self._granted(), {}
-        lost = hold.state().error
-        if status is not None:
-            if not 0 <= status <= 255:
-                raise Invalid("the status must be from 0 to 255")
-            outcome = {
-                "outcome": "lost" if lost else "exit",
-                "status": status,
-                "ran_ms": to_ms(now() - self._granted_at),
-                "waited_ms": to_ms(self._granted_at - self._asked_at),
-            }
-
-        async def release() -> None:
-            try:
-                await hold.release(outcome)
-            except HoldfastError:
-                if not lost:
-                    raise
-            if lost:
-                raise type(lost)(*lost.args)
-
-        try:
-            released = self._core.submit(release)
-        except Closed:
-            released = Future()
-            released.set_exception(LockLost("the client is closed"))
-        self._hold = None
-        return released
-
-    @contextmanager
-    def _presenting(self) -> Iterator[tuple[str, str, str]]:
-        """Yields the parameters for CLAIM and GUARD, and turns a refusal into StaleToken."""
-        try:
-            yield self.key, str(self.token), self.session_id
-        except Exception as error:
-            if getattr(error, "sqlstate", None) == "LK001":
-                raise StaleToken(str(error)) from error
-            raise
-
-    def _check_claim(self, transaction_status: int) -> None:
+    def _claim_values(self) -> tuple[str, str, str]:
         if self._wanted.mode:
             raise Invalid(f"a shared holder of {self.key} cannot claim it")
-        if transaction_status:
-            raise Invalid("a claim needs a transaction of its own; commit or roll back first")
+        return self._guard_values()

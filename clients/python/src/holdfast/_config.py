@@ -4,6 +4,8 @@
 import os
 import re
 import ssl
+import sys
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -88,6 +90,19 @@ def _require_spiffe_id(context: ssl.SSLContext, ids: list[str]) -> None:
     context.sslobject_class = Connection
 
 
+def _load_certificate(context: ssl.SSLContext, pem: str) -> None:
+    if sys.platform == "linux":
+        # The ssl module loads keys only from files. A memfd keeps the key off the disk.
+        with open(os.memfd_create("holdfast"), "w") as file:
+            print(pem, file=file, flush=True)
+            context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+    else:
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder, "own.pem")
+            path.write_text(f"{pem}\n")
+            context.load_cert_chain(path)
+
+
 def tls_context(settings: dict[str, Any], path: Path) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
@@ -101,10 +116,7 @@ def tls_context(settings: dict[str, Any], path: Path) -> ssl.SSLContext:
                 raise ValueError("arbiter_id needs the setting ca")
             _require_spiffe_id(context, str(settings["arbiter_id"]).split(","))
         if own:
-            # The ssl module loads keys only from files. A memfd keeps the key off the disk.
-            with open(os.memfd_create("holdfast"), "w") as file:
-                print(own, file=file, flush=True)
-                context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+            _load_certificate(context, own)
     except (OSError, ValueError) as error:
         raise ConfigError(f"cannot use the credentials of {path}: {error}") from error
     return context

@@ -5,6 +5,8 @@ The thread has an event loop of its own, also for the asyncio client. So leases 
 and fences are signalled while the program blocks.
 """
 
+from __future__ import annotations
+
 import asyncio
 import os
 import secrets
@@ -13,21 +15,43 @@ import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from ._clock import now
-from ._config import addresses, config_path
-from ._endpoint import Answer, Members, Request
+from ._endpoint import Answer, Endpoint, Members, Request
 from ._errors import Closed, HoldfastError, Invalid, Unavailable
+from ._log import BackgroundLog
+from ._sync import Result
 from ._transport import Transport
+
+if TYPE_CHECKING:
+    from ._use import Use
 
 T = TypeVar("T")
 
 CLEAN_UP_LIMIT = 2.0  # seconds to wait for a withdrawal, or for the closing of a session
 _CLASS_LIFETIME = 10.0  # seconds for which the settings of a class are cached
 
+# A child of fork keeps its parent's cores in this set. If they were collected, they might remove
+# their sockets from the epoll instance that the child shares with its parent.
+running_cores: set[Core] = set()
+
+
+def _raise_closed() -> NoReturn:
+    raise Closed("this client is closed")
+
 
 class _Loop(asyncio.SelectorEventLoop):
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        """Keeps a harmless error of anyio, which httpx uses, out of the program's log.
+
+        If an answer arrives on a Unix socket just as its request is cancelled, anyio sets the
+        result of a cancelled future.
+        """
+        is_late = isinstance(context.get("exception"), asyncio.InvalidStateError)
+        if not (is_late and "Future.set_result" in context["message"]):
+            super().default_exception_handler(context)
+
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
         """Looks up a host name in a new thread.
 
@@ -48,9 +72,10 @@ class _Loop(asyncio.SelectorEventLoop):
 
 
 class Core:
-    def __init__(self, store: str | None, config: str | os.PathLike[str] | None) -> None:
-        path = config_path(config)
-        self.transport = Transport(addresses(store, path), path)
+    def __init__(self, endpoints: list[Endpoint]) -> None:
+        self.log = BackgroundLog()
+        self.transport = Transport(endpoints, self.log)
+        self.uses: set[Use] = set()  # the locks that are held or awaited
         self.secret = secrets.token_hex(16)  # keeps other processes from using our sessions
         # A class (a named set of rules for locks) can have a duplicate window: a time after
         # each grant in which the same job is refused on other hosts, so that it runs on
@@ -60,11 +85,16 @@ class Core:
         self._classes: dict[str, Answer] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
         self._pid = os.getpid()
-        self._is_closed = False
-        # Protects _is_closed. It is reentrant because a signal handler may call close.
-        self._mutex = threading.RLock()
+        self._unfinished: set[Result[Any]] = set()
+        self._stops_when_idle = False
+        self._must_stop = asyncio.Event()
+        self._closer: object = None
         self._loop = _Loop()
-        self._thread = threading.Thread(target=self._loop.run_forever, name="holdfast", daemon=True)
+        self._thread = threading.Thread(target=self._run, name="holdfast-client", daemon=True)
+
+    # ---- These methods are for the program's threads.
+
+    def start(self) -> None:
         self._thread.start()
 
     @property
@@ -72,32 +102,81 @@ class Core:
         """True in a child of fork, which lacks the client's thread and must not release keys."""
         return os.getpid() != self._pid
 
-    def submit(self, work: Callable[[], Coroutine[Any, Any, T]]) -> Future[T]:
-        """Runs the work in the client's thread. Only other threads may call this."""
-        if self.is_inherited:
-            raise Invalid("this client belongs to the parent process; after a fork, make a new one")
+    def submit(self, work: Callable[[], Coroutine[Any, Any, T]]) -> Result[T]:
+        """Runs the work in the client's thread. The result raises Closed if that has stopped."""
+        self._refuse_callback()
+        result: Result[T] = Result()
+        self._unfinished.add(result)
+        if not self._call_soon(lambda: self._begin(work, result)):
+            self._unfinished.discard(result)
+            result.finish(_raise_closed)
+        return result
+
+    def close(self, caller: object) -> None:
+        """Releases or fences all locks, ends all waits, and stops the client's thread.
+
+        `caller` is the thread or task whose locks may be released.
+        """
+        self._refuse_callback()
+        self._closer = caller
+        self._call_soon(self._must_stop.set)
+        self._thread.join()
+
+    def stop_when_idle(self) -> None:
+        """Makes the client's thread stop once no lock is in use. Does not wait."""
+        self._stops_when_idle = True
+        if not self.is_inherited:
+            self._call_soon(self._stop_if_idle)
+
+    def _refuse_callback(self) -> None:
         if threading.current_thread() is self._thread:
             raise Invalid("a callback must not acquire or release")
-        with self._mutex:
-            if self._is_closed:
-                raise Closed("this client is closed")
-            return asyncio.run_coroutine_threadsafe(work(), self._loop)
 
-    def close(self) -> None:
-        """Fences all locks, ends all waits, and stops the client's thread."""
-        if self.is_inherited:
-            return
-        with self._mutex:  # no work may be submitted after _stop
-            if self._is_closed:
-                return
-            stopped = self.submit(self._stop)
-            self._is_closed = True
-        stopped.result()
-        self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join()
-        self._loop.close()
+    def _call_soon(self, callback: Callable[[], None]) -> bool:
+        """Returns False if the client's thread has stopped."""
+        try:
+            self._loop.call_soon_threadsafe(callback)
+        except RuntimeError:
+            if not self._loop.is_closed():
+                raise
+            return False
+        return True
 
-    async def _stop(self) -> None:
+    # ---- These methods run in the client's thread.
+
+    def _run(self) -> None:
+        running_cores.add(self)
+        try:
+            self._loop.run_until_complete(self._serve())
+        finally:
+            self._loop.close()
+            for result in self._unfinished.copy():
+                result.finish(_raise_closed)
+            self.log.close()
+            running_cores.discard(self)
+
+    def _begin(self, work: Callable[[], Coroutine[Any, Any, T]], result: Result[T]) -> None:
+        def finish(task: asyncio.Task[T]) -> None:
+            task.exception()  # if the caller has gone, asyncio would log an unread exception
+            self._unfinished.discard(result)
+            result.finish(task.result)
+
+        if not self._must_stop.is_set():
+            asyncio.create_task(work()).add_done_callback(finish)
+
+    def forget(self, use: Use) -> None:
+        self.uses.discard(use)
+        self._stop_if_idle()
+
+    def _stop_if_idle(self) -> None:
+        if self._stops_when_idle and not self.uses:
+            self._must_stop.set()
+
+    async def _serve(self) -> None:
+        await self._must_stop.wait()
+        for use in self.uses:
+            use.cancel()
+        await asyncio.gather(*(use.release_on_close(self._closer) for use in self.uses if use.hold))
         for task in self._tasks:
             task.cancel()
         # Cancelled acquisitions withdraw their requests. That has a time limit, so wait for it.
@@ -112,7 +191,7 @@ class Core:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    async def describe(self, name: str) -> Members:
+    async def describe(self, name: str, hedge_after: float) -> Members:
         """Returns the settings of a class, from the cache or from an arbiter."""
         known = self._classes.get(name)
         if known is None or now() - known.sent_at > _CLASS_LIFETIME:
@@ -122,6 +201,7 @@ class Core:
                     f"classes/{name}",
                     dict,
                     lambda answer: answer.status == 200 and "ttl_default_ms" in answer.members,
+                    hedge_after=hedge_after,
                 )
             )
         return known.members

@@ -17,6 +17,7 @@ from ._config import read_settings, tls_context
 
 Members = dict[str, Any]
 
+HEDGE_AFTER = 4.0  # seconds
 _IDLE_CONNECTIONS_MAX = 256
 # How many connections to one address are opened at a time. Hundreds of TLS handshakes at once
 # would all time out together, and would delay the renewals.
@@ -50,7 +51,7 @@ class Request:
     """
     poll: float = 0
     """How many seconds the arbiter may delay its answer to a waiter."""
-    hedge_after: float = 4
+    hedge_after: float = HEDGE_AFTER
     """If there is no answer this many seconds after `poll`, the next arbiter is asked too."""
     is_renewal: bool = False
     """A renewal never queues for a connection, and fails when each address has failed once."""

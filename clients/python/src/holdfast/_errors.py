@@ -56,6 +56,10 @@ class Invalid(HoldfastError):
     """A wrong argument, or a call at the wrong time, such as a release before the acquisition."""
 
 
+class Deadlock(Invalid):
+    """The caller would wait without a timeout for a key that it holds itself."""
+
+
 class Closed(Invalid):
     """The client is closed."""
 

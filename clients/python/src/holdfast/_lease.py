@@ -7,7 +7,6 @@ Other threads may call `Hold.state`. Everything else runs in the client's thread
 import asyncio
 import logging
 import math
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -17,6 +16,7 @@ from ._clock import now
 from ._core import CLEAN_UP_LIMIT, Core
 from ._endpoint import Answer, Members, Request
 from ._errors import HoldfastError, LockLost, Revoked, Unavailable
+from ._log import logger
 from ._transport import RETRY_FOR, TIME_LIMIT, has_ttl, is_done
 
 _HOLDS_MAX = 500  # L8
@@ -48,7 +48,7 @@ def _signal(callback: Callable[[], object]) -> None:
     try:
         callback()
     except BaseException:  # SystemExit would end the thread that renews all leases
-        logging.getLogger("holdfast").exception("a callback has failed")
+        logger.exception("a callback has failed")
 
 
 class Hold:
@@ -66,7 +66,6 @@ class Hold:
         self._error: HoldfastError | None = None
         self._stop_by = math.inf
         self._slow_answers = 0
-        self._is_released = False
 
     @property
     def is_fenced(self) -> bool:
@@ -78,24 +77,21 @@ class Hold:
         This reads the clock, because after a pause the program may run before the client's thread
         has signalled the fence (S7).
         """
-        if self.lease.core.is_inherited:
-            return State(LockLost("the lock belongs to the parent process"), True, 0)
-        with self.lease.mutex:
-            error = self._error
-            if error is None and now() >= self.lease.fence_at:
-                error = LockLost(_TOO_LATE)
-            remaining = max(min(self._stop_by, self.lease.deadline) - now(), 0)
-            return State(error, self.lease.in_doubt or error is not None, remaining)
+        error = self._error
+        if error is None and self.lease.is_overdue():
+            error = LockLost(_TOO_LATE)
+        remaining = max(min(self._stop_by, self.lease.deadline) - now(), 0)
+        return State(error, self.lease.in_doubt or error is not None, remaining)
 
     def fence(self, error: HoldfastError, stop_by: float) -> None:
         """Signals that the work must stop by `stop_by`.
 
         A later call keeps the first error, and can only shorten the time to stop.
         """
-        with self.lease.mutex:
-            is_first = self._error is None
-            self._error = self._error or error
-            self._stop_by = min(self._stop_by, self.lease.deadline, stop_by)
+        is_first = self._error is None
+        # The time comes first, so that a thread that sees the error also sees the time.
+        self._stop_by = min(self._stop_by, self.lease.deadline, stop_by)
+        self._error = self._error or error
         self.settled.set()
         if is_first and self.signals:
             _signal(self.signals.on_fence)
@@ -127,9 +123,7 @@ class Hold:
                 self.fence(Unavailable(why), now())
 
     async def release(self, outcome: Members) -> None:
-        if self._is_released:  # two threads have called release at the same time
-            return
-        self._is_released = True
+        """Must be called only once. Raises LockLost if the hold turns out to be gone."""
         lease = self.lease
         self.drop()
         is_last = lease.users == 1
@@ -145,6 +139,9 @@ class Hold:
             lease.is_closed |= is_last and is_done(answer)
         finally:
             await lease.leave(self.key)
+        # After an unanswered attempt, a 412 may only mean that this attempt has succeeded.
+        if answer.status == 412 and not request.has_strays:
+            raise LockLost(f"the lock on {self.key} was gone before its release")
 
 
 class Lease:
@@ -158,7 +155,6 @@ class Lease:
         self.core = core
         self.id = str(opened["session"])
         self.ttl: float = opened["ttl_ms"] / 1000
-        self.mutex = threading.Lock()  # protects what Hold.state reads from other threads
         self.ended = asyncio.Event()
         self.holds: set[Hold] = set()
         self.users = 1
@@ -172,6 +168,7 @@ class Lease:
         self.verify_by = now() + TIME_LIMIT if self.is_old else 0
         self._grace = min(self.ttl / 4, 10)
         self._bytes = _HOLD_BYTES + len(key)
+        self._was_overdue = False
         self._retry_at = 0.0
         self._doubt_at = 0.0
         self._renewal: asyncio.Task[None] | None = None
@@ -195,7 +192,7 @@ class Lease:
 
     def add(self, hold: Hold) -> None:
         self.holds.add(hold)
-        if not self._is_alive():
+        if not self.is_alive():
             hold.fence(LockLost(_TOO_LATE), now())
         elif self.is_old:  # S5
             self._wake.set()
@@ -215,7 +212,7 @@ class Lease:
     def join(self, key: str) -> bool:
         """Adds a user for this key. Returns False if the lease is full or has ended."""
         size = self._bytes + _HOLD_BYTES + len(key)
-        if not self._is_alive() or self.users == _HOLDS_MAX or size > _RENEWAL_BYTES_MAX:
+        if not self.is_alive() or self.users == _HOLDS_MAX or size > _RENEWAL_BYTES_MAX:
             return False
         self.users += 1
         self._bytes = size
@@ -237,8 +234,24 @@ class Lease:
             with suppress(HoldfastError):
                 await self.core.clean_up(request, CLEAN_UP_LIMIT, None)
 
-    def _is_alive(self) -> bool:
-        if not self.ended.is_set() and now() >= self.fence_at:
+    async def renew_now(self) -> None:
+        """Renews ahead of time, and returns when the holds have got the resulting signals."""
+        while self._renewal and self.is_alive():
+            await asyncio.wait([self._renewal])
+        if self.is_alive():
+            await asyncio.wait([self._start_renewal()])
+
+    def is_overdue(self) -> bool:
+        """True if the fence signal is due. Any thread may call this.
+
+        Once true it stays true, even if a renewal is being recorded at that moment (S10).
+        """
+        if now() >= self.fence_at:
+            self._was_overdue = True
+        return self._was_overdue
+
+    def is_alive(self) -> bool:
+        if not self.ended.is_set() and self.is_overdue():
             self.end(LockLost(_TOO_LATE), math.inf)
         return not self.ended.is_set()
 
@@ -246,13 +259,18 @@ class Lease:
         if in_doubt == self.in_doubt:
             return
         self.in_doubt = in_doubt
+        if in_doubt:
+            cause = self.core.transport.last_failure or "no answer"
+            self.core.log.write(logging.WARNING, f"cannot renew session {self.id}: {cause}")
+        else:
+            self.core.log.write(logging.INFO, f"session {self.id} is renewed again")
         for hold in list(self.holds):
             if hold.signals and hold.state().error is None:
                 _signal(partial(hold.signals.on_doubt, in_doubt))
 
     async def _keep(self) -> None:
         """Starts the renewals and signals the fence. Never waits for the network (S7)."""
-        while self._is_alive():
+        while self.is_alive():
             self._wake.clear()
             pause = min(self._tick(), self.fence_at) - now()
             with suppress(TimeoutError):
@@ -266,13 +284,17 @@ class Lease:
             due = max(0 if is_awaited else self._sent_at + self.ttl / 3, self._retry_at)
             if now() < due:
                 return due
-            left = self.fence_at - now()
-            self._doubt_at = now() + left / 2
-            self._renewal = self.core.spawn(self._renew(left))
+            self._start_renewal()
         if now() < self._doubt_at:
             return self._doubt_at
         self._set_doubt(True)
         return math.inf
+
+    def _start_renewal(self) -> asyncio.Task[None]:
+        left = self.fence_at - now()
+        self._doubt_at = now() + left / 2
+        self._renewal = self.core.spawn(self._renew(left))
+        return self._renewal
 
     async def _renew(self, left: float) -> None:
         """Sends one renewal and handles its answer. `left` is the time until the fence."""
@@ -301,10 +323,9 @@ class Lease:
             self._wake.set()
 
     def _renewed(self, holds: list[Hold], answer: Answer) -> None:
-        with self.mutex:
-            if now() >= self.fence_at:  # the program may already have seen the fence (S10)
-                return
-            self._sent_at = answer.sent_at
+        if self.is_overdue():  # the program may already have seen the fence (S10)
+            return
+        self._sent_at = answer.sent_at
         for hold, listed in zip(holds, answer.members.get("holds", []), strict=False):
             hold.checked(listed)
         self._set_doubt(False)

@@ -2,14 +2,15 @@
 """Sends a request to one arbiter after the other until an arbiter answers (L1, L2)."""
 
 import asyncio
+import logging
 import math
-from pathlib import Path
 
 import httpx
 
 from ._clock import now
 from ._endpoint import Answer, Endpoint, Request
 from ._errors import BY_CODE, ConfigError, HoldfastError, Revoked, Unavailable
+from ._log import BackgroundLog
 
 RETRY_FOR = 10.0  # seconds for which failures are retried; longer than the restart of an arbiter
 TIME_LIMIT = 25.0  # seconds to wait if no arbiter answers at all
@@ -32,12 +33,11 @@ def is_failure(error: BaseException) -> bool:
 
 
 class Transport:
-    def __init__(self, addresses: list[str], config: Path) -> None:
-        self.endpoints = [Endpoint(address, config) for address in addresses]
+    def __init__(self, endpoints: list[Endpoint], log: BackgroundLog) -> None:
+        self.endpoints = endpoints
+        self.log = log
         self.current = 0  # the index of the endpoint that has answered last
-        # Load the credentials now, so that bad ones are reported at once. Later they would look
-        # like an outage.
-        self.endpoints[0].pool()
+        self.last_failure = ""  # empty if an arbiter has answered since
 
     async def call(self, request: Request) -> Answer:
         """Returns an answer that `request.fits` accepts.
@@ -118,7 +118,7 @@ class _Call:
             return None
         code, detail = str(answer.members.get("code", "")), str(answer.members.get("detail"))
         if not code and self._request.fits(answer):
-            self._transport.current = index
+            self._transport.current, self._transport.last_failure = index, ""
             return answer
         self._request.has_strays |= answer.status >= 500 or bool(answer.members.get("unsettled"))
         if not code or answer.status < 400:
@@ -131,7 +131,7 @@ class _Call:
             self._next_at = now()
             return None
         elif answer.status != 503 or code == "sealed":
-            self._transport.current = index
+            self._transport.current, self._transport.last_failure = index, ""
             raise _refusal(answer, code, detail)
         self._code = code or self._code
         # Behind a load balancer, a new connection may reach another arbiter. But keep the
@@ -143,6 +143,8 @@ class _Call:
 
     def _fail(self, endpoint: Endpoint, cause: str, retry_after: float = 0) -> None:
         self._causes[endpoint.address] = cause
+        self._transport.last_failure = f"{endpoint.address}: {cause}"
+        self._transport.log.write(logging.DEBUG, self._transport.last_failure)
         self._failures += 1
         if self._failures % len(self._transport.endpoints):
             self._next_at = now()
