@@ -14,6 +14,7 @@ import (
 
 const (
 	lostSessionsMax = 5 // sessions that may be lost after the wait has ended
+	giveUpLimit     = time.Second
 	longestPoll     = 30 * time.Second
 )
 
@@ -33,11 +34,15 @@ type acquisition struct {
 	lease   *lease
 }
 
-func (c *Client) newAcquisition(key string, session *Session, options []Option) *acquisition {
-	if !strings.Contains(key, "/") {
-		key = "local/default/" + key
+func completeKey(name string) string {
+	if strings.Contains(name, "/") {
+		return name
 	}
-	return &acquisition{settings: apply(options), client: c, session: session, key: key, askedAt: now()}
+	return "local/default/" + name
+}
+
+func (c *Client) newAcquisition(key string, session *Session, options []Option) *acquisition {
+	return &acquisition{settings: apply(options), client: c, session: session, key: completeKey(key), askedAt: now()}
 }
 
 // run makes attempts until the key is granted or refused. If waits is false, it does not wait
@@ -47,6 +52,9 @@ func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
 		return nil, err
 	}
 	if waits {
+		if err := a.checkNesting(ctx); err != nil {
+			return nil, err
+		}
 		rules, err := a.client.describe(ctx, a.class)
 		if err != nil {
 			return nil, err
@@ -68,7 +76,7 @@ func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
 			if !a.isWaiting() {
 				lostSessions++
 			}
-		case !a.isWaiting() || !isFailure(err):
+		case !a.retriesAfter(err):
 			return nil, err
 		}
 	}
@@ -80,6 +88,16 @@ func (a *acquisition) isWaiting() bool { return now() < a.waitUntil }
 // isFailure reports whether the error means that no arbiter has granted or refused the request,
 // so that asking again may help.
 func isFailure(err error) bool { return errors.Is(err, ErrUnavailable) && statusOf(err) == 0 }
+
+// retriesAfter reports whether the wait goes on. If so, the program does not get the error, so
+// it is logged.
+func (a *acquisition) retriesAfter(err error) bool {
+	goesOn := isFailure(err) && a.isWaiting()
+	if goesOn {
+		a.client.warn("still asking for a key", "key", a.key, "error", err)
+	}
+	return goesOn
+}
 
 // attempt requests the key once, under a new grant id. If the key is for a Session, attempt
 // adds the key to one of the Session's leases that is not in avoid. isNewLease reports
@@ -107,38 +125,56 @@ func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock 
 	}
 	// Withdraw the request, because it may have got the key (L5). That is unnecessary only
 	// if an arbiter has definitely refused the request and no copy of it is unanswered.
-	if strays || got == nil || got.Unsettled || got.Token != 0 {
-		a.withdraw(0)
-	}
-	if a.lease != nil {
-		a.lease.leave(a.key)
-	}
+	a.giveUp(ctx, strays || got == nil || got.Unsettled || got.Token != 0)
 	return nil, isNewLease, err
 }
 
+// giveUp withdraws the request if it may have got the key, and leaves the lease. If ctx has ended,
+// giveUp returns after giveUpLimit at the latest, and the rest is done in the background.
+func (a *acquisition) giveUp(ctx context.Context, mayHaveKey bool) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if mayHaveKey {
+			a.withdraw(0)
+		}
+		if a.lease != nil {
+			a.lease.leave(a.key)
+		}
+	}()
+	var limit <-chan time.Time
+	if ctx.Err() != nil {
+		limit = time.After(giveUpLimit)
+	}
+	select {
+	case <-done:
+	case <-limit:
+	}
+}
+
 func (a *acquisition) body() any {
+	uid := max(os.Geteuid(), 0) // Windows has none, and returns -1
 	var session string
 	if a.lease != nil {
 		session = a.lease.id
 	}
 	return struct {
-		Secret    string `json:"secret"`
-		Grant     string `json:"grant"`
-		Class     string `json:"class"`
-		Session   string `json:"session,omitempty"`
-		Mode      string `json:"mode,omitempty"`
-		TTLMs     int64  `json:"ttl_ms,omitempty"`
-		WaitMs    int64  `json:"wait_ms,omitempty"`
-		HoldMinMs int64  `json:"hold_min_ms,omitempty"`
-		OwnerID   string `json:"owner_id"`
-		Host      string `json:"host"`
-		PID       int    `json:"pid"`
-		UID       int    `json:"uid"`
-		Program   string `json:"program"`
-		Note      string `json:"note,omitempty"`
+		Secret  string `json:"secret"`
+		Grant   string `json:"grant"`
+		Class   string `json:"class"`
+		Session string `json:"session,omitempty"`
+		Mode    string `json:"mode,omitempty"`
+		TTLMs   int64  `json:"ttl_ms,omitempty"`
+		WaitMs  int64  `json:"wait_ms,omitempty"`
+		OwnerID string `json:"owner_id"`
+		Host    string `json:"host"`
+		PID     int    `json:"pid"`
+		UID     int    `json:"uid"`
+		Program string `json:"program"`
+		Note    string `json:"note,omitempty"`
 	}{a.client.secret, a.grantID, a.class, session, a.mode, a.ttl.Milliseconds(),
-		max(a.waitUntil.sub(now()), 0).Milliseconds(), a.minHold.Milliseconds(),
-		a.client.ownerID, a.client.host, os.Getpid(), os.Geteuid(), a.client.program, a.note}
+		max(a.waitUntil.sub(now()), 0).Milliseconds(),
+		a.client.ownerID, a.client.host, os.Getpid(), uid, a.client.program, a.note}
 }
 
 func (a *acquisition) fits(got *answer) bool {
@@ -168,7 +204,7 @@ func (a *acquisition) ask(ctx context.Context) (got *answer, strays bool, err er
 		case err == nil && got.status == http.StatusCreated:
 			return got, strays, nil
 		case err == nil && got.status == http.StatusConflict:
-			return got, strays, busyError(a.key, got.Holders)
+			return got, strays, busyError(a.key, holdersOf(got.Holders))
 		case err == nil:
 			r.poll = min(cmp.Or(a.ttl/6, longestPoll), longestPoll)
 		case a.lease != nil && a.lease.ctx.Err() != nil:
@@ -178,7 +214,7 @@ func (a *acquisition) ask(ctx context.Context) (got *answer, strays bool, err er
 			a.lease.end(newError(ErrLost, "the session has ended"), now())
 			a.lease.mu.Unlock()
 			return got, strays, errSessionOver
-		case !isFailure(err) || !a.isWaiting():
+		case !a.retriesAfter(err):
 			return got, strays, err
 		}
 	}
@@ -204,7 +240,8 @@ func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt insta
 	l := a.lease
 	lock := &Lock{lease: l, session: a.session, verified: make(chan struct{}), askedAt: a.askedAt,
 		grantedAt: now(), hold: holdRef{Key: a.key, Token: got.Token, Grant: got.Grant, Mode: a.mode}}
-	lock.ctx, lock.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	values := context.WithValue(context.WithoutCancel(ctx), sessionOf(a.key), l.id)
+	lock.ctx, lock.cancel = context.WithCancelCause(values)
 
 	l.mu.Lock()
 	l.unsure = l.unsure || got.Unsure

@@ -17,9 +17,11 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -36,6 +38,8 @@ type Client struct {
 	ownerID   string // tells the arbiter that a repeated try is ours, and no duplicate run
 	host      string
 	program   string
+	logger    *slog.Logger // nil for the default logger
+	leases    sync.Map     // its keys are the leases that are being renewed
 
 	mu      sync.Mutex
 	classes map[string]class
@@ -48,6 +52,10 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newClient(transport, config.Logger), nil
+}
+
+func newClient(transport *transport, logger *slog.Logger) *Client {
 	host, _ := os.Hostname()
 	return &Client{
 		transport: transport,
@@ -56,7 +64,14 @@ func New(config Config) (*Client, error) {
 		host:      cut(host, 64),
 		program:   cut(filepath.Base(os.Args[0]), 128),
 		classes:   map[string]class{},
-	}, nil
+		logger:    logger,
+	}
+}
+
+// warn logs a warning. Code that has locked the mutex of a lease must call it in a new goroutine,
+// because a slow handler must not delay the fence signal (S7).
+func (c *Client) warn(message string, attributes ...any) {
+	cmp.Or(c.logger, slog.Default()).Warn("holdfast: "+message, attributes...)
 }
 
 // Close closes the idle connections. It does not release any lock, so unlock them first.
@@ -71,6 +86,9 @@ func (c *Client) Close() {
 // longest wait that the lock's class (see [WithClass]) allows. It returns [ErrUnavailable]
 // if no arbiter answers for 10 s before the wait has begun; during the wait it keeps
 // trying. Once Lock has returned, the end of ctx has no effect on the lock.
+//
+// Locks are not reentrant. Lock returns [ErrDeadlock] if it would wait for a lock from whose
+// context ctx is derived, or for the lockrun that has started this program.
 func (c *Client) Lock(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	return c.newAcquisition(key, nil, options).run(ctx, true)
 }
@@ -84,11 +102,10 @@ func (c *Client) TryLock(ctx context.Context, key string, options ...Option) (*L
 type Option func(*settings)
 
 type settings struct {
-	class   string
-	ttl     time.Duration
-	mode    string
-	note    string
-	minHold time.Duration
+	class string
+	ttl   time.Duration
+	mode  string
+	note  string
 }
 
 // WithClass selects the lock's class, instead of the class "default". A class is a named
@@ -102,9 +119,6 @@ func WithTTL(ttl time.Duration) Option { return func(s *settings) { s.ttl = ttl 
 
 // WithNote sets a text of up to 200 bytes that lockctl shows with the lock.
 func WithNote(note string) Option { return func(s *settings) { s.note = cut(note, 200) } }
-
-// WithMinHold keeps the key taken for this long after the grant, even if it is released.
-func WithMinHold(d time.Duration) Option { return func(s *settings) { s.minHold = d } }
 
 // Shared lets other shared holders have the key at the same time.
 func Shared() Option { return func(s *settings) { s.mode = "shared" } }

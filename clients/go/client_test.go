@@ -14,18 +14,21 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
-	"holdfast"
+	"example.org/holdfast"
 )
 
 const key = "t/n/k"
 
 type fixture struct {
 	*holdfast.Client
-	t     *testing.T
-	store string
+	t       *testing.T
+	store   string
+	arbiter *os.Process
+	log     *logBuffer
 }
 
 func start(t *testing.T) fixture {
@@ -40,10 +43,11 @@ func start(t *testing.T) fixture {
 		arbiter.Process.Kill()
 		arbiter.Wait()
 	})
-	client, err := holdfast.New(holdfast.Config{Store: store})
+	log := new(logBuffer)
+	client, err := holdfast.New(holdfast.Config{Store: store, Logger: log.logger()})
 	expect(t, err, nil)
 	t.Cleanup(client.Close)
-	return fixture{client, t, store}
+	return fixture{client, t, store, arbiter.Process, log}
 }
 
 func expect(t *testing.T, err, kind error) {
@@ -61,7 +65,15 @@ func (f fixture) lockctl(arguments ...string) string {
 	return string(output)
 }
 
-func (f fixture) endAllSessions() { f.lockctl("epoch", "advance", "--yes", "--now", "--why", "test") }
+// Lose ends all sessions, not only those that hold the key.
+func (f fixture) Lose(string) { f.lockctl("epoch", "advance", "--yes", "--now", "--why", "test") }
+
+func (f fixture) Outage() (end func()) {
+	expect(f.t, f.arbiter.Signal(syscall.SIGSTOP), nil)
+	_, err := syscall.Wait4(f.arbiter.Pid, nil, syscall.WUNTRACED, nil)
+	expect(f.t, err, nil)
+	return func() { f.arbiter.Signal(syscall.SIGCONT) }
+}
 
 func TestContextOutlivesTheWaitAndEndsWithTheRelease(t *testing.T) {
 	f := start(t)
@@ -81,39 +93,24 @@ func TestContextOutlivesTheWaitAndEndsWithTheRelease(t *testing.T) {
 	expect(t, context.Cause(lock.Context()), holdfast.ErrReleased)
 }
 
-func TestMinimumHoldOutlastsTheRelease(t *testing.T) {
-	f := start(t)
-	lock, err := f.Lock(t.Context(), key, holdfast.WithMinHold(time.Hour))
-	expect(t, err, nil)
-	expect(t, lock.Unlock(), nil)
-	_, err = f.TryLock(t.Context(), key)
-	expect(t, err, holdfast.ErrBusy)
-}
-
-func TestDoRecordsTheOutcome(t *testing.T) {
+func TestOnlyFinishRecordsAnOutcome(t *testing.T) {
 	f := start(t)
 	failure := errors.New("failed")
-	expect(t, f.Do(t.Context(), key, func(context.Context, *holdfast.Lock) error { return failure }), failure)
-	if jobs := f.lockctl("history", key); !strings.Contains(jobs, "exit 1") {
-		t.Error(jobs)
+	_, err := f.Do(t.Context(), key, func(context.Context, *holdfast.Lock) error { return failure })
+	expect(t, err, failure)
+	if history := f.lockctl("history", key); strings.Contains(history, "exit") {
+		t.Error(history)
+	}
+	lock, err := f.Lock(t.Context(), key)
+	expect(t, err, nil)
+	expect(t, lock.Finish(failure), nil)
+	if history := f.lockctl("history", key); !strings.Contains(history, "exit 1") {
+		t.Error(history)
 	}
 }
 
-func TestLeaderStandsAgainAfterALoss(t *testing.T) {
+func TestLeaderGivesUpIfItsClassIsUnknown(t *testing.T) {
 	f := start(t)
-	var tokens []int64
-	err := f.Lead(t.Context(), key, func(ctx context.Context, lock *holdfast.Lock) error {
-		if tokens = append(tokens, lock.Token()); len(tokens) == 1 {
-			f.endAllSessions()
-			<-ctx.Done()
-			expect(t, context.Cause(ctx), holdfast.ErrLost)
-		}
-		return ctx.Err()
-	}, holdfast.WithTTL(6*time.Second))
-	expect(t, err, nil)
-	if len(tokens) != 2 || tokens[1] <= tokens[0] {
-		t.Errorf("the tokens are %v", tokens)
-	}
 	expect(t, f.Lead(t.Context(), key, nil, holdfast.WithClass("missing")), holdfast.ErrConfig)
 }
 
@@ -138,15 +135,15 @@ func TestGoroutinesTakeTurnsInSessionsOfTheirOwnAndInASharedOne(t *testing.T) {
 		all.Go(func() {
 			for j := range 10 {
 				_, err := session.TryLock(t.Context(), fmt.Sprintf("t/n/%d-%d", i, j))
-				err = errors.Join(err, f.Do(t.Context(), key, func(context.Context, *holdfast.Lock) error {
+				_, doErr := f.Do(t.Context(), key, func(context.Context, *holdfast.Lock) error {
 					if !inside.TryLock() {
 						return errors.New("two hold the key")
 					}
 					time.Sleep(time.Millisecond)
 					inside.Unlock()
 					return nil
-				}))
-				if err != nil {
+				})
+				if err := errors.Join(err, doErr); err != nil {
 					t.Error(err)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,9 @@ type Config struct {
 	// Store is "unix:PATH" or "https://HOST:PORT,...". The default is $HOLDFAST_STORE, or
 	// else what the file says.
 	Store string
+	// Logger gets a warning for doubt, for a loss, and for each error after which the client goes
+	// on by itself. The default is [slog.Default].
+	Logger *slog.Logger
 }
 
 // configFile has the settings of holdfast.yaml that this client uses.

@@ -24,6 +24,7 @@ const answerBytesMax = 1 << 20
 type endpoint struct {
 	address    string
 	configPath string
+	fake       *FakeArbiter // unless nil, answers in place of the address
 
 	mu        sync.Mutex
 	pool      *http.Transport // if nil, the next attempt creates a pool
@@ -114,6 +115,9 @@ func (e *endpoint) authorize(message *http.Request) error {
 // that connection. The next renewal would need a new connection, and on a slow link that
 // takes too long.
 func (e *endpoint) send(ctx context.Context, r request, isHedge bool) (*answer, error) {
+	if e.fake != nil {
+		return e.fake.send(ctx, r)
+	}
 	pool, err := e.connections()
 	if err != nil {
 		return nil, err

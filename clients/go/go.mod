@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-module holdfast
+module example.org/holdfast
 
 go 1.26.0
 

@@ -44,6 +44,7 @@ type lease struct {
 	verifyBy   instant       // delays the fence while the first grant awaits its check (S5)
 	retryAt    instant       // after a failed renewal, the next one waits until then
 	doubtAt    instant       // when the renewal in progress becomes overdue; 0 without one
+	answered   chan struct{} // closed when the last renewal that was started has been handled
 	doubt      chan struct{} // closed while there is doubt
 	sure       chan struct{} // closed while there is no doubt
 	unsure     bool          // a grant had the member "unsure", so releases must send it
@@ -69,6 +70,7 @@ func (c *Client) newLease(id string, ttl time.Duration, sentAt instant, key stri
 		users: 1, bytes: holdBytes + len(key)}
 	close(l.sure)
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
+	c.leases.Store(l, nil)
 	return l
 }
 
@@ -99,10 +101,18 @@ func (l *lease) setDoubt(inDoubt bool) {
 	}
 }
 
+func (l *lease) beginDoubt(cause error) {
+	if !isClosed(l.doubt) {
+		go l.client.warn("cannot renew a session", "session", l.id, "error", cause)
+	}
+	l.setDoubt(true)
+}
+
 // end stops the renewals for good (S10). It cancels the contexts of all locks of the lease,
 // which tells their work to stop by the time stopBy. It does not release any key (S11).
 func (l *lease) end(cause error, stopBy instant) {
 	l.cancel(cause)
+	l.client.leases.Delete(l)
 	l.setDoubt(true)
 	for lock := range l.locks {
 		lock.fence(cause, stopBy)
@@ -189,9 +199,22 @@ func (l *lease) tick() (pause time.Duration, goesOn bool) {
 	case t < l.doubtAt:
 		next = l.doubtAt
 	default:
-		l.setDoubt(true)
+		l.beginDoubt(errors.New("no arbiter has answered yet"))
 	}
 	return next.sub(t), true
+}
+
+// renewNow renews ahead of time, and returns when the locks have got the resulting signals.
+func (l *lease) renewNow() {
+	for isOurs := false; !isOurs; {
+		l.mu.Lock()
+		if isOurs = l.doubtAt == 0; isOurs {
+			l.startRenewal(l.fenceAt().sub(now()))
+		}
+		answered := l.answered
+		l.mu.Unlock()
+		<-answered
+	}
 }
 
 // startRenewal sends a renewal in a new goroutine. It must be called with l.mu locked. left
@@ -203,7 +226,10 @@ func (l *lease) startRenewal(left time.Duration) {
 		holds = append(holds, lock.hold)
 	}
 	l.doubtAt = now().add(left / 2)
+	answered := make(chan struct{})
+	l.answered = answered
 	go func() {
+		defer close(answered)
 		got, err := l.client.transport.call(l.ctx, request{
 			method: http.MethodPut,
 			path:   "sessions/" + l.id,
@@ -241,7 +267,7 @@ func (l *lease) renewalAnswered(listed []*Lock, got *answer, err error) {
 		}
 	case statusOf(err) != http.StatusGone:
 		l.retryAt = now().add(min(l.ttl/12, time.Second))
-		l.setDoubt(true)
+		l.beginDoubt(err)
 	case refusal.revoked: // S9
 		l.end(err, now().add(l.grace()))
 	default:
@@ -288,6 +314,7 @@ func (c *Client) cleanUp(l *lease, limit time.Duration, r request) (*answer, err
 	defer cancel()
 	got, err := c.transport.call(ctx, r)
 	if err != nil && l != nil {
+		r.strays = nil // the caller reads it while the goroutine runs
 		go func() {
 			for sleep(l.ctx, time.Second) {
 				if _, err := c.transport.call(l.ctx, r); err == nil {

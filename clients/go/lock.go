@@ -171,10 +171,12 @@ func (k *Lock) sendRelease(query url.Values) error {
 	}
 	l.mu.Unlock()
 
+	var strays bool
 	got, err := l.client.cleanUp(l, retryFor, request{
 		method: http.MethodDelete,
 		path:   "locks/" + k.hold.Key,
 		query:  query,
+		strays: &strays,
 		fits:   func(a *answer) bool { return isDone(a) || a.status == http.StatusPreconditionFailed },
 	})
 	if isLast && err == nil && isDone(got) {
@@ -183,6 +185,10 @@ func (k *Lock) sendRelease(query url.Values) error {
 		l.mu.Unlock()
 	}
 	l.leave(k.hold.Key)
+	// After an unanswered attempt, a 412 may only mean that this attempt has succeeded.
+	if err == nil && !isDone(got) && !strays {
+		return newError(ErrLost, "the lock on %s was gone before its release", k.hold.Key)
+	}
 	return err
 }
 
@@ -195,6 +201,9 @@ func (k *Lock) isVerifying() bool { return !isClosed(k.verified) && k.ctx.Err() 
 func (k *Lock) fence(cause error, stopBy instant) {
 	if k.ctx.Err() == nil {
 		k.stopBy = k.lease.deadline()
+		if cause != ErrReleased && isClosed(k.verified) {
+			go k.lease.client.warn("lost a lock", "key", k.hold.Key, "error", cause)
+		}
 	}
 	k.stopBy = min(k.stopBy, stopBy)
 	k.cancel(cause)

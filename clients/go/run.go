@@ -13,17 +13,22 @@ import (
 // requests are refused immediately.
 const electionPause = time.Second
 
-var errPanicked = errors.New("the work has panicked")
-
-// Do waits for the key, runs work, and releases the key with [Lock.Finish]. The context of work
-// ends when ctx ends or the lock is lost. Do returns the error of work joined with that of the
-// release, which is [ErrLost] if the lock was lost meanwhile.
-func (c *Client) Do(ctx context.Context, key string, work func(context.Context, *Lock) error, options ...Option) error {
+// Do waits for the key, runs work, and releases the key. The context of work has the deadline
+// of ctx, and ends when ctx ends or the lock is lost.
+//
+// ran reports whether work was called. If not, err is the error of [Client.Lock]. Otherwise it
+// is the error of work, joined with [ErrLost] if the lock was lost meanwhile. Any other failure
+// of the release is only logged: the work was still done under the lock, and the key will expire.
+func (c *Client) Do(ctx context.Context, key string, work func(context.Context, *Lock) error, options ...Option) (ran bool, err error) {
 	lock, err := c.Lock(ctx, key, options...)
 	if err != nil {
-		return err
+		return false, err
 	}
-	return errors.Join(lock.run(ctx, work))
+	workErr, lost := lock.run(ctx, work)
+	if lost != nil {
+		return true, errors.Join(workErr, lost)
+	}
+	return true, workErr
 }
 
 // Lead takes part in the election of a leader. Whenever this program gets the key, Lead calls
@@ -32,31 +37,54 @@ func (c *Client) Do(ctx context.Context, key string, work func(context.Context, 
 // or the key is frozen.
 //
 // Lead returns when ctx ends, when lead returns while the key is still held, or after an error
-// that trying again cannot fix: [ErrDenied], [ErrInvalid] or [ErrConfig]. It releases the key
-// before it returns.
+// that trying again cannot fix: [ErrDenied], [ErrInvalid], [ErrConfig] or [ErrDeadlock]. It
+// releases the key before it returns.
 func (c *Client) Lead(ctx context.Context, key string, lead func(context.Context, *Lock) error, options ...Option) error {
 	for {
 		lock, err := c.Lock(ctx, key, options...)
 		if err == nil {
-			leadErr, releaseErr := lock.run(ctx, lead)
-			if !errors.Is(releaseErr, ErrLost) {
+			var leadErr error
+			if leadErr, err = lock.run(ctx, lead); err == nil {
 				return cmp.Or(leadErr, ctx.Err())
 			}
-		} else if errors.Is(err, ErrDenied) || errors.Is(err, ErrInvalid) || errors.Is(err, ErrConfig) {
+		} else if isLasting(err) {
 			return err
 		}
 		if !sleep(ctx, electionPause) {
 			return ctx.Err()
 		}
+		c.warn("not the leader, trying again", "key", key, "error", err)
 	}
 }
 
-// run calls work, and then releases the key, even if work panics.
-func (k *Lock) run(ctx context.Context, work func(context.Context, *Lock) error) (workErr, releaseErr error) {
+func isLasting(err error) bool {
+	return errors.Is(err, ErrDenied) || errors.Is(err, ErrInvalid) || errors.Is(err, ErrConfig) ||
+		errors.Is(err, ErrDeadlock)
+}
+
+// run calls work, and then releases the key, even if work panics. lost is nil unless the lock was
+// lost.
+func (k *Lock) run(ctx context.Context, work func(context.Context, *Lock) error) (workErr, lost error) {
 	workCtx, cancel := context.WithCancelCause(k.ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
-	workErr = errPanicked
-	defer func() { releaseErr = k.Finish(workErr) }()
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline {
+		var stop context.CancelFunc
+		workCtx, stop = context.WithDeadline(workCtx, deadline)
+		defer stop()
+	}
+	defer context.AfterFunc(ctx, func() {
+		// At the deadline, workCtx ends by itself, with the right error.
+		if !hasDeadline || time.Now().Before(deadline) {
+			cancel(context.Cause(ctx))
+		}
+	})()
+	defer func() {
+		if err := k.Unlock(); errors.Is(err, ErrLost) {
+			lost = err
+		} else if err != nil {
+			k.lease.client.warn("cannot release a key", "key", k.Key(), "error", err)
+		}
+	}()
 	return work(clockedContext{workCtx, k}, k), nil
 }

@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	hedgeAfter    = 4 * time.Second  // without an answer by then, the next arbiter is asked too
-	retryFor      = 10 * time.Second // how long failures are retried; longer than a restart
-	timeLimit     = 25 * time.Second // how long to wait if no arbiter answers at all
+	hedgeAfter    = 4 * time.Second        // without an answer by then, the next arbiter is asked too
+	hedgeAfterMin = 600 * time.Millisecond // longer than an arbiter delays its first 202
+	retryFor      = 10 * time.Second       // how long failures are retried; longer than a restart
+	timeLimit     = 25 * time.Second       // how long to wait if no arbiter answers at all
 	retryPause    = 500 * time.Millisecond
 	retryAfterMax = 4 * time.Second
 )
@@ -55,7 +56,7 @@ type answer struct {
 	Grant     string    `json:"grant"`
 	Unsure    bool      `json:"unsure"`
 	Holds     []holdRef `json:"holds"`
-	Holders   []Holder  `json:"holders"`
+	Holders   []record  `json:"holders"`
 	Code      string    `json:"code"`
 	Detail    string    `json:"detail"`
 	Revoked   bool      `json:"revoked"`
@@ -114,7 +115,7 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 	defer cancel()
 	defer func() { c.noteStray(c.open > 0) }()
 	results := make(chan attempt)
-	hedge := r.poll + cmp.Or(r.hedgeAfter, hedgeAfter)
+	hedge := r.poll + cmp.Or(r.hedgeAfter, hedgeWithin(ctx))
 
 	for start := time.After(0); ; {
 		select {
@@ -145,6 +146,15 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 			return nil, c.unavailable()
 		}
 	}
+}
+
+// hedgeWithin returns how long to wait for an answer before the next arbiter is asked too. A
+// near deadline must leave time to get past an arbiter that is silent.
+func hedgeWithin(ctx context.Context) time.Duration {
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		return min(max(time.Until(deadline)/3, hedgeAfterMin), hedgeAfter)
+	}
+	return hedgeAfter
 }
 
 func (c *call) noteStray(isStray bool) {

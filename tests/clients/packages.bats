@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # Tests the Go and Python packages as their users get them: linters, the packages' own
-# tests, and the first example of each README.
+# tests, and the examples of each README.
 load ../fence/pg
 load ../arbiter/arbiter
 
@@ -22,12 +22,28 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# block LANGUAGE FILE: print the first code block of LANGUAGE in a README, or for "sh" all
-# of them.
+# block LANGUAGE FILE [NUMBER]: print the code blocks of LANGUAGE in a README, or only the
+# one with that number.
 block() {
-    awk -v language="$1" '$0 == "```" language { inside = 1; next }
-        inside && $0 == "```" { if (language != "sh") exit; inside = 0 }
+    awk -v language="$1" -v number="${3-}" '
+        $0 == "```" language { inside = !number || ++seen == number; next }
+        $0 == "```" { inside = 0 }
         inside' "$2"
+}
+
+# with_first_arbiter README COMMAND...: run the command while the arbiter from the start of
+# the README runs.
+with_first_arbiter() (
+    eval "$(block sh "$1" 1)" 3>&-
+    trap 'kill $!; wait' EXIT
+    "${@:2}"
+)
+
+# Makes the current folder a Go module that can import the client.
+go_module() {
+    # Use the same module versions as the adapter, so that nothing is downloaded.
+    cp "$HF_SRC"/tests/clients/adapters/go/go.{mod,sum} .
+    go mod edit -replace "$(go -C "$HF_SRC/clients/go" list -m)=$HF_SRC/clients/go"
 }
 
 # Enrolls this host, and guards the table as the README in $1 says. It first drops the
@@ -48,28 +64,41 @@ prepare_example() {
     go -C "$HF_SRC/clients/go" test -race -count=1 -parallel=8 ./...
 }
 
-@test "the first example of the Go README runs as printed" {
+@test "L59: the Go package compiles for macOS and Windows" {
+    GOOS=darwin GOARCH=arm64 go -C "$HF_SRC/clients/go" build ./...
+    GOOS=windows go -C "$HF_SRC/clients/go" build ./...
+}
+
+@test "L59: the Go README leads to a first lock in another module, and to a test of its loss" {
+    local readme=$HF_SRC/clients/go/README.md
+    go_module
+    block go "$readme" 1 >main.go
+    block go "$readme" 3 >main_test.go
+    with_first_arbiter "$readme" go run -buildvcs=false . 2>&1 | grep 'holding local/default/demo'
+    go test -buildvcs=false -v . | grep 'PASS: TestLoss'
+}
+
+@test "the fenced example of the Go README runs as printed" {
     local readme=$HF_SRC/clients/go/README.md
     prepare_example "$readme"
-    [ "$(block go "$readme" | wc -l)" -le 15 ]
+    [ "$(block go "$readme" 2 | wc -l)" -le 15 ]
     cat >main.go <<END
 package main
 
-import ("context"; "database/sql"; "errors"; "holdfast"; _ "github.com/lib/pq")
+import ("context"; "database/sql"; "errors"; "example.org/holdfast"; _ "github.com/lib/pq")
 
-$(block go "$readme")
+$(block go "$readme" 2)
 
 func main() {
     locks, locksErr := holdfast.New(holdfast.Config{})
     db, dbErr := sql.Open("postgres", "user=app sslmode=disable")
-    if err := errors.Join(locksErr, dbErr, sell(context.Background(), locks, db)); err != nil {
+    _, sellErr := sell(context.Background(), locks, db)
+    if err := errors.Join(locksErr, dbErr, sellErr); err != nil {
         panic(err)
     }
 }
 END
-    # Use the same module versions as the adapter, so that nothing is downloaded.
-    cp "$HF_SRC"/tests/clients/adapters/go/go.{mod,sum} .
-    go mod edit -replace "holdfast=$HF_SRC/clients/go"
+    go_module
     go run -buildvcs=false .
     [ "$(sql -c 'TABLE stock')" = 9 ]
 }
@@ -86,15 +115,19 @@ END
         -s "$HF_SRC/clients/python/tests" 3>&-
 }
 
-@test "the wheel installs into an empty environment, where the first example runs as printed" {
+@test "the wheel installs into an empty environment, where the examples run as printed" {
     local readme=$HF_SRC/clients/python/README.md
     (cd "$HF_SRC/clients/python" && "$venv/bin/hatchling" build -t wheel -d "$D")
     python3 -m venv --without-pip empty
     "$venv/bin/pip" --python empty/bin/python install --quiet --no-index --no-compile \
-        --find-links="$venv/wheels" holdfast-*.whl psycopg
+        --find-links="$venv/wheels" holdfast_lock-*.whl psycopg
     [ -e empty/lib/python*/site-packages/holdfast/py.typed ]
+    with_first_arbiter "$readme" empty/bin/python <(block python "$readme" 1) |
+        grep 'holding local/default/demo'
+    block python "$readme" 3 >test_readme.py
+    empty/bin/python -m unittest test_readme.Test.test_loss
     prepare_example "$readme"
-    [ "$(block python "$readme" | wc -l)" -le 15 ]
-    PGUSER=app empty/bin/python <(block python "$readme")
+    [ "$(block python "$readme" 2 | wc -l)" -le 15 ]
+    PGUSER=app empty/bin/python <(block python "$readme" 2)
     [ "$(sql -c 'TABLE stock')" = 9 ]
 }

@@ -8,8 +8,8 @@ require (
 	golang.org/x/sys v0.49.0
 )
 
-require holdfast v0.0.0
+require example.org/holdfast v0.0.0
 
 require go.yaml.in/yaml/v3 v3.0.6 // indirect
 
-replace holdfast => ../../clients/go
+replace example.org/holdfast => ../../clients/go

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holdfast"
+	"example.org/holdfast"
 )
 
 // The outage and the delay that a job with this TTL must survive. They are one row of the

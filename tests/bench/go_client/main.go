@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holdfast"
+	"example.org/holdfast"
 )
 
 func must[T any](value T, err error) T {
@@ -34,7 +34,7 @@ func main() {
 	client := must(holdfast.New(holdfast.Config{Store: "unix:" + os.Args[1]}))
 	clients, jobs := must(strconv.Atoi(os.Args[2])), int64(must(strconv.Atoi(os.Args[3])))
 	job := func(n int64) {
-		must(0, client.Do(context.Background(), fmt.Sprint("bench/go/", n),
+		must(client.Do(context.Background(), fmt.Sprint("bench/go/", n),
 			func(context.Context, *holdfast.Lock) error { return nil }))
 	}
 	job(0)

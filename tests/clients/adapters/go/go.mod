@@ -4,8 +4,8 @@ module holdfast/tests/clients/adapter
 go 1.26.0
 
 require (
+	example.org/holdfast v0.0.0
 	github.com/lib/pq v1.10.9
-	holdfast v0.0.0
 )
 
 require (
@@ -13,4 +13,4 @@ require (
 	golang.org/x/sys v0.49.0 // indirect
 )
 
-replace holdfast => ../../../../clients/go
+replace example.org/holdfast => ../../../../clients/go

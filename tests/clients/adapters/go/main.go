@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"example.org/holdfast"
 	_ "github.com/lib/pq"
-	"holdfast"
 )
 
 type locker interface {
