@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -36,7 +37,7 @@ type FakeArbiter struct {
 type fakeSession struct {
 	ttlMs     int64
 	renewedAt instant
-	holds     map[string]fakeHold // by key
+	holds     map[string]fakeHold // by grant id
 }
 
 type fakeHold struct {
@@ -68,7 +69,7 @@ func (f *FakeArbiter) Client(logger *slog.Logger) *Client {
 func (f *FakeArbiter) Lose(key string) {
 	f.change(func() {
 		for _, session := range f.sessions {
-			delete(session.holds, completeKey(key))
+			maps.DeleteFunc(session.holds, func(_ string, hold fakeHold) bool { return hold.ref.Key == completeKey(key) })
 		}
 	})
 }
@@ -137,7 +138,7 @@ func (f *FakeArbiter) serve(r request, asked fakeRequest) answer {
 	case "POST locks":
 		return f.acquire(name, asked)
 	case "DELETE locks":
-		if !f.remove(name, r.query.Get("grant")) {
+		if !f.remove(r.query.Get("grant")) {
 			return answer{status: http.StatusPreconditionFailed}
 		}
 		if r.query.Has("last") {
@@ -146,7 +147,7 @@ func (f *FakeArbiter) serve(r request, asked fakeRequest) answer {
 		return answer{status: http.StatusNoContent}
 	case "PUT withdrawn":
 		if asked.Token == "" {
-			f.remove(name, asked.Grant)
+			f.remove(asked.Grant)
 		}
 		return answer{status: http.StatusNoContent}
 	case "POST sessions":
@@ -166,17 +167,19 @@ func sessionEnded() answer {
 
 func (f *FakeArbiter) holders(key string) (records []record) {
 	for _, session := range f.sessions {
-		if hold, isHeld := session.holds[key]; isHeld {
-			records = append(records, hold.record)
+		for _, hold := range session.holds {
+			if hold.ref.Key == key {
+				records = append(records, hold.record)
+			}
 		}
 	}
 	return records
 }
 
-func (f *FakeArbiter) remove(key, grant string) (wasHeld bool) {
+func (f *FakeArbiter) remove(grant string) (wasHeld bool) {
 	for _, session := range f.sessions {
-		if session.holds[key].ref.Grant == grant {
-			delete(session.holds, key)
+		if _, isHeld := session.holds[grant]; isHeld {
+			delete(session.holds, grant)
 			return true
 		}
 	}
@@ -199,7 +202,7 @@ func (f *FakeArbiter) renew(id string, holds []holdRef) answer {
 	}
 	session.renewedAt = now()
 	for i, hold := range holds {
-		holds[i].Stands = session.holds[hold.Key].ref == hold
+		holds[i].Stands = session.holds[hold.Grant].ref == hold
 	}
 	return answer{status: http.StatusOK, TTLMs: session.ttlMs, Holds: holds}
 }
@@ -211,7 +214,7 @@ func (f *FakeArbiter) acquire(key string, asked fakeRequest) answer {
 	holders := f.holders(key)
 	isOwn := slices.ContainsFunc(holders, func(r record) bool { return r.Session == asked.Session })
 	isTaken := len(holders) > 0 && (holders[0].Mode != "shared" || asked.Mode != "shared")
-	if isOwn || (isTaken && asked.WaitMs == 0) {
+	if isTaken && (isOwn || asked.WaitMs == 0) {
 		return answer{status: http.StatusConflict, Holders: holders}
 	}
 	if isTaken {
@@ -223,7 +226,7 @@ func (f *FakeArbiter) acquire(key string, asked fakeRequest) answer {
 	f.lastToken++
 	asked.Kind, asked.Identity = "hold", "fake"
 	session := f.sessions[asked.Session]
-	session.holds[key] = fakeHold{holdRef{Key: key, Token: f.lastToken, Grant: asked.Grant, Mode: asked.Mode}, asked.record}
+	session.holds[asked.Grant] = fakeHold{holdRef{Key: key, Token: f.lastToken, Grant: asked.Grant, Mode: asked.Mode}, asked.record}
 	return answer{status: http.StatusCreated, Token: f.lastToken, Grant: asked.Grant, Session: asked.Session,
 		TTLMs: session.ttlMs}
 }

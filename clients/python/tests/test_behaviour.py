@@ -74,7 +74,8 @@ class OnFake(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(self.client.holders(KEY), [])
 
     def test_shared_holders_keep_out_only_exclusive_ones(self) -> None:
-        with self.client.lock(KEY, shared=True), self.client.lock(KEY, shared=True):
+        session = self.client.session()
+        with session.lock(KEY, shared=True), session.lock(KEY, shared=True):
             self.assertEqual(len(self.client.holders(KEY)), 2)
             self.assertFalse(self.client.lock(KEY).acquire(False))
             self.assertRaises(holdfast.Deadlock, self.client.lock(KEY).acquire)

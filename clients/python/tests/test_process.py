@@ -135,6 +135,7 @@ class Process(WithArbiter):
 
     def test_L56_interruption_at_each_call_and_return_leaves_no_key(self) -> None:
         """A timer seldom hits the short steps, such as the start of `__exit__`."""
+        step = steps_left = 0
 
         def trace(frame: FrameType, event: str, _: object) -> Any:
             nonlocal steps_left
@@ -146,7 +147,6 @@ class Process(WithArbiter):
 
         lock = self.client.lock(KEY, ttl=600)
         kept: list[BaseException] = []
-        step = steps_left = 0
         while steps_left <= 0:
             self.assertTrue(lock.acquire(timeout=PATIENCE), f"after step {step}")
             lock.release()

@@ -187,10 +187,9 @@ class _Service:
         if session and session not in self._sessions:
             return _SESSION_ENDED
         holders = self._find_holds(key=key)
-        if any(holder["session"] == session for holder in holders):
-            return 409, {"holders": holders}
         if any("exclusive" in (mode, holder["mode"]) for holder in holders):
-            return (202 if asked["wait_ms"] else 409), {"holders": holders}
+            is_own = any(holder["session"] == session for holder in holders)
+            return (202 if asked["wait_ms"] and not is_own else 409), {"holders": holders}
         hold = {**asked, "kind": "hold", "key": key, "mode": mode, "identity": "fake"}
         hold["token"] = str(next(self._tokens))
         if not session:
