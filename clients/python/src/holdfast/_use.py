@@ -70,7 +70,9 @@ class Use:
 
     @property
     def _is_active(self) -> bool:
-        return not self._is_finished and (self.statement is None or self.statement() is not None)
+        if self._task is None or self._is_finished:
+            return False
+        return self.statement is None or self.statement() is not None
 
     async def acquire(self) -> None:
         """Sets `hold`, or raises the reason why the key was not granted."""
