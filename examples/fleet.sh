@@ -41,8 +41,8 @@ on() {
         HOLDFAST_CONFIG=$work/$host.yaml exec setsid "$@"
     fi
 }
-# loses_power PID: kill all processes of the host that `on` started as PID, so that none of
-# them can release its lock.
+# loses_power PID: kill the host that `on` started as PID, so that it cannot release its
+# lock. Without namespaces this kills only lockrun, whose guardian then ends the job.
 loses_power() {
     if [ ${#apart[@]} != 0 ]; then kill -9 "$1"; else kill -9 -- "-$1"; fi
     wait "$1" 2>/dev/null || :

@@ -5,13 +5,10 @@
  * The *job* is the command and all its descendants. *Leftovers* are processes
  * of the job that are still running after the command has exited. The
  * *guardian* is a helper process between lockrun and the command: it reports
- * the command's state changes, and ends the job if lockrun cannot. A *held*
- * signal is one that lockrun has received, but delays for a moment before
- * forwarding it (job/held_signals.h).
+ * the command's state changes, and ends the job if lockrun cannot.
  */
 #include "cmd/lockrun/job.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/proc.h"
@@ -63,16 +60,15 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
         .daemons_pause = DAEMONS_PAUSE_FIRST,
         .stop_check_at = HF_TIME_NEVER,
         .resume_at = HF_TIME_NEVER,
-        .sentinel_at = HF_TIME_NEVER,
         .events_fd = -1,
         .guardian = {.stopped_at = HF_TIME_NEVER},
     };
+    sigemptyset(&job->received);
     tree_init(&job->tree);
 }
 
 void job_clear(struct job *job)
 {
-    sentinel_stop(&job->sentinel);
     guardian_clear(&job->guardian);
     if (job->events_fd >= 0)
         close(job->events_fd);
@@ -101,7 +97,8 @@ static void begin_termination(struct job *job, struct hf_span left,
 {
     struct pids refused = {.list = NULL};
 
-    termination_begin(&job->termination, &job->tree, left, now, &refused);
+    termination_begin(&job->termination, &job->tree, job->signalled_group, left,
+                      now, &refused);
     job_report_refused(job, &refused);
 }
 
@@ -160,7 +157,7 @@ static void note_stop(struct job *job, int number, struct hf_time now)
     job->has_plain_stop = false;
 }
 
-static void forward_signal(struct job *job, int number)
+static void forward_to_command(struct job *job, int number)
 {
     if (!tree_signal_job(&job->tree, number)) {
         struct pids refused = {.list = NULL};
@@ -180,191 +177,67 @@ static int fatal_signal(const struct job *job)
     return number > 0 && number < NSIG && signal_ends(number) ? number : 0;
 }
 
-/* Whether signal `number` is meant to end the whole job. The command must have
- * exited. */
-static bool ends_job(const struct job *job, int number)
+bool job_was_told_to_end(const struct job *job)
 {
-    return number == SIGTERM || number == SIGINT || number == fatal_signal(job);
+    int fatal = fatal_signal(job);
+
+    return job->has_end_request ||
+           (fatal && sigismember(&job->received, fatal));
 }
 
-/*
- * Tells the leftovers to end with signal `number`, and makes lockrun wait for
- * all of them. The processes within `reach` were told by the sender.
- *
- * Processes that have left our POSIX session get SIGTERM instead of any other
- * signal, which they often survive: daemons reload at SIGHUP, and the
- * background commands of a script ignore SIGINT. lockrun would then wait for
- * them for ever.
- */
-static void end_leftovers(struct job *job, int number, enum signal_reach reach)
+/* Whether the command has exited, and nobody is ending the rest of the job. */
+static bool is_waiting_for_leftovers(const struct job *job)
 {
-    if (number == SIGTERM) {
-        if (reach == REACHED_COMMAND)
-            signal_all(job, SIGTERM, TREE_ALL);
-        else if (reach == REACHED_GROUP)
-            signal_all(job, SIGTERM, TREE_OTHER_GROUPS);
-    } else {
-        if (reach == REACHED_COMMAND)
-            signal_all(job, number, TREE_OWN_SESSION);
-        else if (reach == REACHED_GROUP)
-            signal_all(job, number, TREE_OWN_SESSION_OTHER_GROUPS);
-        if (!job->has_terminated_detached)
-            signal_all(job, SIGTERM, TREE_OTHER_SESSIONS);
-    }
-    job->ends_leftovers = job->has_terminated_detached = true;
+    return job->has_ended && !job->is_gone && !job->is_terminating &&
+           !job->is_killed;
 }
 
-/* Forwards a signal after the command has exited, to the leftovers that lie
- * outside of `reach`. */
-static void forward_to_leftovers(struct job *job, int number,
-                                 enum signal_reach reach)
+static bool must_end_leftovers(const struct job *job)
 {
-    if (ends_job(job, number))
-        end_leftovers(job, number, reach);
-    else if (reach == REACHED_GROUP)
-        signal_all(job, number, TREE_OTHER_GROUPS);
-    else if (reach != REACHED_ALL)
-        signal_all(job, number, TREE_ALL);
+    return is_waiting_for_leftovers(job) && job_was_told_to_end(job) &&
+           job->leftover != LEFTOVER_LEAVE;
 }
 
-/*
- * Whether the command is still in our process group, and so receives the
- * signals that are sent to the group. timeout(1) and interactive shells leave
- * the group.
- */
-static bool is_in_group(const struct job *job)
-{
-    return getpgid(job->pid) == getpgrp();
-}
-
-/*
- * Finds out whom the sender of a held signal has signalled, by asking our two
- * helper processes. If the guardian has received the signal too, we assume that
- * the sender signalled every process. If only the sentinel (an idle process in
- * our process group) has, the sender signalled that group.
- */
-static enum signal_reach reach_of(struct job *job,
-                                  const struct held_signal *held)
-{
-    int number = held->arrived.number;
-    pid_t sender = held->arrived.sender;
-    /* Ask both helpers in any case, because asking uses up their records. */
-    bool has_reached_guardian = guardian_received_signal(
-        &job->guardian, number, sender, held->same_since);
-    bool has_reached_sentinel = sentinel_received_signal(
-        &job->sentinel, number, sender, held->same_since);
-
-    if (has_reached_guardian)
-        return REACHED_ALL;
-    return has_reached_sentinel ? REACHED_GROUP : REACHED_COMMAND;
-}
-
-/* Forwards a held signal to the processes that have not received it from the
- * sender directly. */
-static void release_held(struct job *job, const struct held_signal *held)
-{
-    int number = held->arrived.number;
-    enum signal_reach reach = reach_of(job, held);
-    char name[16];
-
-    if (reach == REACHED_ALL)
-        say_step(job->say,
-                 "SIG%s was sent to all processes of the job: not forwarded",
-                 signal_name(number, name));
-    if (job->has_ended) {
-        for (unsigned int i = 0; i < held->copies; i++)
-            forward_to_leftovers(job, number, reach);
-        return;
-    }
-    job->reach[number] = reach;
-    if (reach == REACHED_GROUP && is_in_group(job)) {
-        say_step(job->say, "SIG%s was sent to the process group: not forwarded",
-                 signal_name(number, name));
-    } else if (reach != REACHED_ALL) {
-        for (unsigned int i = 0; i < held->copies; i++)
-            forward_signal(job, number);
-    }
-}
-
-/* Forwards the held signals that are due by `until`, in the order in which they
- * came. */
-static void release_held_until(struct job *job, struct hf_time until)
-{
-    struct held_signal held;
-
-    while (held_signals_take(&job->held, until, &held))
-        release_held(job, &held);
-}
-
-/*
- * Whether signal `number` belongs to job control. Such a signal is never held
- * back. A stop signal and SIGCONT cancel each other, so one that we delayed or
- * wrongly took for a duplicate could leave the job stopped.
- */
-static bool is_job_control(int number)
-{
-    return number == SIGCONT || signal_stops(number);
-}
-
-static void hold_signal(struct job *job, const struct arrived *arrived,
-                        struct hf_time now)
-{
-    sentinel_resume(&job->sentinel);
-    held_signals_add(&job->held, arrived, now);
-    /* Do not leave daemons running while this signal is still on its way. */
-    if (job->has_ended && ends_job(job, arrived->number))
-        job->ends_leftovers = true;
-}
-
-/* Handles a signal that is not held back: one of job control, or one from the
- * terminal. */
-static void handle_at_once(struct job *job, const struct arrived *arrived,
+/* Forwards a signal while the command is running. */
+static void forward_signal(struct job *job, const struct arrived *arrived,
                            struct hf_time now)
 {
     int number = arrived->number;
-    enum signal_reach reach =
-        arrived->reached_group ? REACHED_GROUP : REACHED_COMMAND;
 
-    if (job->has_ended) {
-        forward_to_leftovers(job, number, reach);
-        return;
-    }
     note_stop(job, number, now);
-    job->reach[number] = reach;
-    if (arrived->reached_group && is_in_group(job))
+    if (signal_has_reached(arrived, job->pid))
         return;
     if (number == SIGCONT)
         forward_continue(job, now);
+    else if (job->has_own_group && signal_requests_end(number) &&
+             tree_signal_group(&job->tree, number))
+        job->signalled_group = job->pid;
     else
-        forward_signal(job, number);
+        forward_to_command(job, number);
 }
 
 void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now)
 {
-    bool has_reached_job = arrived->reached_group && is_in_group(job);
     int number = arrived->number;
     char name[16];
 
+    sigaddset(&job->received, number);
+    if (signal_requests_end(number)) {
+        job->has_end_request = true;
+        if (arrived->reached_group)
+            job->signalled_group = getpgrp();
+    }
     if (job->is_gone || job->is_killed)
         return;
-    say_step(job->say, "got SIG%s%s", signal_name(number, name),
-             has_reached_job ? ", as did the job" : "");
-    if (held_signals_merge(&job->held, arrived))
-        return;
-    /*
-     * Earlier signals may still be held back. Releasing them before their time
-     * is up risks a duplicate, because our helpers may not have received them
-     * yet. So we do that only in two cases: if a stop signal would overtake
-     * them, and if a signal of this number is held already. SIGCONT may
-     * overtake them, because a service manager sends it right after SIGTERM.
-     */
-    if (signal_stops(number) || held_signals_has(&job->held, number))
-        release_held_until(job, HF_TIME_NEVER);
-    if (is_job_control(number) || arrived->reached_group)
-        handle_at_once(job, arrived, now);
+    say_step(job->say, "got SIG%s", signal_name(number, name));
+    if (!job->has_ended)
+        forward_signal(job, arrived, now);
+    else if (must_end_leftovers(job))
+        job_end(job, now);
     else
-        hold_signal(job, arrived, now);
+        signal_all(job, number,
+                   arrived->reached_group ? TREE_OTHER_GROUPS : TREE_ALL);
 }
 
 /* ---- state changes ------------------------------------------------------ */
@@ -402,62 +275,14 @@ static void command_changed(struct job *job, const struct tree_change *change,
     }
 }
 
-static bool holds_ending_signal(const struct job *job)
-{
-    for (int number = 1; number < NSIG; number++) {
-        if (held_signals_has(&job->held, number) && ends_job(job, number))
-            return true;
-    }
-    return false;
-}
-
-/* Like end_leftovers with SIGTERM. But if only the command was told so far,
- * the leftovers get the signal in the order of job/termination.h. */
-static void terminate_leftovers(struct job *job, enum signal_reach reach,
-                                struct hf_time now)
-{
-    if (reach != REACHED_COMMAND) {
-        end_leftovers(job, SIGTERM, reach);
-        return;
-    }
-    job->ends_leftovers = job->has_terminated_detached = true;
-    begin_termination(job, job->grace, now);
-}
-
-/*
- * Called when the command has exited but other processes of the job are
- * running. While the command ran, we forwarded signals only to the command,
- * even those that were meant to end the whole job. So we now pass on SIGTERM,
- * and the signal of which the command has died, if lockrun has received them.
- * After a SIGINT that the command has handled, we send SIGTERM.
- *
- * No signal is sent with --leftover=leave, or if the job is already being
- * ended.
- */
+/* Called when the command has exited but other processes of the job are
+ * running. */
 static void begin_leftovers(struct job *job, struct hf_time now)
 {
-    const enum signal_reach *reach = job->reach;
-    int fatal = fatal_signal(job);
-
     if (job->tree.cgroup.fd >= 0)
         job->events_fd = cgroup_events_fd(&job->tree.cgroup);
-    if (job->is_terminating || job->is_killed ||
-        job->leftover == LEFTOVER_LEAVE)
-        return;
-    /* A signal to the process group can end the command while we are still
-     * holding that signal back. release_held will then signal the other
-     * processes, so only note here that they are being ended. */
-    job->ends_leftovers = holds_ending_signal(job);
-    if (reach[SIGTERM] != REACHED_NOBODY)
-        terminate_leftovers(job, reach[SIGTERM], now);
-    if (fatal != SIGTERM && reach[fatal] != REACHED_NOBODY)
-        end_leftovers(job, fatal, reach[fatal]);
-    if (job->has_terminated_detached || reach[SIGINT] == REACHED_NOBODY)
-        return;
-    if (reach[SIGINT] == REACHED_ALL)
-        end_leftovers(job, SIGINT, REACHED_ALL);
-    else
-        terminate_leftovers(job, reach[SIGINT], now);
+    if (must_end_leftovers(job))
+        job_end(job, now);
 }
 
 /* Handles the exit of the guardian. If the guardian was killed, we end the job,
@@ -588,10 +413,8 @@ struct hf_time job_wake_at(const struct job *job)
     if (job->is_gone || job->given_up)
         return at;
     at = hf_time_min(guardian_wake_at(&job->guardian), job->resume_at);
-    at = hf_time_min(at, job->sentinel_at);
     at = hf_time_min(at, job->stop_check_at);
     at = hf_time_min(at, termination_wake_at(&job->termination));
-    at = hf_time_min(at, held_signals_due_at(&job->held));
     if (job->is_terminating && !job->is_killed)
         at = hf_time_min(at, job->kill_at);
     if (job->is_killed) {
@@ -604,18 +427,9 @@ struct hf_time job_wake_at(const struct job *job)
     return hf_time_min(at, job->leftovers_at);
 }
 
-/* Whether the command has exited, and nobody is ending the rest of the job. */
-static bool is_waiting_for_leftovers(const struct job *job)
-{
-    return job->has_ended && !job->is_gone && !job->is_terminating &&
-           !job->is_killed;
-}
-
 int job_hangup_fd(const struct job *job)
 {
-    return is_waiting_for_leftovers(job) && !job->ends_leftovers
-               ? job->daemons.fd
-               : -1;
+    return is_waiting_for_leftovers(job) ? job->daemons.fd : -1;
 }
 
 /*
@@ -630,7 +444,7 @@ int job_hangup_fd(const struct job *job)
 static void check_for_daemons(struct job *job, struct hf_time now)
 {
     job->daemons_at = HF_TIME_NEVER;
-    if (!is_waiting_for_leftovers(job) || job->ends_leftovers ||
+    if (!is_waiting_for_leftovers(job) ||
         !daemons_marker_is_closed(&job->daemons))
         return;
     if (daemons_only(&job->daemons, &job->tree)) {
@@ -673,12 +487,6 @@ static void report_detached(struct job *job)
 void job_tick(struct job *job, struct hf_time now)
 {
     guardian_tick(&job->guardian, now);
-    if (hf_time_reached(job->sentinel_at, now)) {
-        job->sentinel_at = HF_TIME_NEVER;
-        sentinel_start(&job->sentinel, job->sys);
-        tree_exclude(&job->tree, job->sentinel.pid);
-    }
-    release_held_until(job, now);
     continue_termination(job, now);
     if (hf_time_reached(job->resume_at, now))
         continue_stopped(job);
@@ -746,7 +554,6 @@ static void detect_unreported_stop(struct job *job, struct hf_time now)
 bool job_wants_stop(struct job *job, struct hf_time now)
 {
     bool is_new;
-    int terminal;
 
     detect_unreported_stop(job, now);
     is_new = job->must_stop_self && job->is_stopped;
@@ -754,11 +561,7 @@ bool job_wants_stop(struct job *job, struct hf_time now)
     if (!is_new || job->is_terminating || job->is_killed)
         return false;
     /* Without a terminal there is no shell to resume lockrun. */
-    terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    if (terminal < 0)
-        return false;
-    close(terminal);
-    return is_still_stopped(job);
+    return signals_have_terminal() && is_still_stopped(job);
 }
 
 void job_stop_self(struct job *job)

@@ -20,28 +20,15 @@
 #include "cmd/lockrun/say.h"
 #include "job/daemons.h"
 #include "job/guardian.h"
-#include "job/held_signals.h"
-#include "job/signal_sentinel.h"
 #include "job/signals.h"
 #include "job/spawn.h"
 #include "job/termination.h"
 #include "job/tree.h"
 
-/* The processes of the job that have received a signal. */
-enum signal_reach {
-    REACHED_NOBODY,
-    /* The signal was sent to lockrun alone, which forwards it to the command
-     * while the command is running. */
-    REACHED_COMMAND,
-    REACHED_GROUP, /* also all processes in lockrun's process group */
-    REACHED_ALL
-};
-
 struct job {
     const struct say *say;
     struct tree tree;
     struct guardian guardian;
-    struct hf_sys *sys;
     struct hf_span grace; /* between SIGTERM and SIGKILL */
     enum leftover leftover;
 
@@ -84,10 +71,6 @@ struct job {
      * postponed under cron if all leftovers have left the job's POSIX session.
      */
     struct hf_time report_at;
-    /* A signal told lockrun to end. The processes that outlived the command
-     * have been signalled or soon will be, so lockrun waits for all of them,
-     * even for those that look like daemons. */
-    bool ends_leftovers;
     struct daemons daemons;
     /* When to check again whether all leftovers are daemons. */
     struct hf_time daemons_at;
@@ -95,16 +78,14 @@ struct job {
     struct hf_span daemons_pause;
     /* The cgroup's event file while we wait for leftovers, or -1. */
     int events_fd;
-    struct held_signals held;
-    struct sentinel sentinel;
-    /* When to start the sentinel, an idle helper process by which we detect
-     * signals that are sent to our whole process group. */
-    struct hf_time sentinel_at;
-    /* For each signal number, whom the latest such signal has reached while the
-     * command was running. */
-    enum signal_reach reach[NSIG];
-    /* The leftovers that have left our POSIX session have got SIGTERM. */
-    bool has_terminated_detached;
+
+    /* The command was started as the leader of a new process group. */
+    bool has_own_group;
+    sigset_t received;    /* the signals that were passed to job_signal */
+    bool has_end_request; /* one of them was SIGTERM, SIGINT or SIGQUIT */
+    /* The process group that has got such a request, from lockrun or from the
+     * terminal; or 0. */
+    pid_t signalled_group;
 
     bool is_stopped; /* The command was stopped by job control, as by ^Z. */
     /* The command was stopped by a SIGSTOP that did not follow a ^Z or a
@@ -149,10 +130,10 @@ const char *job_make_cgroup(struct job *job, const char *session);
 void job_drop_cgroup(struct job *job);
 
 /*
- * Fills in `spawn->cgroup_fd` and `spawn->marker_fd`, and starts a guardian,
- * which starts the command. `words_added` is the size of the LOCK_* variables
- * in bytes. It is used only in the error message about an environment that is
- * too large.
+ * Fills in `cgroup_fd`, `marker_fd` and `has_own_group` of `spawn`, and starts
+ * a guardian, which starts the command. `words_added` is the size of the LOCK_*
+ * variables in bytes. It is used only in the error message about an environment
+ * that is too large.
  *
  * Returns 0 on success. On failure, returns an exit status and sets `error`;
  * the command then never ran, and no process of it is left. If the kernel
@@ -166,6 +147,13 @@ int job_start(struct job *job, const struct guardian_options *options,
 /* Handles a signal that lockrun received (other than SIGCHLD). */
 void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now);
+/*
+ * Whether a signal to lockrun has asked for the end of the run. SIGTERM, SIGINT
+ * and SIGQUIT always count. Another signal counts only if the command has died
+ * of it, because a service may handle a signal such as SIGHUP and keep running.
+ * For an all-zero struct job, the result is false.
+ */
+bool job_was_told_to_end(const struct job *job);
 /* Handles the state changes of the job's processes. Call this after SIGCHLD or
  * an event of the cgroup. */
 void job_handle_changes(struct job *job, struct hf_time now);
@@ -189,7 +177,7 @@ struct hf_time job_wake_at(const struct job *job);
  * daemons (job/daemons.h); call job_tick then. For an all-zero struct job, the
  * result is -1. */
 int job_hangup_fd(const struct job *job);
-/* Does the work whose time has come, such as forwarding held signals, repeating
+/* Does the work whose time has come, such as repeating
  * SIGKILL and reporting leftovers. */
 void job_tick(struct job *job, struct hf_time now);
 

@@ -11,13 +11,6 @@
 #include "base/proc.h"
 #include "cmd/lockrun/job.h"
 
-/*
- * The sentinel, a process that detects signals sent to our process group, is
- * started only after this delay, so that no extra process is created for the
- * many jobs that end sooner.
- */
-#define SENTINEL_AFTER hf_span_ms(50)
-
 /* Whether this run should remove the empty cgroups that earlier runs have left
  * behind. One run in sixteen does, chosen by the last hex digit of its random
  * session id. */
@@ -132,8 +125,10 @@ int job_start(struct job *job, const struct guardian_options *options,
     int exec_errnum = 0;
     int errnum;
 
-    job->sys = options->sys;
     job->grace = options->grace;
+    /* At a terminal the job must stay in our process group, because only one
+     * group can read from the terminal, and a pager may be in ours. */
+    job->has_own_group = spawn->has_own_group = !signals_have_terminal();
     spawn->cgroup_fd = job->tree.cgroup.fd;
     daemons_clear(&job->daemons);
     spawn->marker_fd = job->leftover == LEFTOVER_WAIT
@@ -169,6 +164,5 @@ int job_start(struct job *job, const struct guardian_options *options,
         return explain_exec_error(spawn, exec_errnum, words_added, error);
     if (job->pid)
         tree_set_job(&job->tree, job->pid);
-    job->sentinel_at = hf_time_add(job->sys->steady(job->sys), SENTINEL_AFTER);
     return 0;
 }

@@ -29,17 +29,13 @@ static bool is_permanent_failure(const char *cause)
  * Whether a signal to lockrun ended the run, so that the job must not be
  * restarted. A signal that was sent only to the job does not count.
  *
- * While the job runs, SIGTERM and SIGINT to lockrun always count. Another
- * signal counts only if the command died of it, because a service may handle a
- * signal such as SIGHUP and keep running. Before and after the job, any signal
- * counts that would end an ordinary program.
+ * Before and after the job, any signal counts that would end an ordinary
+ * program.
  */
 static bool was_ended_by_signal(const struct run *run)
 {
-    if (run->has_arrived[SIGTERM] || run->has_arrived[SIGINT] ||
-        run->late_signal)
-        return true;
-    return run->ended_by && (run->cause || run->has_arrived[run->ended_by]);
+    return job_was_told_to_end(&run->job) || run->late_signal ||
+           (run->ended_by && run->cause);
 }
 
 /* Returns the signal that ended the sleep, or 0. */

@@ -74,8 +74,6 @@ struct run {
     struct hf_class rules;
     bool is_unlocked; /* the job runs without a lock (unlocked.c) */
     bool is_stopping; /* the job is being ended because of its lease */
-    /* For each signal number, whether it has arrived while the job ran. */
-    bool has_arrived[NSIG];
     /* The key was refused because it is taken, an operator has frozen it, or a
      * quota is used up. The flag stays false if the run was refused as a
      * duplicate: the job has had its run in this period. */

@@ -360,7 +360,6 @@ static void handle_signals(struct run *run)
     bool has_sigchld = false;
 
     while (signals_next(&run->signals, &arrived)) {
-        run->has_arrived[arrived.number] = true;
         if (arrived.number == SIGCHLD)
             has_sigchld = true;
         else
@@ -375,6 +374,19 @@ static void handle_signals(struct run *run)
         job_stop_self(&run->job);
         run_read_clocks(run);
         job_handle_changes(&run->job, run->now);
+    }
+}
+
+/* Forwards the signals that arrived while the command was being started. Even
+ * one from the terminal may have come before the command's process existed. */
+static void forward_early_signals(struct run *run)
+{
+    struct arrived arrived;
+
+    while (signals_next(&run->signals, &arrived)) {
+        arrived.reached_group = false;
+        if (arrived.number != SIGCHLD)
+            job_signal(&run->job, &arrived, run->now);
     }
 }
 
@@ -418,6 +430,7 @@ static void check_max_run(struct run *run)
  * left cannot be killed. */
 static void supervise_job(struct run *run)
 {
+    forward_early_signals(run);
     /* The job may have changed state while it was started. */
     job_handle_changes(&run->job, run->now);
     while (!run->job.is_gone && !run->job.given_up) {

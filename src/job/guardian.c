@@ -235,14 +235,6 @@ bool guardian_has_killed(const struct guardian *guardian)
     return guardian->page && guardian->page->action == GUARDIAN_KILLED;
 }
 
-bool guardian_received_signal(struct guardian *guardian, int number,
-                              pid_t sender, struct hf_time since)
-{
-    return guardian->page &&
-           received_take(&guardian->page->received, guardian->pid, number,
-                         sender, since);
-}
-
 void guardian_changed(struct guardian *guardian,
                       const struct tree_change *change, struct hf_time now)
 {

@@ -102,19 +102,6 @@ bool guardian_has_intervened(const struct guardian *guardian);
  * in time. */
 bool guardian_has_killed(const struct guardian *guardian);
 
-/*
- * Whether `sender` has sent signal `number` to the guardian since `since`. Also
- * returns true if that signal is pending for the guardian, whoever sent it.
- * A signal that the guardian has recorded is reported only once.
- *
- * lockrun asks this about a signal that it has received itself. The guardian is
- * outside of the job's process group and session. So a result of true suggests
- * that the sender has signalled each process separately, as a service manager
- * does.
- */
-bool guardian_received_signal(struct guardian *guardian, int number,
-                              pid_t sender, struct hf_time since);
-
 /* Call this when waitid() reports a state change of the guardian itself. */
 void guardian_changed(struct guardian *guardian,
                       const struct tree_change *change, struct hf_time now);

@@ -14,7 +14,6 @@
 #include <sys/types.h>
 
 #include "job/guardian.h"
-#include "job/received_signals.h"
 
 enum guardian_stage {
     GUARDIAN_STARTING,
@@ -56,8 +55,6 @@ struct guardian_page {
      */
     _Atomic bool is_gone;
     _Atomic bool has_left_running;
-    /* The signals that were sent to the guardian. */
-    struct received received;
 
     /* lockrun writes the following members. The times are those of struct
      * guardian_limits, in nanoseconds of the steady clock of struct hf_sys. */

@@ -132,18 +132,13 @@ static void report_action(struct guard *guard, enum guardian_action action)
     guard->has_report = true;
 }
 
-/*
- * Reads the signals that were sent to the guardian. The guardian does not act
- * on them. It only records them in the page, so that lockrun can recognise a
- * signal that was sent to every process.
- */
+/* Discards the signals that were sent to the guardian. They only wake it up. */
 static void drain_signals(struct guard *guard)
 {
     struct signalfd_siginfo info;
 
     while (read(guard->signal_fd, &info, sizeof(info)) > 0)
-        received_note(&guard->page->received, (int)info.ssi_signo,
-                      (pid_t)info.ssi_pid, guard->now);
+        continue;
 }
 
 /* ---- starting the job --------------------------------------------------- */
@@ -158,7 +153,10 @@ static void detach_from_caller(const struct guard *guard)
 
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
-    (void)setsid();
+    /* setsid(2) fails for the leader of a process group. So if we have made a
+     * group in leave_group_of_lockrun, first move to that of the command. */
+    if (setsid() < 0 && !setpgid(0, guard->page->job))
+        (void)setsid();
     (void)!chdir("/");
     hf_proc_rename(GUARDIAN_NAME, guard->page->job);
     descriptors_close_all_but(kept, sizeof(kept) / sizeof(kept[0]));
@@ -289,6 +287,18 @@ static void watch_start(void *context, int fd, pid_t child)
     }
 }
 
+/*
+ * Moves the guardian into a process group of its own, and returns 0 or an
+ * errno. This must precede the start of a command that gets its own group too.
+ * SIGKILL or SIGSTOP to lockrun's group could otherwise hit both lockrun and
+ * the guardian, and leave the job running. A new session must wait until after
+ * the start, because the command has to stay in the session of lockrun.
+ */
+static int leave_group_of_lockrun(void)
+{
+    return setpgid(0, 0) ? errno : 0;
+}
+
 /* Starts the command and reports the result in the page. Returns false if the
  * command could not be started. */
 static bool start_command(struct guard *guard, const struct spawn *spawn_)
@@ -298,6 +308,8 @@ static bool start_command(struct guard *guard, const struct spawn *spawn_)
     bool is_started;
 
     page->spawn_errnum = is_in_time(guard) ? watch_lockrun(guard) : ETIME;
+    if (!page->spawn_errnum && spawn_->has_own_group)
+        page->spawn_errnum = leave_group_of_lockrun();
     if (!page->spawn_errnum)
         page->spawn_errnum = record_job_started(guard);
     if (!page->spawn_errnum)
@@ -324,7 +336,7 @@ static void terminate(struct guard *guard, struct hf_time kill_at)
 
     guard->is_terminating = true;
     guard->kill_at = kill_at;
-    termination_begin(&guard->termination, guard->tree,
+    termination_begin(&guard->termination, guard->tree, 0,
                       hf_time_since(kill_at, guard->now), guard->now, &refused);
     tree_resume(guard->tree);
     pids_clear(&refused);

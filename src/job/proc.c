@@ -37,14 +37,6 @@ static uint64_t signal_mask(const char *status, const char *name)
 
 #define BIT_OF(number) (UINT64_C(1) << ((number)-1))
 
-bool proc_is_pending(pid_t pid, int number)
-{
-    char text[4096];
-
-    return read_status(pid, text) &&
-           signal_mask(text, "\nShdPnd:") & BIT_OF(number);
-}
-
 static bool has_stop_pending(pid_t pid)
 {
     const uint64_t stops =

@@ -12,9 +12,6 @@
 
 #include "job/pids.h"
 
-/* Whether signal `number` is pending for the process as a whole. Returns false
- * if /proc cannot tell. */
-bool proc_is_pending(pid_t pid, int number);
 /*
  * Whether the process is effectively stopped, although the kernel has not
  * reported a stop. That is so if it has a stop signal pending, or if it waits

@@ -2,6 +2,8 @@
 /* Reads lockrun's signals from a signalfd; see signals.h. */
 #include "job/signals.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/signalfd.h>
@@ -131,11 +133,31 @@ bool signals_next(struct signals *signals, struct arrived *arrived)
         if (is_ignored(number) || is_from_own_write(&info))
             continue;
         *arrived = (struct arrived){.number = number,
-                                    .reached_group = reached_group(&info),
-                                    .sender = (pid_t)info.ssi_pid};
+                                    .reached_group = reached_group(&info)};
         return true;
     }
     return false;
+}
+
+bool signal_has_reached(const struct arrived *arrived, pid_t pid)
+{
+    return arrived->reached_group && getpgid(pid) == getpgrp();
+}
+
+bool signals_have_terminal(void)
+{
+    int fd = open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+
+    if (fd >= 0) {
+        close(fd);
+        return true;
+    }
+    if (errno == ENXIO)
+        return false;
+    /* /dev/tty may be missing or forbidden, as in a chroot. tcgetpgrp(3) fails
+     * for a terminal other than the controlling one. */
+    return tcgetpgrp(STDIN_FILENO) >= 0 || tcgetpgrp(STDOUT_FILENO) >= 0 ||
+           tcgetpgrp(STDERR_FILENO) >= 0;
 }
 
 void signals_stop_self(void)
@@ -170,6 +192,11 @@ const char *signal_name(int number, char to[16])
 bool signal_stops(int number)
 {
     return number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
+}
+
+bool signal_requests_end(int number)
+{
+    return number == SIGTERM || number == SIGINT || number == SIGQUIT;
 }
 
 bool signal_ends(int number)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads lockrun's signals from a signalfd, so that they interrupt nothing. For
- * each signal it reports the sender, and whether the kernel sent the signal to
+ * each signal it reports whether the kernel sent the signal to
  * the job as well. It also remembers the signal mask and the dispositions with
  * which lockrun was started, because the job must get the same ones.
  *
@@ -28,12 +28,9 @@ struct arrived {
     int number;
     /*
      * The kernel sent the signal to the whole foreground process group, as it
-     * does for ^C, a hangup or a new window size. So the job has received it
-     * already.
+     * does for ^C, a hangup or a new window size. See signal_has_reached.
      */
     bool reached_group;
-    /* 0 if the sender is the kernel or a process in another pid namespace. */
-    pid_t sender;
 };
 
 /*
@@ -66,6 +63,15 @@ void signals_allow_job_control(const struct signals *signals);
 bool signals_next(struct signals *signals, struct arrived *arrived);
 
 /*
+ * Whether the terminal has sent this signal to the process `pid` too, so that
+ * it need not be forwarded. That is not so if the process has left our process
+ * group, as timeout(1) and interactive shells do.
+ */
+bool signal_has_reached(const struct arrived *arrived, pid_t pid);
+/* Whether this process has a controlling terminal. */
+bool signals_have_terminal(void);
+
+/*
  * Stops lockrun until it receives SIGCONT, just as ^Z stops a program that does
  * not catch SIGTSTP. Has no effect in an orphaned process group, where there is
  * no shell to resume lockrun (as under `ssh -t`, or as the command of a
@@ -79,6 +85,9 @@ void signals_stop_self(void);
  * number.
  */
 const char *signal_name(int number, char to[16]);
+/* Whether the signal is SIGTERM, SIGINT or SIGQUIT, which ask for the end of
+ * the whole job. */
+bool signal_requests_end(int number);
 /* Whether the default action of the signal is to end the process. */
 bool signal_ends(int number);
 /* Whether the signal is SIGTSTP, SIGTTIN or SIGTTOU, whose default action is to

@@ -117,6 +117,8 @@ static int become_command(void *argument)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != child->parent)
         return 127;
+    if (spawn->has_own_group)
+        (void)setpgid(0, 0);
     activation_set_pid(spawn->activation, getpid());
     pass_to_command(spawn->session_fd);
     pass_to_command(spawn->marker_fd);

@@ -50,6 +50,8 @@ struct spawn {
     /* Bit mask of the descriptors 0 to 2 that were closed when lockrun started.
      * They are closed for the command too. */
     unsigned int closed;
+    /* Whether the command becomes the leader of a new process group. */
+    bool has_own_group;
 };
 
 struct spawn_watch {

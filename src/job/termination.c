@@ -24,9 +24,21 @@ static bool is_orphan(const struct tree *tree, pid_t pid)
            about.parent == tree->guardian;
 }
 
+/* Whether the process is due for SIGTERM before half of the grace period is
+ * over. */
+static bool is_next(const struct termination *termination,
+                    const struct tree *tree, pid_t pid)
+{
+    pid_t group = termination->signalled_group;
+
+    if (tree->job || (group && getpgid(pid) == group))
+        return false;
+    return is_orphan(tree, pid);
+}
+
 void termination_begin(struct termination *termination, struct tree *tree,
-                       struct hf_span grace, struct hf_time now,
-                       struct pids *refused)
+                       pid_t signalled_group, struct hf_span grace,
+                       struct hf_time now, struct pids *refused)
 {
     termination_clear(termination);
     tree_collect(tree, &termination->pending);
@@ -37,6 +49,7 @@ void termination_begin(struct termination *termination, struct tree *tree,
         tree_signal(tree, SIGTERM, TREE_ALL, refused);
         return;
     }
+    termination->signalled_group = signalled_group;
     termination->rest_at = hf_time_add(now, (struct hf_span){grace.ns / 2});
     pids_remove(&termination->pending, tree->job);
     if (!tree_signal_job(tree, SIGTERM))
@@ -59,7 +72,7 @@ void termination_tick(struct termination *termination, struct tree *tree,
     for (size_t i = 0; i < pending->count; i++)
         (void)proc_children(pending->list[i], pending);
     for (size_t i = 0; i < pending->count; i++) {
-        if (is_all_due || (!tree->job && is_orphan(tree, pending->list[i])))
+        if (is_all_due || is_next(termination, tree, pending->list[i]))
             pids_add(&due, pending->list[i]);
     }
     for (size_t i = 0; i < due.count; i++)

@@ -22,16 +22,21 @@ struct termination {
     struct pids pending;    /* processes that have not got the signal yet */
     struct hf_time rest_at; /* when all pending processes get the signal */
     struct hf_time tick_at; /* when termination_tick is due */
+    pid_t signalled_group;  /* see termination_begin */
 };
 
 /*
  * Begins a termination, and abandons any earlier one. `grace` is the time from
  * `now` that the job has to exit. Processes that we are not permitted to signal
  * are added to `refused`.
+ *
+ * `signalled_group` is a process group that was already asked to end, or 0. Its
+ * members may be cleaning up, which another signal could interrupt. So, except
+ * for the command, they get SIGTERM only after half of the grace period.
  */
 void termination_begin(struct termination *termination, struct tree *tree,
-                       struct hf_span grace, struct hf_time now,
-                       struct pids *refused);
+                       pid_t signalled_group, struct hf_span grace,
+                       struct hf_time now, struct pids *refused);
 /* Signals the processes that are next in order. It does no harm to call this
  * more often than termination_wake_at asks for. */
 void termination_tick(struct termination *termination, struct tree *tree,

@@ -290,6 +290,15 @@ bool tree_signal_job(struct tree *tree, int number)
            !pidfd_send_signal(tree->job_fd, number, NULL, 0) || errno != EPERM;
 }
 
+bool tree_signal_group(struct tree *tree, int number)
+{
+    /* Signal 0 confirms that the command still exists, and so that its pid does
+     * not name somebody else's group by now. */
+    return tree->job_fd >= 0 && getpgid(tree->job) == tree->job &&
+           !pidfd_send_signal(tree->job_fd, 0, NULL, 0) &&
+           !kill(-tree->job, number);
+}
+
 /* A process, and a pidfd that refers to it. */
 struct target {
     pid_t pid;
@@ -391,12 +400,6 @@ static bool is_selected(pid_t pid, enum tree_whom whom)
         break;
     case TREE_OTHER_GROUPS:
         return getpgid(pid) != getpgrp();
-    case TREE_OWN_SESSION:
-        return getsid(pid) == getsid(0);
-    case TREE_OWN_SESSION_OTHER_GROUPS:
-        return getsid(pid) == getsid(0) && getpgid(pid) != getpgrp();
-    case TREE_OTHER_SESSIONS:
-        return getsid(pid) != getsid(0);
     case TREE_NO_GUARDIANS:
         return !is_guardian(pid);
     }
@@ -412,11 +415,9 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
     /*
      * Without a /proc for our pid namespace, we cannot list processes. If we
      * are pid 1 there, the other processes are our descendants, and kill(-1)
-     * reaches all of them. We cannot tell their sessions then, and assume that
-     * they are all in ours.
+     * reaches all of them.
      */
-    if (!tree_can_walk(tree) && getpid() == 1 &&
-        (whom == TREE_ALL || whom == TREE_OWN_SESSION)) {
+    if (!tree_can_walk(tree) && getpid() == 1 && whom == TREE_ALL) {
         (void)kill(-1, number);
         return;
     }

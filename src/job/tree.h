@@ -119,10 +119,6 @@ void tree_list(struct tree *tree, struct pids *to);
 enum tree_whom {
     TREE_ALL,
     TREE_OTHER_GROUPS, /* all except those in our own process group */
-    TREE_OWN_SESSION,  /* those in our own POSIX session */
-    /* Those in our own POSIX session, but not in our own process group. */
-    TREE_OWN_SESSION_OTHER_GROUPS,
-    TREE_OTHER_SESSIONS, /* all except those in our own POSIX session */
     /* All except the guardians of lockruns that run inside the job. */
     TREE_NO_GUARDIANS
 };
@@ -140,6 +136,12 @@ void tree_signal_each(struct tree *tree, const struct pids *pids, int number,
 /* Signals only the command itself. Returns false only if we are not permitted
  * to signal it. */
 bool tree_signal_job(struct tree *tree, int number);
+/*
+ * Signals the process group of which the command is the leader. Sends nothing
+ * and returns false if the signal would not reach the command, because the
+ * command is gone, is in another group, or may not be signalled.
+ */
+bool tree_signal_group(struct tree *tree, int number);
 /* Resumes stopped and frozen processes. */
 void tree_resume(struct tree *tree);
 /*

@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests signals to lockrun: they must reach the job exactly once, or end the wait for the
-# key.
+# Tests signals to lockrun: they must reach the job, or end the wait for the key.
 load lockrun
 
 setup() { lockrun_setup; }
@@ -55,18 +54,14 @@ has_got() { [ "$(tr '\n' ' ' <got)" = "$* " ]; }
     done
 }
 
-has_sentinel() { pgrep -P "$1" -x holdfast-group; }
-
-@test "a signal to the whole process group reaches the job once" {
+@test "without a terminal, a signal to the process group of lockrun reaches the job once" {
     recorder
     for name in INT TERM HUP ALRM PWR RTMIN; do
         rm -f up got stop
-        # Give lockrun its own process group and signal the whole group, as a shell with job
-        # control does for `kill %1`.
+        # Give lockrun its own process group and signal the whole group.
         setsid env --default-signal=INT,QUIT lockrun --key t/n/k -- python3 recorder.py 3>&- &
         appears up
         started=$(pgrep -x lockrun -s "$!")
-        within 10 has_sentinel "$started"
         kill -"$name" -- "-$started"
         within 10 has_got "$name"
         # Signals arrive in order, so a duplicate of the first signal would arrive before
@@ -102,7 +97,6 @@ END
         setsid lockrun --key t/n/k -- python3 counter.py >got 3>&- &
         appears up
         started=$(pgrep -x lockrun -s "$!")
-        within 10 has_sentinel "$started"
         kill -s RTMIN -- "$target$started" "$target$started" "$target$started"
         kill -s RTMIN+1 "$started"
         ended "$!"
@@ -111,43 +105,22 @@ END
     done
 }
 
-@test "after SIGSTOP to the group and SIGCONT to lockrun alone, signals still reach the job" {
+@test "without a terminal, SIGTERM, SIGINT and SIGQUIT reach the command's children, and other signals do not" {
     recorder
-    setsid lockrun --key t/n/k --verbose -- python3 recorder.py 2>err 3>&- &
+    setsid env --default-signal=INT,QUIT lockrun --key t/n/k -- \
+        sh -c 'trap : HUP USR1 TERM INT QUIT; python3 recorder.py; exit $?' 3>&- &
+    started=$!
+    pids+=("$started")
     appears up
-    started=$(pgrep -x lockrun -s "$!")
-    within 10 has_sentinel "$started"
-    kill -STOP -- "-$started"
-    kill -CONT "$started"
-    within 10 has_got CONT
-    kill -ALRM -- "-$started"
-    within 10 grep -q 'SIGALRM was sent to the process group' err
-    within 10 has_got CONT ALRM
-    kill -ALRM "$started"
-    within 10 has_got CONT ALRM ALRM
+    for name in HUP USR1 TERM; do kill -s "$name" "$started"; done
+    within 10 has_got TERM
+    kill -INT "$started"
+    within 10 has_got TERM INT
+    kill -QUIT "$started"
+    within 10 has_got TERM INT QUIT
     touch stop
-    ended "$!"
-}
-
-@test "a signal to timeout(1) around lockrun reaches the job once" {
-    recorder
-    for name in INT TERM ALRM; do
-        rm -f up got stop
-        env --default-signal=INT timeout --signal="$name" 60 \
-            lockrun --key t/n/k -- python3 recorder.py 3>&- &
-        outer=$!
-        appears up
-        started=$(pgrep -P "$outer" -x lockrun)
-        within 10 has_sentinel "$started"
-        kill -"$name" "$outer"
-        within 10 grep -q "$name" got
-        kill -USR1 "$started"
-        within 10 grep -q USR1 got
-        # timeout also sends SIGCONT to everybody.
-        [ "$(grep -v CONT got | tr '\n' ' ')" = "$name USR1 " ] || { cat got; false; }
-        touch stop
-        ended "$outer"
-    done
+    ended "$started"
+    [ "$status" = 7 ]
 }
 
 # bats test_tags=embedded:files

@@ -136,6 +136,36 @@ END
     shows status=6
 }
 
+@test "a pager in the pipeline can read the terminal while the job runs, also after ^Z and fg" {
+    cat >pager <<'END'
+read -r line
+echo "paged-$line"
+while read -r key </dev/tty && [ "$key" != q ]; do echo "key-$key"; done
+touch stop
+END
+    types 'lockrun --key t/n/k -- sh -c "echo text; until [ -e stop ]; do sleep 0.05; done" | sh pager'
+    shows paged-text
+    types one
+    shows key-one
+    presses '\032'
+    shows Stopped
+    types 'echo resum""ing; fg; echo status=$?'
+    shows resuming
+    types two
+    shows key-two
+    types q
+    shows status=0
+    is_free
+}
+
+@test "at a terminal, SIGTERM to lockrun ends the job, but not the rest of the pipeline" {
+    types 'sh -c "echo \$\$ >pid; exec lockrun --key t/n/k -c \"touch up; sleep 300; :\"" | cat; echo "status=${PIPESTATUS[*]}"'
+    appears up
+    kill "$(<pid)"
+    shows 'status=143 0'
+    is_free
+}
+
 @test "after ^Z and bg the job continues in the background" {
     types 'lockrun --key t/n/k -- sh -c "echo \$\$ >up.new; mv up.new up; while [ ! -e stop ]; do sleep 0.05; done; exit 6"'
     appears up

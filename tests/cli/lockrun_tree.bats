@@ -85,15 +85,13 @@ has_stopped_in_order() { [ "$(xargs <order)" = 'manager child' ]; }
     done
 }
 
-@test "a program also stops before its children get SIGTERM if lockrun gets SIGTERM or SIGKILL" {
-    for signal in TERM KILL; do
-        a_manager
-        begins --key t/n/$signal --grace 60s --ttl 5m -c 'sh manager; :'
-        appears up
-        kill -$signal "$started"
-        within 20 grep -qs child order
-        has_stopped_in_order
-    done
+@test "a program also stops before its children get SIGTERM if lockrun is killed" {
+    a_manager
+    begins --grace 60s --ttl 5m -c 'sh manager; :'
+    appears up
+    kill -KILL "$started"
+    within 20 grep -qs child order
+    has_stopped_in_order
 }
 
 @test "the children of a command that ignores SIGTERM get it within the grace period" {

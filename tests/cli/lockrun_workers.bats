@@ -12,15 +12,14 @@ setup() {
 }
 teardown() { lockrun_teardown; }
 
-# leads ARGUMENT...: starts lockrun in a process group of its own, and waits until it is
-# ready to tell who got a signal. Sets $started.
+# leads ARGUMENT...: starts lockrun in a process group of its own, and waits until the job
+# runs. Sets $started.
 leads() {
     rm -f up cleaned
     setsid env --default-signal=INT,QUIT lockrun --key t/n/k --verbose "$@" 2>err 3>&- &
     started=$!
     pids+=("$started")
     appears up
-    within 10 pgrep -P "$started" -x holdfast-group
 }
 
 # Prints the pid $1 and the pids of all its descendants.
@@ -71,7 +70,9 @@ ends_worker_first() {
 @test "after SIGTERM to every process, lockrun waits for a detached worker" {
     leads -- python3 "$WORKER" 0.3
     signal_every_process TERM
-    ends_worker_first 1
+    ended "$started"
+    [ "$status" = 1 ]
+    grep -q SIGTERM cleaned
 }
 
 @test "after another signal to every process, a detached worker that survives it gets SIGTERM" {
@@ -81,16 +82,6 @@ ends_worker_first() {
         ended "$started"
         [ "$(<cleaned)" = "SIG$name SIGTERM" ]
     done
-}
-
-@test "SIGTERM reaches the workers even if a SIGINT to the group then kills the command" {
-    # The background command of a script ignores SIGINT.
-    leads -- sh -c 'sleep 300 &
-        trap "touch told" TERM; touch up; while :; do sleep 0.05; done'
-    kill -TERM "$started"
-    appears told
-    kill -INT -- "-$started"
-    within 10 gone "$started"
 }
 
 @test "a second signal does not hide the signal that killed the command" {
@@ -105,17 +96,6 @@ ends_worker_first() {
         [ "$status" = 142 ]
         grep -q SIGTERM cleaned || { echo "$second:"; cat err; false; }
     done
-}
-
-@test "a later signal to the group does not keep SIGTERM from the workers in the group" {
-    leads -- sh -c 'trap "" ALRM; sleep 300 &
-        trap "touch told" TERM; touch up; until [ -e stop ]; do sleep 0.05; done; exit 1'
-    kill -TERM "$started"
-    appears told
-    kill -ALRM -- "-$started"
-    within 10 grep -q 'SIGALRM was sent to the process group' err
-    touch stop
-    within 10 gone "$started"
 }
 
 @test "SIGTERM while lockrun waits for a leftover process also ends a detached worker first" {

@@ -371,21 +371,34 @@ got_once() {
     rm "$T/got"
 }
 
-@test "the command gets each signal once, whether it is sent to pg run, its group or the whole job" {
+@test "the command gets a signal to pg run once" {
     listener
-    command=(lockfence pg run -- python3 "$T/listen.py" "$T/got")
-    for target in '' -; do
-        for signal in SIGUSR1 SIGALRM SIGTRAP SIGTERM; do
-            LOCK_TOKEN=5 setsid "${command[@]}" 3>&- &
-            tool=$!
-            wait_for test -s "$T/got"
-            kill -s $signal -- $target$tool
-            got_once $signal
-        done
+    for signal in SIGUSR1 SIGALRM SIGTRAP SIGTERM; do
+        LOCK_TOKEN=5 lockfence pg run -- python3 "$T/listen.py" "$T/got" 3>&- &
+        tool=$!
+        wait_for test -s "$T/got"
+        kill -s $signal $tool
+        got_once $signal
     done
-    lockrun --store="sqlite:$T/store" --key=t/n/k --max-run=3s -- "${command[@]}" 3>&- &
-    tool=$!
-    got_once SIGTERM
+}
+
+@test "L01: SIGTERM to all processes of lockfence, or to their group, ends the command" {
+    for name in lockfence ''; do
+        rm -f "$T/up"
+        LOCK_TOKEN=5 setsid lockfence pg run -- sh -c ': >"$1"; exec sleep 30' x "$T/up" 3>&- &
+        tool=$!
+        wait_for test -e "$T/up"
+        if [ -n "$name" ]; then
+            for pid in $(pgrep -g $tool); do
+                [[ $(readlink /proc/$pid/exe) != */$name* ]] || kill $pid
+            done
+        else
+            kill -- -$tool
+        fi
+        status=0
+        wait $tool || status=$?
+        [ $status = 143 ]
+    done
 }
 
 @test "signals that the command has handled before it exits do not kill pg run" {
@@ -428,7 +441,7 @@ S
     [ "$(python3 "$T/terminal.py" interrupt lockfence pg run -- timeout 60 "${job[@]}")" = 130 ]
 }
 
-@test "three real-time signals reach the command three times, through pg run or its group" {
+@test "three real-time signals reach the command three times" {
     cat >"$T/count.py" <<'S'
 import signal, sys
 wanted = {signal.SIGRTMIN, signal.SIGRTMIN + 1}
@@ -438,14 +451,11 @@ with open(sys.argv[1], "w", buffering=1) as got:
     while signal.sigwait(wanted) == signal.SIGRTMIN:
         print("RTMIN", file=got)
 S
-    for target in '' -; do
-        rm -f "$T/got"
-        LOCK_TOKEN=5 setsid lockfence pg run -- python3 "$T/count.py" "$T/got" 3>&- &
-        tool=$!
-        wait_for test -s "$T/got"
-        kill -s RTMIN -- $target$tool $target$tool $target$tool
-        kill -s RTMIN+1 $tool
-        wait $tool
-        [ "$(xargs <"$T/got")" = 'up RTMIN RTMIN RTMIN' ] || { cat "$T/got"; false; }
-    done
+    LOCK_TOKEN=5 lockfence pg run -- python3 "$T/count.py" "$T/got" 3>&- &
+    tool=$!
+    wait_for test -s "$T/got"
+    kill -s RTMIN $tool $tool $tool
+    kill -s RTMIN+1 $tool
+    wait $tool
+    [ "$(xargs <"$T/got")" = 'up RTMIN RTMIN RTMIN' ] || { cat "$T/got"; false; }
 }

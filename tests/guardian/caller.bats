@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests that the guardian, the process that kills a job if lockrun cannot, is invisible to
 # the caller. It must keep none of the caller's descriptors open, and the job must have the
-# same session, process group and terminal as without it.
+# same session and terminal as without it.
 load guardian
 
 setup() { guardian_setup; }
@@ -52,8 +52,9 @@ leaves_everything() {
     [ "$sid" = "$guardian" ]
     [ "$pgid" = "$guardian" ]
     [ "$tpgid" = -1 ]
-    # The job is in the session and group of lockrun, as without a guardian.
-    [ "$(ps -o sid=,pgid= -p "$job")" = "$(ps -o sid=,pgid= -p "$started")" ]
+    # The job is in the session of lockrun, and leads a process group.
+    [ "$(ps -o sid= -p "$job")" = "$(ps -o sid= -p "$started")" ]
+    [ "$(ps -o pgid= -p "$job")" -eq "$job" ]
     [ "$(cat "/proc/$guardian/comm")" = holdfast-guard ]
     # The guardian is small: it uses less than 1 MB of its own.
     [ -n "${HF_SANITIZED-}" ] ||

@@ -58,12 +58,12 @@ in_own_folder() {
 }
 
 # launch NAME OPTION... -- COMMAND...: start a lockrun on the key t/n/k in the background,
-# with its own store NAME. Its pid is in $started.
+# with its own store NAME and without a terminal. Its pid is in $started.
 launch() {
     local store=$1
     shift
     # shellcheck disable=SC2086
-    ${AS-} env --default-signal=INT,QUIT lockrun --store="$D/store/$store" \
+    ${AS-} setsid env --default-signal=INT,QUIT lockrun --store="$D/store/$store" \
         --key t/n/k "$@" 2>"$D/err.$store" 3>&- &
     started=$!
     pids+=("$started")
@@ -80,6 +80,9 @@ next() {
 # guardian_of PID: the pid of the guardian of that lockrun.
 guardian_of() { pgrep -P "$1" -x holdfast-guard; }
 has_guardian() { guardian_of "$1" >/dev/null; }
+# command_of PID: the pid of the command of that lockrun, which is also the id of the job's
+# process group.
+command_of() { pgrep -o -P "$(guardian_of "$1")"; }
 # The pids of a process and all its descendants.
 tree_of() {
     local pid

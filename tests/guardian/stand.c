@@ -7,7 +7,8 @@
  * `guardian` (the process between lockrun and the job), or `command`, the
  * process that will become the job's command (counted until execve, and only
  * without a cgroup, where it is forked). WITH selects what is stopped: `one`
- * (that process), `group` (the process group) or `all` (the guardian as well).
+ * (that process), `group` (lockrun's process group) or `all` (the guardian and
+ * the job as well).
  *
  * When everything is stopped, this program creates FILE. After MS milliseconds
  * it continues all processes and creates FILE.on. Its exit status is that of
@@ -197,15 +198,20 @@ static pid_t parent_of(const char *pid)
     return at && strlen(at) > 4 ? (pid_t)number_of(at + 4) : 0;
 }
 
-static void signal_children(pid_t parent, int number)
+static void signal_descendants(pid_t parent, int number)
 {
     DIR *proc = opendir("/proc");
     struct dirent *entry;
 
     check(proc, "/proc");
-    while ((entry = readdir(proc)))
-        if (number_of(entry->d_name) > 0 && parent_of(entry->d_name) == parent)
-            (void)kill((pid_t)number_of(entry->d_name), number);
+    while ((entry = readdir(proc))) {
+        pid_t pid = (pid_t)number_of(entry->d_name);
+
+        if (pid > 0 && parent_of(entry->d_name) == parent) {
+            (void)kill(pid, number);
+            signal_descendants(pid, number);
+        }
+    }
     closedir(proc);
 }
 
@@ -220,7 +226,7 @@ static void stop_others(pid_t lockrun, const char *with)
         if (strcmp(with, "one"))
             (void)kill(-lockrun, SIGSTOP);
         if (!strcmp(with, "all"))
-            signal_children(lockrun, SIGSTOP);
+            signal_descendants(lockrun, SIGSTOP);
         rest(20);
     }
 }
@@ -259,7 +265,7 @@ int main(int argc, char **argv)
     make_file(argv[5], "");
     rest(number_of(argv[4]));
     (void)kill(-lockrun, SIGCONT);
-    signal_children(lockrun, SIGCONT);
+    signal_descendants(lockrun, SIGCONT);
     (void)kill(traced, SIGCONT);
     make_file(argv[5], ".on");
     check(waitpid(lockrun, &status, 0) > 0, "waitpid");

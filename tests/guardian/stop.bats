@@ -87,15 +87,17 @@ trap '' TERM
 echo "$LOCK_STATE" >"$1.state"
 while :; do echo "${EPOCHREALTIME/./}" >>"$1"; read -rt 0.005 <>"$2"; done
 END
-    # lockrun is in a process group of its own, with its job.
     ${AS-} setsid lockrun --store="$D/store/group" --key t/n/k --ttl 5s --grace 300ms \
         -- bash "$D/beat" "$D/beat.group" "$D/never" 2>"$D/err.group" 3>&- &
     started=$!
     pids+=("$started")
     appears "$D/beat.group"
     exec 8<"$(cat "$D/beat.group.state")"
-    kill -STOP -- "-$started"
+    within 10 has_guardian "$started"
+    job=$(command_of "$started")
+    kill -STOP -- "-$started" "-$job"
     within 5 is_stopped "$started"
+    within 5 is_stopped "$job"
     stopped_at=$(now_us)
     next group -w 20 -- sh -c 'echo "second" >>"$1"; lockfence held; echo "held $?"' x "$D/beat.group"
     [ "$status" = 0 ]
@@ -111,7 +113,7 @@ END
     [ "$(tail -n 1 "$D/beat.group")" = second ]
     [ "$(tail -n 2 "$D/beat.group" | head -n 1)" -le "$stopped_at" ]
 }
-@test "if the whole process group is stopped beyond the TTL, a second job gets the key, and the first job runs no further command" {
+@test "if lockrun and the job are stopped beyond the TTL, a second job gets the key, and the first job runs no further command" {
     each_way group_stopped
 }
 
@@ -123,11 +125,13 @@ brought_back() { # NAME STATUS COMMAND...: the job, which creates the file up.NA
     started=$!
     pids+=("$started")
     appears "$D/up.$n"
-    kill -STOP -- "-$started"
+    within 10 has_guardian "$started"
+    group=$(command_of "$started")
+    kill -STOP -- "-$started" "-$group"
     # Without a renewal, lockrun would send the job SIGTERM 13.8 s after the grant, and
     # SIGKILL 16 s later.
     sleep 15
-    kill -CONT -- "-$started"
+    kill -CONT -- "-$group" "-$started"
     # Wait for lockrun's message that the job continues. Although SIGTERM is overdue,
     # lockrun must not have sent it.
     within 20 grep -q . "$D/err.$n"
@@ -158,17 +162,16 @@ all_brought_back() {
     done
     for job in "${jobs[@]}"; do wait "$job"; done
 }
-@test "if the whole process group is stopped and continued within the TTL, the job continues, even after the time for SIGTERM" {
+@test "if lockrun and the job are stopped and continued within the TTL, the job continues, even after the time for SIGTERM" {
     each_way all_brought_back
 }
 
 asked_in_vfork() {
-    set -m
     launch asked --max-run 2s --grace 60s --ttl 5m --verbose -- \
         "$HF_BUILD/tests/guardian/in_vfork" "$D/up.asked" "$D/go.asked" true
-    set +m
     appears "$D/up.asked"
-    kill -TSTP -- "-$started"
+    within 10 has_guardian "$started"
+    kill -STOP -- "-$(command_of "$started")"
     # With SIGTERM alone the job would remain stopped, and could not handle the signal.
     ended "$started"
     [ "$status" = 124 ]
@@ -183,7 +186,7 @@ asked_in_vfork() {
 
 alone_stopped() {
     beats_on alone
-    kill -STOP "$started"
+    kill -STOP -- "-$started"
     within 5 is_stopped "$started"
     next alone -w 20 -- sh -c 'echo second >>"$1"; sleep 0.3' x "$D/beat.alone"
     [ "$status" = 0 ]
@@ -193,8 +196,25 @@ alone_stopped() {
     [ "$status" = 79 ]
     [ "$(tail -n 1 "$D/beat.alone")" = second ]
 }
-@test "if only lockrun is stopped, the guardian ends the job at the deadline" {
+@test "if the process group of lockrun is stopped, the guardian ends the job at the deadline" {
     each_way alone_stopped
+}
+
+# strace delays the guardian's setsid(2), so that the job's signal comes before that call.
+group_signalled_at_start() { # SIGNAL
+    ${AS-} setsid strace -DDD -f -qq -o /dev/null -e trace=setsid -e inject=setsid:delay_enter=1s \
+        lockrun --store="$D/store/early" --key t/n/k --ttl 8s --grace 300ms -- \
+        bash -c 'exec 9>"$2"; flock 9; sleep 300 & kill -s "$1" -- -$(($(ps -o sid= $$))) && >"$2.up"; wait' \
+        x "$1" "$D/witness" 2>"$D/err.early" 3>&- &
+    pids+=($!)
+    appears "$D/witness.up"
+    next early -w 30 -- flock -n "$D/witness" true
+    [ "$status" = 0 ]
+}
+@test "a job does not outlive its lock if the process group of lockrun is killed or stopped as the job starts" {
+    command -v strace >/dev/null || skip 'needs strace'
+    each_way group_signalled_at_start KILL
+    each_way group_signalled_at_start STOP
 }
 
 asks_in_time() {
@@ -441,14 +461,11 @@ stopped_before_it_runs() {
     printf 'touch "$1"\n' >"$D/script"
     chmod 755 "$D/script"
     hold_up "$D/script" 5
-    # With job control, because an orphaned process group cannot be stopped.
-    set -m
     launch before --ttl 30s -- "$D/script" "$D/ran"
-    set +m
-    three_of() { [ "$(pgrep -c -g "$1" -x lockrun)" = 3 ]; }
+    three_of() { [ "$(pgrep -c -s "$1" -x lockrun)" = 3 ]; }
     within 10 three_of "$started"
     # Like ^Z at a terminal, which would also signal lockrun.
-    kill -TSTP "$(pgrep -n -g "$started" -x lockrun)"
+    kill -TSTP "$(pgrep -n -s "$started" -x lockrun)"
     ended "$started"
     [ "$status" = 0 ] || { echo "status $status"; cat "$D/err.before"; false; }
     [ -e "$D/ran" ]

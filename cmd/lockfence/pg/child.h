@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs the command of `lockfence pg run`, and forwards signals to it, except
- * those that the command is known to have received directly.
+ * those that the terminal has sent to the command too.
  */
 #ifndef LOCKFENCE_PG_CHILD_H
 #define LOCKFENCE_PG_CHILD_H
