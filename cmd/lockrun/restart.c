@@ -4,7 +4,6 @@
 
 #include <poll.h>
 #include <string.h>
-#include <sys/wait.h>
 
 #include "base/duration.h"
 #include "cmd/lockrun/run.h"
@@ -58,8 +57,7 @@ static int sleep_for(struct run *run, struct hf_span span)
          * (job/clone_child.h), so it is usually reaped only at the end of the
          * pause.
          */
-        while (waitpid(-1, NULL, WNOHANG | __WALL) > 0)
-            continue;
+        tree_reap_children();
         run_read_clocks(run);
     }
     return number;

@@ -116,6 +116,8 @@ int run_take_ending_signal(struct run *run)
     struct arrived arrived;
 
     while (run->signals.fd >= 0 && signals_next(&run->signals, &arrived)) {
+        if (arrived.number == SIGCHLD)
+            tree_reap_children();
         if (signal_ends(arrived.number))
             return arrived.number;
         if (signal_stops(arrived.number))

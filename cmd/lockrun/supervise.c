@@ -556,13 +556,14 @@ int run_job(struct run *run)
     int number;
 
     run->job_token = hf_session_token(run->session);
+    /* This may reap children, so it must precede job_init, which lists them. */
+    number = run->ended_by = run_take_ending_signal(run);
     job_init(&run->job, &run->say, run->options->leftover);
     if (run->say.events)
         oom_counter_begin(&run->oom_counter);
     /* --max-run counts from the grant. */
     run_read_clocks(run);
     set_max_run(run);
-    number = run->ended_by = run_take_ending_signal(run);
     status = number ? STATUS_SIGNAL + number : start_job(run);
     if (status) {
         if (!run->cause)

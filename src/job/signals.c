@@ -18,6 +18,35 @@ static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS};
 static const int write_signals[] = {SIGPIPE, SIGXFSZ};
 enum { WRITE_SIGNAL_COUNT = sizeof(write_signals) / sizeof(write_signals[0]) };
 
+/*
+ * Whether the signal's disposition is to ignore it. We must check this
+ * ourselves, because a signalfd reports a blocked signal even if it is ignored.
+ */
+static bool is_ignored(int number)
+{
+    struct sigaction now;
+
+    return number != SIGCHLD && sigaction(number, NULL, &now) == 0 &&
+           now.sa_handler == SIG_IGN;
+}
+
+static void exit_at_signal(int number)
+{
+    _exit(128 + number);
+}
+
+/* The kernel discards a signal to pid 1 that is neither handled nor blocked. So
+ * until signals_capture, a container's stop signal needs a handler. */
+static void handle_end_requests(void)
+{
+    const struct sigaction action = {.sa_handler = exit_at_signal};
+
+    for (int number = 1; number < NSIG; number++) {
+        if (signal_requests_end(number) && !is_ignored(number))
+            sigaction(number, &action, NULL);
+    }
+}
+
 void signals_begin(struct signals *signals)
 {
     sigset_t blocked;
@@ -26,6 +55,8 @@ void signals_begin(struct signals *signals)
     for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++)
         sigaddset(&blocked, write_signals[i]);
     sigprocmask(SIG_BLOCK, &blocked, &signals->given);
+    if (getpid() == 1)
+        handle_end_requests();
 }
 
 void signals_restore(const struct signals *signals)
@@ -82,18 +113,6 @@ static bool is_from_own_write(const struct signalfd_siginfo *info)
     for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++)
         is_known = is_known || write_signals[i] == (int)info->ssi_signo;
     return is_known && info->ssi_pid == (uint32_t)getpid();
-}
-
-/*
- * Whether the signal's disposition is to ignore it. We must check this
- * ourselves, because a signalfd reports a blocked signal even if it is ignored.
- */
-static bool is_ignored(int number)
-{
-    struct sigaction now;
-
-    return number != SIGCHLD && sigaction(number, NULL, &now) == 0 &&
-           now.sa_handler == SIG_IGN;
 }
 
 static bool reached_group(const struct signalfd_siginfo *info)

@@ -36,6 +36,7 @@ struct arrived {
 /*
  * Saves the signal mask with which lockrun was started, and blocks SIGPIPE and
  * SIGXFSZ, so that a failed write returns an error instead of killing lockrun.
+ * In pid 1, makes SIGTERM, SIGINT and SIGQUIT end the process, as elsewhere.
  * Call this before the other functions.
  */
 void signals_begin(struct signals *signals);

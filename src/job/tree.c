@@ -143,6 +143,12 @@ bool tree_next_change(struct tree *tree, struct tree_change *change)
     return true;
 }
 
+void tree_reap_children(void)
+{
+    while (waitpid(-1, NULL, WNOHANG | __WALL) > 0)
+        continue;
+}
+
 /*
  * Whether all our children are in tree->excluded, so that none of them belongs
  * to the job. Returns false if /proc cannot list them all.

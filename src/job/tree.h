@@ -89,6 +89,12 @@ struct tree_change {
  * change.
  */
 bool tree_next_change(struct tree *tree, struct tree_change *change);
+/*
+ * Reaps all children that have exited, and discards their statuses. Call this
+ * only while no job runs. As pid 1 of a container, lockrun inherits orphans at
+ * any time.
+ */
+void tree_reap_children(void);
 
 /*
  * Whether the kernel reports that no process of the job is left. If so, this

@@ -93,6 +93,34 @@ needs_containers() { "${CONTAINER[@]}" true 2>/dev/null || skip 'no pid namespac
     done
 }
 
+@test "the stop signal of a container also ends the sleep of --jitter" {
+    needs_containers
+    "${CONTAINER[@]}" "${L[@]}" --jitter 24h --verbose -- sleep 300 2>err 3>&- &
+    started=$!
+    pids+=("$started")
+    within 10 grep -q 'starting in' err
+    kill $(children_of "$started")
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 143 ]
+}
+
+@test "L08: as pid 1, lockrun reaps orphans while it waits for the key" {
+    needs_containers
+    holds a t/n/k
+    "${CONTAINER[@]}" "${L[@]}" -w 5m -- true 3>&- &
+    container=$!
+    pids+=("$container")
+    within 10 says '"waiting":1,' lockctl show t/n/k --json
+    init=$(pgrep -P "$container")
+    nsenter --pid --target "$init" sh -c 'sleep 300 &' 3>&-
+    orphan=$(pgrep -P "$init")
+    kill -9 "$orphan"
+    within 10 test ! -e "/proc/$orphan"
+    ends a "$started"
+    wait "$container"
+}
+
 @test "nothing restarts after a command that has handled SIGTERM, SIGINT or SIGQUIT" {
     for name in TERM INT QUIT; do
         detached "${L[@]}" --restart -- python3 worker.py
