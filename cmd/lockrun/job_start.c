@@ -109,6 +109,22 @@ static bool lacks_pidfd(struct hf_error *error)
     return true;
 }
 
+/* Whether the kernel refuses subreapers; if so, sets a message in `error`. The
+ * key would be released while orphans of the job are still running. */
+static bool lacks_subreaper(struct hf_error *error)
+{
+    int errnum = tree_become_subreaper();
+
+    if (!errnum)
+        return false;
+    (void)hf_error_set_errno(
+        error, HF_ERR_UNAVAILABLE, errnum,
+        "the kernel refuses PR_SET_CHILD_SUBREAPER, which lockrun needs to "
+        "find the job's processes: run lockrun without an emulator such as "
+        "qemu-user, and allow prctl(2) in the seccomp filter");
+    return true;
+}
+
 /* Whether the cgroup may be the reason why a process could not be created. We
  * assume so for every error except a lack of memory, processes or
  * descriptors. */
@@ -152,7 +168,7 @@ int job_start(struct job *job, const struct guardian_options *options,
                  strerror(errnum));
         return 0;
     }
-    if (errnum && lacks_pidfd(error))
+    if (errnum && (lacks_pidfd(error) || lacks_subreaper(error)))
         return hf_err_status(error->code);
     if (errnum) {
         (void)hf_error_set_errno(error, HF_ERR_USAGE, errnum,

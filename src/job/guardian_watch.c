@@ -308,6 +308,8 @@ static bool start_command(struct guard *guard, const struct spawn *spawn_)
     bool is_started;
 
     page->spawn_errnum = is_in_time(guard) ? watch_lockrun(guard) : ETIME;
+    if (!page->spawn_errnum)
+        page->spawn_errnum = tree_take_over(guard->tree);
     if (!page->spawn_errnum && spawn_->has_own_group)
         page->spawn_errnum = leave_group_of_lockrun();
     if (!page->spawn_errnum)
@@ -639,7 +641,6 @@ void guardian_watch(struct guardian_page *page,
         .resumed_term_at = INT64_MIN,
     };
 
-    tree_take_over(tree);
     if (getppid() != lockrun) {
         finish(&guard);
         _exit(0);

@@ -23,12 +23,17 @@ enum { ANCESTORS_MAX = 4096 };
  */
 enum { HIDDEN_BATCH_MAX = 256 };
 
+int tree_become_subreaper(void)
+{
+    return prctl(PR_SET_CHILD_SUBREAPER, 1) ? errno : 0;
+}
+
 void tree_init(struct tree *tree)
 {
     siginfo_t info = {.si_pid = 0};
 
     *tree = (struct tree){.cgroup = {.fd = -1}, .job_fd = -1};
-    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    (void)tree_become_subreaper();
     /*
      * Exclude the children that we already have, because they are not part of
      * the job. They can come from two sources. If a shell runs `exec lockrun`,
@@ -43,11 +48,11 @@ void tree_init(struct tree *tree)
         (void)proc_children(getpid(), &tree->excluded);
 }
 
-void tree_take_over(struct tree *tree)
+int tree_take_over(struct tree *tree)
 {
-    prctl(PR_SET_CHILD_SUBREAPER, 1);
     pids_clear(&tree->excluded);
     tree->walk_is_known = false;
+    return tree_become_subreaper();
 }
 
 void tree_exclude(struct tree *tree, pid_t pid)

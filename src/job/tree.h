@@ -50,14 +50,18 @@ struct tree {
  * unavailable are not used.
  */
 void tree_init(struct tree *tree);
+/* Makes the calling process a subreaper. Returns 0, or an errno if the kernel
+ * or an emulator refuses. */
+int tree_become_subreaper(void);
 /* Frees the tree, and removes the cgroup if it is empty. Signals no process. */
 void tree_clear(struct tree *tree);
 /*
  * Makes the calling process a subreaper, and adapts the copy of the tree that
  * the process inherited through fork(2). Call this in a forked child that will
- * watch the same job as its parent, before the job is started.
+ * watch the same job as its parent, before the job is started. Returns 0, or
+ * the errno of tree_become_subreaper.
  */
-void tree_take_over(struct tree *tree);
+int tree_take_over(struct tree *tree);
 /*
  * Declares that the child `pid` is not part of the job. The child is then not
  * signalled, and tree_is_gone does not require it to have exited. If /proc

@@ -201,6 +201,16 @@ END
     [ "$output" = 'lockrun: ./job: its absolute path is longer than 4095 bytes' ]
 }
 
+@test "L04: if the kernel refuses a subreaper, no job starts" {
+    command -v strace >/dev/null || skip 'needs strace'
+    runs strace -f -qq -o trace -e trace=prctl -e inject=prctl:error=EINVAL \
+        lockrun --key t/n/k -- touch ran
+    [ "$status" = 69 ] || { echo "$status $output"; false; }
+    [[ $output == 'lockrun: '*PR_SET_CHILD_SUBREAPER*emulator* ]]
+    [ ! -e ran ]
+    is_free
+}
+
 @test "if pidfd_open is refused, the message names the call and the kernel that has it" {
     command -v strace >/dev/null || skip 'needs strace'
     runs strace -f -qq -o trace -e trace=pidfd_open -e inject=pidfd_open:error=EPERM \
