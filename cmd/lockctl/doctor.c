@@ -21,6 +21,7 @@
 #include "cmd/lockctl/cron/mistakes.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/trial_job.h"
 
 enum {
     EXPIRES_SOON_S = 30 * 86400,
@@ -169,6 +170,23 @@ static const char *metric_version(const char *metrics, const char *name,
 }
 
 /* ---- checks -------------------------------------------------------------- */
+
+static void check_job(struct doctor *doctor)
+{
+    struct hf_error error;
+    int status = trial_job_run(&error);
+
+    if (status < 0)
+        report_check(doctor, WARNING, "job", "this host",
+                     "correct that to learn whether lockrun works here", "%s",
+                     error.text);
+    else if (status)
+        report_check(doctor, FAILURE, "job", "this host",
+                     "correct that before you run jobs here", "%s", error.text);
+    else
+        report_check(doctor, OK, "job", "this host", "",
+                     "lockrun ran a trial job");
+}
 
 static void check_expiry(struct doctor *doctor, const char *where,
                          int64_t expires, int64_t now, const char *remedy)
@@ -526,6 +544,7 @@ int lockctl_doctor(struct lockctl *ctl)
                                &doctor.http, &error))
         report_check(&doctor, FAILURE, "settings", "this host",
                      "see lockctl config", "%s", error.text);
+    check_job(&doctor);
     if (doctor.http) {
         check_all(&doctor);
         doctor.http->ops->close(doctor.http);

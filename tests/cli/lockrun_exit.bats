@@ -211,6 +211,20 @@ END
     is_free
 }
 
+@test "L08: doctor fails on a kernel where no job can run" {
+    command -v strace >/dev/null || skip 'needs strace'
+    mkdir tmp
+    export TMPDIR=$D/tmp
+    runs lockctl doctor
+    grep '^ok  *job ' <<<"$output"
+    for call in pidfd_open prctl; do
+        runs strace -f -qq -o trace -e trace=$call -e inject=$call:error=ENOSYS lockctl doctor
+        [ "$status" = 2 ]
+        grep "^failure  *job .*$call" <<<"$output"
+    done
+    [ -z "$(ls tmp)" ]
+}
+
 @test "if pidfd_open is refused, the message names the call and the kernel that has it" {
     command -v strace >/dev/null || skip 'needs strace'
     runs strace -f -qq -o trace -e trace=pidfd_open -e inject=pidfd_open:error=EPERM \
