@@ -59,6 +59,8 @@ struct job {
     /* The processes that we have already reported because we could not end
      * them. */
     struct pids reported;
+    /* We have said that we are not permitted to signal some process. */
+    bool has_reported_refusal;
 
     /* The guardian began to end the job, because lockrun did not act in
      * time. */

@@ -45,19 +45,20 @@ static const char *name_processes(struct tree *tree, const struct pids *pids,
 
 void job_report_refused(struct job *job, struct pids *refused)
 {
-    for (size_t i = 0; i < refused->count; i++) {
-        struct hf_buf name;
+    struct hf_buf names = HF_BUF_INIT(NAMES_BYTES);
 
-        if (pids_has(&job->reported, refused->list[i]))
-            continue;
-        pids_add(&job->reported, refused->list[i]);
-        hf_buf_init(&name, NAMES_BYTES);
-        name_process(&job->tree, refused->list[i], false, &name);
+    /* Print one line for the whole job, because a script that we cannot stop
+     * keeps starting new processes. */
+    if (refused->count > 0 && !job->has_reported_refusal) {
+        job->has_reported_refusal = true;
         say(job->say,
-            "could not stop %s: not permitted, it runs as another user",
-            name.data ? name.data : "a process");
-        hf_buf_clear(&name);
+            "could not stop %s: not permitted for processes of another user; "
+            "run lockrun as that user, as in \"sudo lockrun ...\"",
+            name_processes(&job->tree, refused, false, &names));
+        hf_buf_clear(&names);
     }
+    for (size_t i = 0; i < refused->count; i++)
+        pids_add(&job->reported, refused->list[i]);
     pids_clear(refused);
 }
 

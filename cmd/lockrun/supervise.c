@@ -172,6 +172,15 @@ static void warn_of_work_elsewhere(const struct run *run)
         run->program.name);
 }
 
+static void warn_of_other_user(const struct run *run)
+{
+    say(&run->say,
+        "%s starts processes that lockrun may not be permitted to kill, so "
+        "they can outlive the lock: change the user first, as in \"sudo "
+        "lockrun ...\"",
+        run->program.name);
+}
+
 static int start_job(struct run *run)
 {
     const struct environment_words words = {
@@ -217,6 +226,8 @@ static int start_job(struct run *run)
     if (program_runs_work_elsewhere(run->program.absolute) &&
         !is_output_mailed())
         warn_of_work_elsewhere(run);
+    if (program_changes_user(run->program.absolute) && geteuid() != 0)
+        warn_of_other_user(run);
     if (run->options->output == OUTPUT_ON_FAILURE)
         spawn.output_fd = output_start(&run->output, &run->say);
     if (spawn.output_fd)

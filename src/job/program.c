@@ -15,6 +15,9 @@
 static const char *const front_ends[] = {
     "docker", "podman", "nerdctl", "kubectl", "systemd-run", "ssh",
     "at",     "batch",  "tmux",    "screen",  NULL};
+/* Programs that run their command as another user. */
+static const char *const user_changers[] = {"sudo", "doas", "su", "pkexec",
+                                            NULL};
 
 const char *program_next(const char *folders, const char *name,
                          char path[PATH_MAX])
@@ -243,14 +246,23 @@ void program_clear(struct program *program)
 
 /* ---- describing the program --------------------------------------------- */
 
-bool program_runs_work_elsewhere(const char *absolute)
+static bool is_one_of(const char *absolute, const char *const *known)
 {
     const char *name = strrchr(absolute, '/') + 1;
-    const char *const *known = front_ends;
 
     while (*known && strcmp(*known, name) != 0)
         known++;
     return *known != NULL;
+}
+
+bool program_runs_work_elsewhere(const char *absolute)
+{
+    return is_one_of(absolute, front_ends);
+}
+
+bool program_changes_user(const char *absolute)
+{
+    return is_one_of(absolute, user_changers);
 }
 
 /* Whether the argument names a regular file, such as the script of an

@@ -390,6 +390,37 @@ END
     ! grep -q 'has ended\|killed' err
 }
 
+@test "L02: sudo causes a warning at the start, and one line for all that cannot be stopped" {
+    [ "$(id -u)" = 0 ] || skip 'only root can make a setuid program'
+    cat >sudo.c <<'END'
+#define _GNU_SOURCE
+#include <unistd.h>
+/* Three processes that the caller may not signal. */
+int main(void)
+{
+    if (setresuid(0, 0, 0) || (fork() && fork() < 0))
+        return 9;
+    for (int i = 0; i < 600 && access("stop", F_OK); i++)
+        usleep(100000);
+    return 0;
+}
+END
+    ${CC:-cc} -o sudo sudo.c || skip 'no C compiler here'
+    chmod 4755 sudo
+    chown 65534:65534 . store
+    as_nobody "${L[@]}" --max-run 2s --grace 200ms -- ./sudo 2>err 3>&- &
+    started=$!
+    pids+=("$started")
+    within 20 grep -q 'could not stop' err
+    # This wait outlasts the grace period, after which all processes are signalled.
+    runs as_nobody "${L[@]}" -w 1 -- true
+    [ "$status" = 75 ]
+    touch stop
+    ended "$started"
+    head -n 1 err | grep 'can outlive the lock.*sudo lockrun'
+    [ "$(grep -c 'could not stop' err)" = 1 ]
+}
+
 killed_together() {
     for try in {1..15}; do
         rm -f up
