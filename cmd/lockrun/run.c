@@ -23,6 +23,10 @@
 #include "cmd/lockrun/run_event.h"
 #include "cmd/lockrun/supervise.h"
 
+/* A hypervisor's pause can stop all clocks of this machine. Only the next
+ * renewal then reveals that the lease has expired, so it must come soon. */
+#define RENEW_WITHIN hf_span_ms(5000)
+
 void run_read_clocks(struct run *run)
 {
     run->now = run->sys->steady(run->sys);
@@ -182,6 +186,7 @@ int run_open_session(struct run *run)
 {
     struct hf_session_options with = {
         .grace = {-1},
+        .renew_within = RENEW_WITHIN,
     };
     struct hf_error error;
     int failed;

@@ -34,6 +34,15 @@ bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now)
     return hf_time_reached(hf_deadline_renew_at(&lease->deadline), now);
 }
 
+struct hf_time hf_lease_renew_within(const struct hf_lease *lease,
+                                     struct hf_span within)
+{
+    if (lease->in_doubt || lease->renew_at.ns == INT64_MAX)
+        return lease->renew_at;
+    return hf_time_min(lease->renew_at,
+                       hf_time_add(lease->deadline.sent_at, within));
+}
+
 bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
                            struct hf_time now)
 {

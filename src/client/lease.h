@@ -43,6 +43,10 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
 /* Return whether a renewal is already due. If so, the lease must be renewed
  * before a job is started. */
 bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now);
+/* Return when the next renewal is due, if it must follow a successful one
+ * `within` this time. Retries of a failed renewal keep their own schedule. */
+struct hf_time hf_lease_renew_within(const struct hf_lease *lease,
+                                     struct hf_span within);
 /* Call this for each answer to a renewal that is sent before the job starts.
  * The renewal counts as slow if the next renewal is already due when the answer
  * arrives. Returns true at the fifth slow renewal. The caller must then give

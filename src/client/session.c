@@ -547,6 +547,10 @@ static bool handle_next_answer(struct hf_session *session, struct hf_time *now,
 
 static struct hf_time renew_at(const struct hf_session *session)
 {
+    struct hf_span within = session->options.renew_within;
+
+    if (session->state == HELD && !session->local && within.ns > 0)
+        return hf_lease_renew_within(&session->lease, within);
     return session->state == HELD || session->state == ACQUIRING
                ? session->lease.renew_at
                : HF_TIME_NEVER;

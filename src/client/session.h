@@ -66,6 +66,9 @@ struct hf_session_options {
     /* The time from SIGTERM to SIGKILL. A negative value selects the default.
      */
     struct hf_span grace;
+    /* If positive, the longest time between renewals while the key is held at
+     * an arbiter. Otherwise, renewals are a third of the TTL apart. */
+    struct hf_span renew_within;
     /* The description of the client: its host, pid, program and note. */
     struct hf_holder holder;
     uint32_t uid;

@@ -181,3 +181,13 @@ END
     lockctl jobs --check
     lockrun -n --key=jobs/nightly -- true
 }
+
+# After a pause that stops the host's clocks, only a renewal reveals that the lock is lost.
+@test "L03: even a long lease is renewed every few seconds" {
+    begins --ttl 5m -- sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state; exec sleep 300'
+    appears state
+    deadline() { grep '^deadline ' "$(<state)"; }
+    has_moved() { [ "$(deadline)" != "$first" ]; }
+    first=$(deadline)
+    within 30 has_moved
+}
