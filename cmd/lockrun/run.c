@@ -100,7 +100,14 @@ int run_fail(struct run *run, const struct hf_error *error)
     run->cause = hf_err_name(error->code);
     run->was_refused = run->key[0] && (error->code == HF_ERR_FROZEN ||
                                        error->code == HF_ERR_QUOTA);
-    say(&run->say, "%s", error->text);
+    if (error->code == HF_ERR_NOSPACE &&
+        !hf_store_is_remote(run->sys, hf_store_name(run->options->store).text))
+        say(&run->say,
+            "%s; a job that frees space can use separate locks in memory, with "
+            "--store=/dev/shm/holdfast-%u/lock.db",
+            error->text, (unsigned int)geteuid());
+    else
+        say(&run->say, "%s", error->text);
     return hf_err_status(error->code);
 }
 

@@ -31,6 +31,15 @@ fill() { dd if=/dev/zero of=small/fill bs=4k 2>/dev/null || :; }
     [ ! -e ran ]
 }
 
+@test "L07: the message about a full disk names an option with which a job can free space" {
+    fill
+    runs "${L[@]}" -- rm small/fill
+    [ "$status" = 69 ]
+    option=$(grep -o -- '--store=/dev/shm/.*' <<<"$output")
+    unshare -m sh -c 'mount -t tmpfs tmpfs /dev/shm && exec "$@"' x "${L[@]}" "$option" -- rm small/fill
+    is_free
+}
+
 @test "if the disk is full before a later run, the job has a lease or does not start" {
     "${L[@]}" -- true
     fill
