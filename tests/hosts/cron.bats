@@ -95,6 +95,26 @@ END
     exits 0 'poll is held by' web1 "$(recipe lockrun.1 'history poll')"
 }
 
+@test "L06: the unit of lockrun(1) with a watchdog stays up, and systemctl stop sends one SIGTERM" {
+    { echo '[Service]'; recipe lockrun.1 'NotifyAccess=all'; } |
+        on web1 'cat >/etc/systemd/system/worker.service'
+    on web1 'install /dev/stdin /usr/local/bin/worker' <<'END'
+#!/bin/sh
+trap 'echo TERM >>/run/worker.got' TERM
+beats=0
+until [ -e /run/worker.got ]; do
+    systemd-notify --ready WATCHDOG=1
+    [ $((beats += 1)) -lt 13 ] || touch /run/worker.lasted
+    sleep 1
+done
+sleep 1
+END
+    on web1 'systemctl start --no-block worker'
+    within 60 on web1 'test -e /run/worker.lasted'
+    on web1 'systemctl is-active worker; systemctl stop worker
+        [ "$(systemctl show -P Result worker) $(cat /run/worker.got)" = "success TERM" ]'
+}
+
 @test "two people who were set up by the guide force the lock of a cron line" {
     recipe docs/cron.md 'persons:' | at_arbiter
     within 150 on locks 'lockctl ls | grep stuck.sh'
