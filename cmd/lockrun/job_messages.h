@@ -7,7 +7,7 @@
 #include "cmd/lockrun/job.h"
 
 /* Reports the processes in `refused`, which we were not permitted to signal.
- * Each process is reported only once per job. Empties `refused`. */
+ * Prints at most one line per job. Empties `refused`. */
 void job_report_refused(struct job *job, struct pids *refused);
 /* Reports the processes that are still there after SIGKILL. Each process is
  * reported only once per job. */

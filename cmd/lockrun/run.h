@@ -154,7 +154,7 @@ int run_fail(struct run *run, const struct hf_error *error);
 /*
  * Reads the signals that have arrived. Returns the first whose default action
  * is to end the process, or 0 if there is none. Stops lockrun if a stop signal
- * has arrived.
+ * has arrived. Also reaps exited children, so call this only while no job runs.
  */
 int run_take_ending_signal(struct run *run);
 
