@@ -104,7 +104,7 @@ int run_fail(struct run *run, const struct hf_error *error)
         !hf_store_is_remote(run->sys, hf_store_name(run->options->store).text))
         say(&run->say,
             "%s; a job that frees space can use separate locks in memory, with "
-            "--store=/dev/shm/holdfast-%u/lock.db",
+            "--store=/dev/shm/holdfast-%u.db",
             error->text, (unsigned int)geteuid());
     else
         say(&run->say, "%s", error->text);
