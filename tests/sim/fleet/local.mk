@@ -17,7 +17,6 @@ tests_sim_fleet_simulate_DEPENDENCIES = $(FLEET_OBJS) $(FLEET_LIBS)
 tests_sim_fleet_simulate_LDADD = $(tests_sim_fleet_simulate_DEPENDENCIES) \
 	$(ETCD_LIBS) $(SQLITE_LIBS) $(YAML_LIBS) $(JANSSON_LIBS)
 SUITES += fleet
-jobs_fleet = idle
 suite_fleet = tests/sim/fleet/check
 needs_fleet = tests/sim/fleet/simulate
 
@@ -26,10 +25,8 @@ print-link-tests/sim/fleet:
 	@echo $(tests_sim_fleet_simulate_LDADD)
 
 RELEASE_SUITES += fleet_mutants fleet_coverage
-jobs_fleet_mutants = idle
 suite_fleet_mutants = tests/sim/fleet/mutants/run tests/sim/fleet/mutants/timekeeper
 needs_fleet_mutants = tests/sim/fleet/simulate
-jobs_fleet_coverage = idle
 suite_fleet_coverage = tests/sim/fleet/coverage
 
 endif
