@@ -125,14 +125,21 @@ void shell_line_programs(const char *line, char *to, size_t size)
 {
     struct shell_scan scan = {.rest = line};
     size_t used = 0;
+    /* Inside `case` and `[[`, a word after | may be a pattern or a value. */
+    unsigned depth = 0;
 
     *to = '\0';
     while (shell_scan_next(&scan)) {
         struct name name = base_name(&scan);
         size_t length = strlen(name.text);
 
-        if (scan.kind != SHELL_PROGRAM || shell_scan_is(&scan, PREPARATIONS) ||
-            !length || strspn(name.text, NAME_BYTES ".+-") < length)
+        if (scan.kind == SHELL_PROGRAM && shell_scan_is(&scan, "case [["))
+            depth++;
+        else if (depth && shell_scan_is(&scan, "esac ]]"))
+            depth--;
+        if (depth || scan.kind != SHELL_PROGRAM ||
+            shell_scan_is(&scan, PREPARATIONS) || !length ||
+            strspn(name.text, NAME_BYTES ".+-") < length)
             continue;
         if (used + strlen(", ") + length >= size)
             return;

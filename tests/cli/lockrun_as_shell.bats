@@ -49,6 +49,8 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
 @test "views name a line by its programs, and never by its secrets" {
     line --class=batch 'cd / && A=secret B="x; secret" /bin/echo secret '\''| secret'\'' \
         $(echo x; echo secret) \; secret 2>&1 | >/dev/null gzip # ; secret'
+    LOCKRUN_SHELL=/bin/bash line --class=batch \
+        '[[ a == b || secret == c ]]; case x in a | secret) ;; esac; true'
     for view in jobs 'jobs --json' 'history --json'; do
         within 30 exits 0 'echo, gzip' lockctl $view
         [[ $output != *secret* ]]
@@ -71,7 +73,7 @@ line() { SHELL=$(type -P lockrun) LOCKRUN_OPTIONS=$1 lockrun -c "$2"; }
 # Runs lockctl doctor on a machine whose only crontab is standard input.
 doctor_on_crontab() {
     mkdir -p etc/cron.d
-    cat >etc/cron.d/app
+    sed "s|/usr/bin/lockrun|$(command -v lockrun)|" >etc/cron.d/app
     unshare --map-root-user --mount sh -c \
         'mount --bind etc /etc && mount -t tmpfs none /var/spool && lockctl doctor' | grep ' crontab '
 }
@@ -99,9 +101,18 @@ LOCKRUN_OPTIONS=--class=batch
 0 5 * * * news sync
 SHELL=/bin/bash
 0 3 * * * root late
+SHELL=/usr/bin/lockrun
+0 3 * * * root source needs-bash
+LOCKRUN_SHELL=/bin/bash
+0 3 * * * root source has-bash
+LOCKRUN_OPTIONS=--max-run=2h
+0 3 * * * root no-class
+LOCKRUN_OPTIONS=--class=default
+SHELL=/nowhere/lockrun
+0 3 * * * root no-lockrun
 END
     cat found
-    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 5 10 12 13 16 20' ]
+    [ "$(grep -oP '^warning.*?app:\K\d+' found | xargs)" = '1 2 3 4 5 10 12 13 16 20 22 26 29' ]
     grep 'app:16: its command equals that of /etc/cron.d/app:15' found
     [[ $(cat found) != *secret* ]]
 }

@@ -63,11 +63,12 @@ static bool read_variable(char *text, struct crontab_line *line)
     *end = '\0';
     value = trim_value(sign + 1);
     if (strcmp(text, "SHELL") == 0) {
-        bool was_lockrun =
-            line->has_lockrun_as_shell || line->is_below_later_shell;
-
+        line->shell = value;
         line->has_lockrun_as_shell = strcmp(basename(value), "lockrun") == 0;
-        line->is_below_later_shell = was_lockrun && !line->has_lockrun_as_shell;
+        if (!line->has_lockrun_as_shell)
+            line->replaced_shell = value;
+    } else if (strcmp(text, "LOCKRUN_SHELL") == 0) {
+        line->real_shell = value;
     } else if (strcmp(text, "LOCKRUN_OPTIONS") == 0) {
         line->options = value;
     } else if (strcmp(text, "HOME") == 0) {
@@ -89,7 +90,12 @@ static void visit_text(const struct visitor *visitor, const char *file,
                        const char *user, char *rest)
 {
     char where[PATH_MAX + 16];
-    struct crontab_line line = {.where = where, .options = "", .home = ""};
+    struct crontab_line line = {.where = where,
+                                .shell = "/bin/sh",
+                                .replaced_shell = "/bin/sh",
+                                .real_shell = "",
+                                .options = "",
+                                .home = ""};
 
     for (unsigned number = 1; rest; number++) {
         char *text = strsep(&rest, "\n");

@@ -14,10 +14,12 @@ struct crontab_line {
     const char *command;
     bool is_at_reboot;
     bool has_lockrun_as_shell;
-    /* SHELL was lockrun further up, and has been set to another shell since. */
-    bool is_below_later_shell;
-    const char *options; /* LOCKRUN_OPTIONS, or "" */
-    const char *home;    /* HOME, or "" */
+    const char *shell; /* SHELL, or /bin/sh */
+    /* What SHELL would be if it had never been set to lockrun. */
+    const char *replaced_shell;
+    const char *real_shell; /* LOCKRUN_SHELL, or "" */
+    const char *options;    /* LOCKRUN_OPTIONS, or "" */
+    const char *home;       /* HOME, or "" */
 };
 
 /* The strings of `line` are valid only during the call. */

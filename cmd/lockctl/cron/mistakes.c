@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fnv.h"
 #include "base/hash_table.h"
@@ -65,9 +66,10 @@ static bool goes_on_without_lock(struct shell_scan scan)
 
 /* What the options of a call of lockrun say about its lock. */
 struct lock {
+    /* The values of --class, --key and --store as they are written, or "". */
     char class_name[64];
-    /* The value of --key as it is written, or "". */
     char key[128];
+    char store[128];
     bool has_retired_option;
 };
 
@@ -91,7 +93,7 @@ static void read_option(struct shell_scan *scan, const char *name, char *value,
 static struct lock read_lock(const char *options)
 {
     struct shell_scan scan = {.rest = options};
-    struct lock lock = {.class_name = "default"};
+    struct lock lock = {.has_retired_option = false};
 
     while (shell_scan_next(&scan) && scan.kind != SHELL_SEPARATOR &&
            !shell_scan_is(&scan, "--")) {
@@ -99,6 +101,7 @@ static struct lock read_lock(const char *options)
                                    hf_begins_with(scan.text, "--hold-min");
         read_option(&scan, "--class", lock.class_name, sizeof(lock.class_name));
         read_option(&scan, "--key", lock.key, sizeof(lock.key));
+        read_option(&scan, "--store", lock.store, sizeof(lock.store));
     }
     return lock;
 }
@@ -107,7 +110,8 @@ static bool is_for_fleet(const char *options)
 {
     struct lock lock = read_lock(options);
 
-    return lock.key[0] || strcmp(lock.class_name, "batch") == 0;
+    return !lock.store[0] &&
+           (lock.key[0] || strcmp(lock.class_name, "batch") == 0);
 }
 
 bool cron_line_is_for_fleet(const struct crontab_line *line)
@@ -164,6 +168,7 @@ static void check_line(void *context, const struct crontab_line *line)
     bool is_piped_into;
     bool calls = find_lockrun(&scan, &is_piped_into);
     bool is_whole = line->has_lockrun_as_shell;
+    const struct lock whole = read_lock(line->options);
     const struct {
         bool applies;
         const char *found;
@@ -178,6 +183,18 @@ static void check_line(void *context, const struct crontab_line *line)
          "SHELL is lockrun, but LOCKRUN_OPTIONS is not set, so the line does "
          "not run",
          "set it above the line, to --class=batch or --class=default"},
+        {is_whole && line->options[0] && !whole.class_name[0] && !whole.key[0],
+         "LOCKRUN_OPTIONS names no class, so the line runs on each host",
+         "each LOCKRUN_OPTIONS= replaces the last; add --class=batch or "
+         "--class=default"},
+        {is_whole && (line->shell[0] != '/' || access(line->shell, X_OK)),
+         "SHELL is not the full path of an installed lockrun, so the line does "
+         "not run",
+         "set it to what `command -v lockrun` prints"},
+        {is_whole && !line->real_shell[0] &&
+             strcmp(basename(line->replaced_shell), "sh") != 0,
+         "SHELL=lockrun has replaced another shell, so /bin/sh runs the line",
+         "name that shell in LOCKRUN_SHELL"},
         {is_whole && line->is_at_reboot,
          "an @reboot line is below SHELL=lockrun, so it may be skipped or keep "
          "its lock",
@@ -185,12 +202,12 @@ static void check_line(void *context, const struct crontab_line *line)
         {is_whole && calls && !is_inner_lock(scan.rest),
          "the line calls lockrun below SHELL=lockrun, so it takes two locks",
          "move it above SHELL="},
-        {line->is_below_later_shell && line->options[0] && !calls &&
-             !line->is_at_reboot,
-         "a later SHELL= has replaced lockrun, so the line runs without a lock",
-         "write LOCKRUN_SHELL= there instead, or move the line above "
-         "SHELL=/usr/bin/lockrun"},
-        {(is_whole && read_lock(line->options).has_retired_option) ||
+        {!is_whole && line->options[0] && !calls && !line->is_at_reboot,
+         "LOCKRUN_OPTIONS is set, but SHELL is not lockrun, so the line runs "
+         "without a lock",
+         "set SHELL=/usr/bin/lockrun, and name any other shell in "
+         "LOCKRUN_SHELL; or move the line above those variables"},
+        {(is_whole && whole.has_retired_option) ||
              (calls && read_lock(scan.rest).has_retired_option),
          "--cluster-cron and --hold-min no longer exist, so the line does not "
          "run",

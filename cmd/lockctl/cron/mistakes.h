@@ -14,7 +14,7 @@ typedef void cron_mistake_fn(void *context, const char *where,
 unsigned cron_find_mistakes(cron_mistake_fn *report, void *context);
 
 /* Returns whether the line plainly takes a lock that all hosts of an arbiter
- * share: it has the class batch, or names its key. */
+ * share: it has the class batch or names its key, and names no store. */
 bool cron_line_is_for_fleet(const struct crontab_line *line);
 
 #endif
