@@ -293,3 +293,16 @@ job_ends_well() {
     chmod 600 web1/web1.pem
     exits 78 'with mode 640' as --groups=daemon
 }
+
+@test "L11: enrolling names the local jobs that the host will share, and no others" {
+    serve
+    line=$(token --names=web1)
+    export HOLDFAST_STORE=$D/local.db HOLDFAST_CONFIG=$D/web1/holdfast.yaml
+    lockrun --key=backup -- true
+    lockrun --class=batch -- date
+    lockrun --class=default -- uname
+    run lockctl host enroll "$line" --name=web1
+    [ "$status" = 0 ]
+    [[ $output == *'the key local/default/backup '* && $output == *'the key local/batch/'*date* ]]
+    [[ $output == *'use --class=default and no --key'* && $output != *uname* ]]
+}

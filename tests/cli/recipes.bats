@@ -77,10 +77,18 @@ name_persons() {
     behind first "$line"
     appears ran
     mails 75 "lockrun: this job's lock is held by $D/job.sh (pid $started, user *) on $HOSTNAME since *" <<<"$line"
-    recipe docs/cron.md '--dry-run' | mails 0 "*job.sh*job.sh*the key is held by*"
     kill "$started"
     within 20 gone "$started"
     have_run job.sh
+}
+
+@test "guide: the dry run names the holder of a whole line" {
+    program job.sh 'exec sleep 300'
+    behind first 'env SHELL=lockrun LOCKRUN_OPTIONS=--class=batch lockrun -c ./job.sh'
+    appears ran
+    recipe docs/cron.md '--dry-run' | mails 0 "*job.sh*the key is held by*"
+    kill "$started"
+    within 20 gone "$started"
 }
 
 @test "guide: a line with a pipe is locked as a whole, for each host" {

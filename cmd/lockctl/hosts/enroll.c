@@ -93,6 +93,8 @@ static void warn_of_shared_jobs(char *lines)
         lockctl_note("  %s", strsep(&lines, "\n"));
     lockctl_note("for a job that each host must run, such as its own backup, "
                  "use --class=default and no --key");
+    lockctl_note("the arbiter does not know their earlier runs, so a job with "
+                 "--once-per may run once more in this period");
 }
 
 static enum hf_err enroll(struct lockctl *ctl, const struct hf_join_line *token,
