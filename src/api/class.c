@@ -120,6 +120,10 @@ uint32_t hf_class_digest(const struct hf_class *class)
     int size = snprintf(text, sizeof(text), "%" PRIu32 " %d",
                         hf_class_key_digest(class), class->fails_open);
 
+    /* A class without a period has the same digest as in version 0.9.0. */
+    if (class->once_per_ms)
+        size += snprintf(text + size, sizeof(text) - (size_t)size, " %" PRId64,
+                         class->once_per_ms);
     return (uint32_t)hf_fnv(HF_FNV_START, text, (size_t)size) | UINT32_C(1)
                                                                     << 31;
 }

@@ -142,9 +142,9 @@ uint32_t hf_class_key_digest(const struct hf_class *class);
 
 /*
  * Return a hash of the rules that hf_class_key_digest covers, and of the
- * setting quorum_loss. A client sends it with an ACQUIRE, so that the arbiter
- * notices if these rules have changed since the client read them. It is never
- * 0.
+ * settings quorum_loss and once_per. A client sends it with an ACQUIRE, so that
+ * the arbiter notices if these rules have changed since the client read them.
+ * It is never 0.
  */
 uint32_t hf_class_digest(const struct hf_class *class);
 
