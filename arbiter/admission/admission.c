@@ -477,7 +477,9 @@ void admission_answered(struct admission *admission,
     if (request->is_near_quota)
         ticket->account->counts_until =
             hf_time_add(admission->context->now, FORGET_EVERY);
-    if (!ticket->account->is_exempt)
+    if (ticket->account->is_exempt)
+        usage_update_exempt(&admission->usage, shard, request);
+    else
         usage_update(&admission->usage, &ticket->account->usage, shard,
                      request);
 }

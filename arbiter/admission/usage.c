@@ -220,14 +220,13 @@ static struct charge *extend_charge(struct usage *usage,
     return charge;
 }
 
-/* Return the id of the charge for the record of the request's job. */
+/* Return the id of the charge for the record of the request's job. A job that
+ * several identities run has one record, which is charged to the first. */
 static uint64_t job_id(const struct usage *usage,
-                       const struct usage_account *account,
                        const struct hf_request *request)
 {
     return hf_siphash(usage->context->hash_key, request->key,
-                      strlen(request->key)) +
-           account->id;
+                      strlen(request->key));
 }
 
 static bool may_write_job(const struct hf_request *request)
@@ -273,7 +272,7 @@ const struct shard *usage_make_room(struct usage *usage,
 
     if (account->used[USAGE_JOBS] < usage->limits[USAGE_JOBS].most ||
         !may_write_job(request) ||
-        hf_table_find(&usage->charges, job_id(usage, account, request)))
+        hf_table_find(&usage->charges, job_id(usage, request)))
         return NULL;
     job = find_evictable(&account->succeeded_jobs, usage->context->now);
     if (!job)
@@ -294,7 +293,7 @@ static struct usage_job *charge_job(struct usage *usage,
                                     const struct hf_request *request)
 {
     struct charge *charge =
-        extend_charge(usage, account, job_id(usage, account, request),
+        extend_charge(usage, account, job_id(usage, request),
                       usage->context->now, HF_JOB_KEPT_MS);
     size_t size = strlen(request->key) + 1;
 
@@ -331,9 +330,28 @@ static void update_job(struct usage *usage, struct usage_account *account,
         move_job(job, NULL);
     else if (kind == HF_REQUEST_RELEASE &&
              !hf_result_has_failed(&request->in.hold.result))
-        move_job(job, &account->succeeded_jobs);
+        move_job(job, &job->charge->account->succeeded_jobs);
     else
-        move_job(job, &account->other_jobs);
+        move_job(job, &job->charge->account->other_jobs);
+}
+
+static bool has_written_job(const struct hf_request *request)
+{
+    return (request->answer == HF_ANSWER_DONE ||
+            request->answer == HF_ANSWER_GRANTED) &&
+           may_write_job(request) && !request->is_at_job_limit;
+}
+
+void usage_update_exempt(struct usage *usage, const struct shard *shard,
+                         const struct hf_request *request)
+{
+    struct charge *charge;
+
+    if (!has_written_job(request))
+        return;
+    charge = hf_table_find(&usage->charges, job_id(usage, request));
+    if (charge)
+        update_job(usage, charge->account, shard, request);
 }
 
 bool usage_session_is_full(const struct usage *usage,
@@ -409,7 +427,7 @@ void usage_update(struct usage *usage, struct usage_account *account,
     if (request->answer != HF_ANSWER_DONE &&
         request->answer != HF_ANSWER_GRANTED)
         return;
-    if (may_write_job(request) && !request->is_at_job_limit)
+    if (has_written_job(request))
         update_job(usage, account, shard, request);
     switch (request->kind) {
     case HF_REQUEST_SESSION_OPEN:

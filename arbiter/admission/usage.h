@@ -69,6 +69,10 @@ bool usage_session_is_full(const struct usage *usage,
  * `shard` or removed from it. */
 void usage_update(struct usage *usage, struct usage_account *account,
                   const struct shard *shard, const struct hf_request *request);
+/* Like usage_update, for an identity that has no limits. Nothing is charged,
+ * but the request may have changed a job of another identity. */
+void usage_update_exempt(struct usage *usage, const struct shard *shard,
+                         const struct hf_request *request);
 /* Stop counting the sessions and records that have expired by now. */
 void usage_expire(struct usage *usage);
 /* Free all memory, and set the counts of all accounts to zero. */
