@@ -2,6 +2,7 @@
 # Starts arbiters for tests, each on a Unix socket in a temporary folder, and ends them
 # by their pid. Sourced: `load arbiter`, or from elsewhere `load ../arbiter/arbiter`.
 . "$HF_SRC/tests/lib/port.bash"
+. "$HF_SRC/tests/lib/period.bash"
 
 # Creates $D, the folder of the test. The class files, each of which defines a set of rules
 # for locks, are in $D/classes.

@@ -8,6 +8,7 @@ load hosts
 setup() {
     arbiter_setup
     cd "$D"
+    at_noon
     hosts_start broken sound
     # Both hosts run the job by the same path, as they would from a crontab.
     touch job.sh
@@ -16,7 +17,7 @@ setup() {
 teardown() { arbiter_teardown; }
 
 job_is() { printf '%s\n' "$@" >job.sh; }
-line() { on "$1" lockrun --class=batch "${@:2}" -- ./job.sh; }
+line() { on "$1" lockrun --class=batch --once-per=day "${@:2}" -- ./job.sh; }
 is_a_duplicate() {
     run line sound "$@"
     [ "$status:$output" = 75: ]

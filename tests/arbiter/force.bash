@@ -103,7 +103,7 @@ two_terminals() {
 
 fenced_at_once() {
     local after
-    stuck fenced --hold-min=1h
+    stuck fenced
     after=$((token & (1 << 48) - 1))
     alice_asks
     exits 0 'the hold has ended' approves games
@@ -149,31 +149,13 @@ stubborn_holder() {
     within 3 renews_in_vain
 }
 
-kept_key_is_forced() {
-    token=$(lockrun --class=advisory --hold-min=24h --key=$key -- printenv LOCK_TOKEN)
-    exits 1 'not held with token' as daemon lockctl force-release $key --token $((token + 1)) --reason x
+period_stays_used() {
+    at_noon
+    stuck fenced --once-per=day
     alice_asks
-    exits 75 '' lockrun -n --key=$key -- true
     exits 0 'the hold has ended' approves games
+    exits 75 'has had its run' lockrun --key=$key --once-per=day --verbose -- true
     lockrun -n --key=$key -- true
-    lockaudit tail --once --sink="$D/trail.db"
-    lockaudit export --sink="$D/trail.db" | grep '"change":"freed"' >"$D/freed"
-    [ "$(wc -l <"$D/freed")" = 1 ]
-    grep -F '"asked_by":"alice","approved_by":"bob"' "$D/freed"
-    lockaudit check --sink="$D/trail.db"
-}
-
-revoked_holder_keeps_nothing() {
-    local session
-    token=$(answers 201 POST /v1/locks/$key '{"class":"advisory","ttl_ms":600000}' | member token)
-    session=$(member session <"$D/body")
-    alice_asks
-    approves games
-    run answers 201 POST /v1/locks/$key \
-        "{\"class\":\"advisory\",\"session\":\"$session\",\"hold_min_ms\":60000}"
-    [ "$status" != 0 ]
-    answers 200 GET /v1/locks/$key
-    lacks "$D/body" '"kind":"floor"'
 }
 
 plain_renewal_fails() {

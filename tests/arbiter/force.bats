@@ -73,12 +73,17 @@ teardown() {
     echo 'operators: [unix:daemon, unix:games]' >"$D/classes/default.yaml"
     arbiter_stop
     arbiter_start --config="$D/arbiter.yaml"
-    key=/usr/bin/printenv
-    token=$(as games lockrun --hold-min=1h -- $key LOCK_TOKEN)
+    key=$D/job.sh
+    printf '%s\n' '#!/bin/sh' 'echo $LOCK_TOKEN' 'exec sleep 300' >"$key"
+    chmod 755 "$key"
+    setpriv --reuid games lockrun -- "$key" >"$D/token" 3>&- &
+    pids+=($!)
+    within 20 test -s "$D/token"
+    token=$(cat "$D/token")
     id=$(as games lockctl --json force-release $key --token "$token" --reason x --dry-run | member key)
     key=$id alice_asks
     key=/usr/bin/env exits 64 'is for the key' approves games
-    exits 0 'the hold has ended' approves games
+    exits 0 'revoked by' approves games
 }
 
 @test "a force request survives a restart, and renamed people or changed rules do not weaken it" {
@@ -138,9 +143,8 @@ teardown() {
     approves games
 }
 
-@test "two people free a key that --hold-min keeps, and a revoked holder keeps none" {
-    kept_key_is_forced
-    revoked_holder_keeps_nothing
+@test "a force-release frees the key of a job, but does not reopen its period" {
+    period_stays_used
 }
 
 @test "after a fenced force-release, a renewal that names no hold fails" {

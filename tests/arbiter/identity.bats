@@ -73,7 +73,7 @@ forged() {
     pids+=("$holder")
     within 20 sh -c 'lockctl ls | grep -q sleep'
     exits 75 "lockrun: this job's lock is held by /bin/sleep (pid 1, user root) on web1 since" \
-        on web2 lockrun --class=batch -w 0.1 -- /bin/sleep 300
+        on web2 lockrun --class=batch --once-per=off -w 0.1 -- /bin/sleep 300
     [[ $output == *'; nothing was run; for details: lockctl ls' ]]
     kill -9 "$holder"
 }
@@ -115,14 +115,16 @@ on_machine() {
 }
 
 @test "a line with --class=batch runs on one host, also if a file tunes that class" {
-    local class
+    local minute
     echo 'ttl: {default: 50s}' >classes/batch.yaml
     hosts_start web1 web2
     printf '#!/bin/sh\n[ -n "$INNER" ] || INNER=1 HOLDFAST_CONFIG=web2.yaml exec %s\n' \
         'env -u LOCK_SESSION lockrun $1 -- ./job.sh $1' >job.sh
     chmod +x job.sh
+    minute=$(date +%M)
     exits 75 '' on web1 lockrun --class=batch -- ./job.sh --class=batch
-    [ -z "$output" ]
+    # In the same minute, the run on web2 is a silent duplicate. In the next, it is an overlap.
+    [[ -z $output || ($(date +%M) != "$minute" && $output == *') on web1'*) ]]
     on web1 lockrun -- ./job.sh
 }
 
@@ -143,7 +145,6 @@ on_machine() {
 }
 
 @test "records of jobs that did not start obey freeze, quota and limit" {
-    local i
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     echo 'quota: {rate: 1}' >classes/slow.yaml
     hosts_start mallory
@@ -157,27 +158,9 @@ on_machine() {
     lacks jobs evil/
     arbiter_stop
     arbiter_start --identity-records=3
-    for i in 1 2 3; do
-        setpriv --reuid nobody curl -fsS --unix-socket "$socket" http://a/v1/not-started/t/m/$i -d '{}'
-    done
-    exits 0 'limit of records' setpriv --reuid nobody curl -sS --unix-socket "$socket" \
-        http://a/v1/not-started/t/m/4 -d '{}'
-}
-
-@test "a minimum hold is bounded, counted and shown, and an advance names it" {
-    local token session
-    printf '%s\n' 'hold_max: 1h' 'quota: {holds: 1}' >classes/small.yaml
-    hosts_start mallory
-    exits 64 'longer than class small allows' \
-        on mallory lockrun --class=small --hold-min=24h --key=t/n/a -- true
-    exits 0 'from 1 s to 1h' api mallory locks/t/n/a -d '{"class":"small","hold_min_ms":86400000}'
-    api mallory locks/t/n/a -d '{"class":"small","ttl_ms":600000,"hold_min_ms":3600000}' >grant
-    token=$(member token <grant) session=$(member session <grant)
-    api mallory "sessions/$session" -X DELETE
-    exits 88 'holds: 1' on mallory lockrun --class=small --key=t/n/b -- true
-    exits 0 cert:mallory lockctl show t/n/a
-    [[ $output == *"its token $token"* ]]
-    exits 0 $'again too soon:\n  t/n/a' lockctl epoch advance --dry-run
+    setpriv --reuid nobody curl -fsS --unix-socket "$socket" 'http://a/v1/not-started/t/m/[1-9]' -d '{}'
+    recorded() { [ "$(ask GET '/v1/locks?ended=true' | grep -o 't/m/[0-9]' | xargs)" = "$*" ]; }
+    within 30 recorded t/m/{7,8,9}
 }
 
 @test "a job that changes its user still joins the hold that it runs under" {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests --slots, --cluster-cron and `lockctl acquire` through an arbiter.
+# Tests --slots, --once-per and `lockctl acquire` through an arbiter.
 load ../cli/kinds
 
 setup() {
@@ -55,16 +55,11 @@ teardown() { lockrun_teardown; }
     ((SECONDS - began < 16))
 }
 
-@test "--cluster-cron refuses what would run the job on every host" {
-    exits 78 'needs an arbiter' "${L[@]}" --cluster-cron --store "$D/store/db" true
-    exits 64 'needs --key' lockrun --cluster-cron true
-    exits 64 'cannot be used with -w' "${L[@]}" --cluster-cron -w 1 true
-    exits 64 'once for each slot' "${L[@]}" --cluster-cron --slots 2 true
+@test "--once-per refuses slots, also those of the arbiter's class" {
+    exits 64 'use only one of them' "${L[@]}" --once-per=day --slots 2 true
     echo 'slots: 2' >classes/two.yaml
     reload_classes
-    exits 64 'once for each slot' "${L[@]}" --cluster-cron --class two true
-    exits 64 '--jitter must be shorter' "${L[@]}" --cluster-cron --jitter 30s --dry-run true
-    exits 0 'hold-min 30s' "${L[@]}" --cluster-cron --dry-run true
+    exits 64 'use only one of them' "${L[@]}" --once-per=day --class two true
 }
 
 @test "the lines of cluster.crontab work as printed" {

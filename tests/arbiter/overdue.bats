@@ -109,13 +109,22 @@ END
 
 @test "one identity cannot use up the room for expected jobs, and its job still runs" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
-    arbiter_start
-    curl -sf -o /dev/null --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
-        'http://arbiter/v1/expected/t/k[1-250]' >/dev/null
-    run lockrun --key t/more --expect-every 1h -- true
-    [[ $status == 0 && $output == *'--expect-every is not recorded: at most'* ]]
-    [ -z "$(lockrun --key t/k1 --expect-every 1h -- true 2>&1)" ]
+    arbiter_start --identity-records=5
+    as daemon curl -sf --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
+        'http://arbiter/v1/expected/t/k[1-5]' >/dev/null
+    run as daemon lockrun --key t/more --expect-every 1h -- true
+    [[ $status == 0 && $output == *'--expect-every is not recorded: '*'limit of jobs'* ]]
+    [ -z "$(as daemon lockrun --key t/k1 --expect-every 1h -- true 2>&1)" ]
     [ -z "$(as games lockrun --key t/other --expect-every 1h -- true 2>&1)" ]
-    lockctl forget t/k1
-    [ -z "$(lockrun --key t/more --expect-every 1h -- true 2>&1)" ]
+    as daemon lockctl forget t/k1
+    [ -z "$(as daemon lockrun --key t/more --expect-every 1h -- true 2>&1)" ]
+}
+
+@test "more expected jobs than fit into a list do not hide an overdue one" {
+    arbiter_start
+    curl -sf --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
+        'http://arbiter/v1/expected/t/k[1-1001]' >/dev/null
+    lockrun --key t/last --expect-every 1s -- true
+    within 30 reports 't/last: overdue'
+    within 30 has_metric 'job_due_timestamp_seconds{key="t/last"}'
 }

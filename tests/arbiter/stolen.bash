@@ -48,8 +48,6 @@ others_holds() {
             thief 410 POST locks/t/other "{\"session\":\"$as\"}"
         done
         hold="\"token\":\"$token\",\"grant\":\"$grant\",\"mode\":\"$mode\""
-        thief 410 DELETE "min-holds/$key?session=$session"
-        thief 412 DELETE "min-holds/$key?session=$own"
         thief 200 PUT "sessions/$own" "{\"holds\":[{\"key\":\"$key\",$hold}]}" >renewed
         lacks renewed '"stands":true'
         thief 409 POST locks/$key "{\"grant\":\"$grant\"}"
@@ -79,7 +77,6 @@ requests() {
 403 POST locks/KEY locks/pay/secret {}
 403 POST locks/KEY locks/pay/secret {"class":"pay"}
 403 POST locks/KEY locks/local/cert:web1/h/0/job {}
-412 DELETE min-holds/KEY min-holds/pay/secret?token=1
 412 DELETE locks/KEY locks/pay/secret?token=1
 204 PUT withdrawn/KEY withdrawn/pay/secret {"grant":"$(printf %032d 7)"}
 403 POST not-started/KEY not-started/pay/secret {}
@@ -102,6 +99,8 @@ requests() {
 403 POST epoch epoch {}
 $map_status GET map map
 403 PUT map map {"record_revision":1,"ids":"$(printf %016d 0)"}
+403 GET job-records job-records
+403 PUT job-records job-records {"copies":[{"key":"t/own"}]}
 403 PUT freezes freezes {"prefix":"t/","until_ms":$(($(date +%s) + 3600))000,"why":"mine"}
 403 DELETE freezes freezes?prefix=t/
 200 GET freezes freezes
@@ -159,11 +158,11 @@ borrowed_grant() {
     gets 201 web1 /v1/locks/t/k -d '{"ttl_ms":600000}' >theirs
     gets 204 web1 "/v1/sessions/$(member session theirs)" -X DELETE
     thief 201 POST locks/t/k '{"grant":"'"$(member grant theirs)"'",
-        "ttl_ms":600000,"hold_min_ms":600000,"host":"web1\nroot \u001b[2J\u202e",
+        "ttl_ms":600000,"host":"web1\nroot \u001b[2J\u202e",
         "program":"\u009b2J\r","note":"\u001b]0;x\u0007\ncert:web1"}' >own
-    records | grep -o '"kind":"floor".*' >kept
-    [ "$(member grant kept)" = "$(member grant own)" ]
-    [ "$(member grant kept)" != "$(member grant theirs)" ]
+    records | grep -o '"kind":"hold".*' >held
+    [ "$(member grant held)" = "$(member grant own)" ]
+    [ "$(member grant held)" != "$(member grant theirs)" ]
     for view in ls 'show t/k' 'history t/k' jobs; do
         lockctl $view | tee shown
         lacks shown $'[\e\r\a]|\u009b|\u202e|^root|^cert:web1'
@@ -171,7 +170,7 @@ borrowed_grant() {
 }
 
 what_is_left() {
-    thief 201 POST locks/t/k '{"ttl_ms":600000,"hold_min_ms":600000}'
+    thief 201 POST locks/t/k '{"ttl_ms":600000}'
     gets 204 web1 /v1/not-started/t/other -d '{}'
     exits 0 'did you mean cert:web3?' revoke wbe3
     exits 64 'not the exact name' revoke 'web*' --dry-run
@@ -180,7 +179,6 @@ what_is_left() {
     exits 0 'would be revoked' revoke web3 --dry-run
     thief 200 GET locks
     exits 0 'holds and waits: 1' revoke web3
-    [[ $output == *'minimum holds: 1'* ]]
     thief 403 GET locks
 }
 

@@ -675,16 +675,16 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 1 't/n/k: its last run failed' lockctl jobs --check
 }
 
-@test "a run of an expected job writes only its success, and a new cluster advises cluster init" {
+@test "a run of an expected job writes only its grant and its release, and a new cluster advises cluster init" {
     cluster c
     serve
     exits 1 'lockctl cluster init' lockctl jobs --check
     first_epoch
     answers 200 PUT /v1/expected/t/n/k '{"every_ms":1000}'
     within 30 exits 1 overdue lockctl jobs --check
-    writes() { ctl get --prefix '' -w fields | grep -A3 '^"Key".*/expect/' | grep Version; }
+    writes() { ctl get --prefix '' -w fields | grep -A3 '^"Key".*/job/' | grep Version; }
     lockrun --key=t/n/k --expect-every=1s -- true
-    [ "$(writes)" = '"Version" : 2' ]
+    [ "$(writes)" = '"Version" : 3' ]
 }
 
 @test "freezes, changes of the policy and revocations are in the trail" {

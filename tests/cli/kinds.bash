@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The scenarios of --slots, --cluster-cron and `lockctl acquire` that must work on every
+# The scenarios of --slots, --once-per and `lockctl acquire` that must work on every
 # store.
 . "${BASH_SOURCE[0]%/*}/lockrun.bash"
 . "${BASH_SOURCE[0]%/*}/cron.bash"
@@ -90,9 +90,10 @@ one_per_host() {
 one_run_for_each_tick() {
     local host jobs=()
     needs_hosts
-    echo '{hold_min: 1h, scope: fleet}' >classes/cron.yaml
+    at_noon
+    echo '{once_per: day, scope: fleet}' >classes/cron.yaml
     reload_classes
-    tick() { "${ON[@]}" "$1" lockrun --cluster-cron --class cron -c 'uname -n >>ran' 2>>said; }
+    tick() { "${ON[@]}" "$1" lockrun --skip --class cron -c 'uname -n >>ran' 2>>said; }
     for host in one two three; do
         tick $host 3>&- &
         jobs+=($!)
@@ -101,8 +102,8 @@ one_run_for_each_tick() {
     tick late
     [ "$(wc -l <ran)" = 1 ]
     diff /dev/null said
-    "${L[@]}" --cluster-cron --hold-min 1s true
-    next_tick() { "${L[@]}" --cluster-cron touch next && [ -e next ]; }
+    "${L[@]}" --once-per=2s touch first
+    next_tick() { "${L[@]}" --once-per=2s touch next && [ -e next ]; }
     within 60 next_tick
 }
 

@@ -241,10 +241,10 @@ api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
 }
 
 ctl() { "$etcdctl" --endpoints="$etcd_urls" "$@"; }
-results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
+results() { ctl get --prefix '' --keys-only | grep -a /job/; }
 
 @test "the last outcome survives a compaction, and old ones are removed" {
-    local path stale i
+    local path
     etcd_cluster one 1
     serve
     first_epoch
@@ -254,18 +254,15 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     [[ $(lockctl jobs --failed) == *'t/n/k  exit 3 '* ]]
     reports partial report contention
     path=$(results | grep -a /t/n/k)
-    path=${path%/t/n/k}
-    stale=${path%?}$(((${path: -1} + 1) % 3))/t/n/old
-    ctl put "$stale" x
-    # The arbiter deletes outdated records of job outcomes when it handles a release. After
-    # a search that has found none, it does not search again for an hour. So restart it.
+    ctl put "${path%/k}/old" "{\"version\":1,\"written_ms\":$(date -d '41 days ago' +%s000)}"
+    ctl put "${path%/k}/recent" "{\"version\":1,\"written_ms\":$(date -d '39 days ago' +%s000)}"
+    # The arbiter deletes outdated records of jobs when it handles the first release of a job
+    # on that day. After a complete search, it does not search again for an hour. So restart it.
     arbiter_stop
     serve
-    for i in {1..200}; do
-        lockrun --key=t/n/other -- true
-        results | grep -q /old || break
-    done
-    [ "$(results | wc -l)" = 2 ]
+    lockrun --key=t/n/new -- true
+    within 30 eval '! results | grep /old'
+    [ "$(results | sed 's,.*/,,' | xargs)" = 'k new other recent' ]
 }
 
 @test "a command that was not found is known to every arbiter, also after a compaction" {

@@ -24,14 +24,14 @@ has_runs() { [ "$(wc -l <runs)" -ge "$1" ]; }
 
     touch stay runs
     for host in web1 web2 web3; do
-        on $host lockrun --class=batch -w 5m -- ./job.sh nightly 3>&- &
+        on $host lockrun --class=batch --once-per=off -w 5m -- ./job.sh nightly 3>&- &
         jobs+=($!)
     done
     within 60 has_runs 1
     within 60 at second has_waiters 2
     stop first KILL
     for host in web1 web2 web3; do
-        exits 75 ') on web' on $host lockrun --class=batch -- ./job.sh nightly
+        exits 75 ') on web' on $host lockrun --class=batch --once-per=off -- ./job.sh nightly
     done
     [ "$(wc -l <runs)" = 1 ]
     rm stay

@@ -105,22 +105,24 @@ teardown() { fleet_teardown; }
     at healthy lockrun -w 40s --key=t/n/k -- true
 }
 
-@test "restarts do not prolong a minimum hold" {
-    local began
+# The record of a withdrawal has a fixed-term lease of 20 minutes. An arbiter that starts
+# later does not know how much of that has passed. Each arbiter that stops writes down how
+# much is left by its own timer.
+@test "restarts do not prolong a fixed-term lease" {
+    left_is_at_most() {
+        "$etcdctl" --endpoints="$etcd_urls" get --prefix '' | grep -a '"ttl_ms":1200000' | tee record
+        [[ $(<record) =~ \"left_ms\":([0-9]+) ]] && ((BASH_REMATCH[1] <= $1))
+    }
     fleet_start first late
     stop late
-    began=$SECONDS
-    at first lockrun --hold-min=23h --key=t/n/daily -- true
-    at first lockrun --hold-min=20s --key=t/n/brief -- true
+    at first answers 204 PUT /v1/withdrawn/t/n/k "{\"grant\":\"$(printf %032d 7)\"}"
     sleep 14
     for _ in 1 2 3; do
         serve late
         within 30 is_ready late
         stop late
     done
-    within 60 at first lockrun --key=t/n/brief -- true
-    ((SECONDS - began < 32))
-    "$etcdctl" --endpoints="$etcd_urls" get --prefix '' | grep -a '"ttl_ms":82800000' >record
-    [[ $(<record) =~ \"left_ms\":([0-9]+) ]]
-    ((BASH_REMATCH[1] <= 82800000))
+    left_is_at_most 1200000
+    stop first
+    left_is_at_most $((1200000 - 13000))
 }

@@ -28,8 +28,9 @@ teardown() { fleet_teardown; }
     on web2 lockrun --class=backup -w 30 --key=t/n/k -- true
 }
 
-@test "a waiter obeys the minimum hold that its class has got meanwhile" {
+@test "a waiter obeys the period that its class has got meanwhile" {
     local waiter
+    at_noon
     echo 'hold_max: 1d' >classes/backup.yaml
     fleet_start only
     enroll web1 only
@@ -37,7 +38,7 @@ teardown() { fleet_teardown; }
     on web1 lockrun --class=backup -w 10m --key=t/n/k -- true 3>&- &
     waiter=$!
     within 60 at only has_waiters 1
-    echo 'hold_min: 1h' >>classes/backup.yaml
+    echo 'once_per: day' >>classes/backup.yaml
     at only lockctl policy apply
     touch end
     wait "$waiter"

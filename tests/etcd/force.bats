@@ -41,9 +41,8 @@ teardown() {
     stubborn_holder
 }
 
-@test "two people free a key that --hold-min keeps, and a revoked holder keeps none" {
-    kept_key_is_forced
-    revoked_holder_keeps_nothing
+@test "a force-release frees the key of a job, but does not reopen its period" {
+    period_stays_used
 }
 
 @test "after a fenced force-release, a renewal that names no hold fails" {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Tests --slots, --cluster-cron and `lockctl acquire` on a real etcd.
+# Tests --slots, --once-per and `lockctl acquire` on a real etcd.
 load ../cli/kinds
 load ../arbiter/arbiter
 load etcd

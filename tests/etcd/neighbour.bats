@@ -293,36 +293,31 @@ renew_for() {
 
 @test "an identity has a limit of records that outlast its sessions" {
     serve --identity-records=2
-    for key in 1 2 1; do bad 204 POST not-started/t/n/$key; done
-    bad 201 POST locks/t/n/4
-    bad 204 DELETE "locks/t/n/4?token=$(value token)&outcome=exit"
-    within 30 logged 'limit of records, so the outcome of t/n/4 is not recorded'
-    ask GET /metrics | grep -Fx 'holdfast_refused_total{reason="limit"} 1'
-    bad 503 POST not-started/t/n/3
+    for key in 1 2; do bad 204 PUT withdrawn/t/n/$key "{\"grant\":\"$(printf %032d 7)\"}"; done
+    bad 503 PUT withdrawn/t/n/3 "{\"grant\":\"$(printf %032d 7)\"}"
     others_are_served records
-    answers 200 GET '/v1/locks?ended=true'
-    lacks "$D/body" t/n/4
+    ask GET /metrics | grep -Fx 'holdfast_refused_total{reason="limit"} 1'
 }
 
-# Takes a key with hold_min_ms, which writes an extra record that keeps the key taken for at
-# least 2 s. Then stops etcd for longer than that. The extra record must still count towards
-# the host's limit of records, because etcd has not deleted it.
-overdue_minimum_hold_counts() {
-    serve --identity-records=2
-    bad 201 POST locks/t/n/1 '{"ttl_ms":600000,"hold_min_ms":2000}'
+# Takes a key with a TTL of 5 s, and then stops etcd for longer than that. The hold must still
+# count towards the host's limit of records, because etcd has not deleted it.
+overdue_hold_counts() {
+    serve --identity-records=1
+    bad 201 POST locks/t/n/1 '{"ttl_ms":5000}'
+    bad 200 PUT "sessions/$(value session)"
     etcd_kill one 0 STOP
-    sleep 2.5
+    sleep 5.5
     bad 503 POST locks/t/n/2
     etcd_kill one 0 CONT
     others_are_served records
 }
 
-@test "a minimum hold counts until etcd has ended it" {
-    overdue_minimum_hold_counts
+@test "a hold counts until etcd has ended it" {
+    overdue_hold_counts
     within 30 bad 201 POST locks/t/n/2
 }
 
-@test "a minimum hold counts while a new arbiter is still reading the keys of etcd" {
+@test "a hold counts while a new arbiter is still reading the keys of etcd" {
     # The arbiter needs seconds to read this many keys, and until then does not know how
     # many records each host has.
     python3 - "$etcd_urls" <<'END'
@@ -334,7 +329,7 @@ for batch in range(200):
     body = json.dumps({"success": puts}).encode()
     urllib.request.urlopen(sys.argv[1] + "/v3/kv/txn", body).close()
 END
-    overdue_minimum_hold_counts
+    overdue_hold_counts
     within 60 bad 201 POST locks/t/n/2
 }
 

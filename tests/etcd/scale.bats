@@ -80,10 +80,10 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
         "{\"holds\":[{\"key\":\"t/n/k\",\"token\":\"$token\",\"grant\":\"$grant\"}]}"
 }
 
-@test "a minimum hold is not adopted, and heartbeats write nothing" {
+@test "a fixed-term lease is not adopted, and heartbeats write nothing" {
     serve second
     serve first
-    lockrun --key=t/n/kept --hold-min=1h -- true
+    answers 204 PUT /v1/withdrawn/t/n/other "{\"grant\":\"$(printf %032d 7)\"}"
     hold
     calls() {
         curl -sS "$etcd_urls/metrics" |

@@ -255,8 +255,83 @@ at_most_one() {
         done
         # A move has five writes: two to begin, one to advance the epoch, and two to finish.
         [ $cuts = 5 ]
-        [ "$(token e/n/k)" -gt "$last" ]
+        take 201 e/n/k
+        [ "$(member token)" -gt "$last" ]
+        answers 204 DELETE "/v1/sessions/$(member session)"
     done
+}
+
+# A move carries the records of at most 15 jobs in one request, so these need several.
+DAILY=(e/n/{10..41} t/n/stays)
+
+# daily KEY: run a job once a day, and note each run in $D/runs.
+daily() { lockrun --key="$1" --once-per=day --expect-every=25h -c "echo $1 >>$D/runs"; }
+
+# expected_in CLUSTER...: print the keys of the expected jobs, with the times of their last
+# successes.
+expected_in() {
+    local name
+    for name; do
+        ask GET "/v1/expected?cluster=$name" | grep -oE '"key":"[^"]*"|"ok_ms":[0-9]+' | paste - -
+    done | sort
+}
+
+run_daily_jobs() {
+    local key
+    at_noon
+    for key in "${DAILY[@]}"; do daily "$key"; done
+    expected_in a >"$D/expected"
+    [ "$(grep -c ok_ms "$D/expected")" = ${#DAILY[@]} ]
+}
+
+# daily_jobs_are_in CLUSTER...: each job must be expected as before, in exactly one of these
+# clusters, and must not run again.
+daily_jobs_are_in() {
+    local key
+    expected_in "$@" | diff "$D/expected" -
+    for key in "${DAILY[@]}"; do fails 75 '' daily "$key"; done
+    [ "$(xargs <"$D/runs")" = "${DAILY[*]}" ]
+}
+
+@test "--once-per and --expect-every survive a move to two clusters, and the move back" {
+    serve back 'a b c' 'coord: [a]'
+    move a b c
+    run_daily_jobs
+    serve there 'a b c' 'coord: [a], entity: [b, c], entity_keys: [e/]'
+    move
+    daily_jobs_are_in a b c
+    [ "$(expected_in a | cut -f1)" = '"key":"t/n/stays"' ]
+    use back
+    move
+    daily_jobs_are_in a
+    [ -z "$(expected_in b c)" ]
+}
+
+@test "--once-per and --expect-every survive a move that is cut off after each of its writes" {
+    local cuts=0 name key
+    serve old 'a b' 'coord: [a]'
+    move a b
+    run_daily_jobs
+    serve new 'a b' "$ENTITY_B"
+    "$BATS_TEST_DIRNAME/cut" "$D/cut" "$socket" 3>&- &
+    pids+=($!)
+    within 30 test -S "$D/cut"
+    until lockctl --store="unix:$D/cut" cluster move --yes; do
+        [ $((++cuts)) -le 11 ]
+        # Whether an arbiter serves these keys now or not, it must not grant another run.
+        for name in old new; do
+            for key in e/n/{10,41}; do
+                socket=$D/$name ask POST /v1/locks/$key "$(printf \
+                    '{"period_ms":86400000,"period_start_ms":%d,"started_ms":%d,"clock_ms":%d}' \
+                    "$(date -d 00:00 +%s000)" "$(date +%s000)" "$(date +%s000)")"
+                grep -xE '409|503' "$D/status"
+            done
+        done
+    done
+    # Besides the five writes of each move, three pages of records are copied and deleted.
+    [ $cuts = 11 ]
+    within 30 is_ready
+    daily_jobs_are_in a b
 }
 
 @test "a wrong map is reported with its line" {
@@ -337,7 +412,7 @@ at_most_one() {
     ask GET /metrics | grep -x 'holdfast_revoked_identities 1'
 }
 
-@test "a job is overdue in its cluster, also after a move, until it is forgotten there" {
+@test "a job is overdue in its new cluster after a move, until it is forgotten" {
     serve old a 'coord: [a]'
     move a
     lockrun --key=e/n/k --expect-every=1s -- true
@@ -346,12 +421,13 @@ at_most_one() {
     lockrun --key=e/n/s --slots=2 --expect-every=1s -- true
     within 30 fails 1 'e/n/s/slot-1: overdue' lockctl jobs --check e/n/s
     fails 64 'choose one with --cluster' lockctl jobs --check
-    fails 1 'e/n/k: overdue' lockctl jobs --check --cluster=a
+    fails 1 'e/n/k: overdue' lockctl jobs --check --cluster=b
     fails 0 'forgot e/n/s/slot-1' lockctl forget e/n/s
-    fails 1 'no job is known as e/n/k' lockctl forget e/n/k
-    fails 0 'forgot e/n/k' lockctl forget e/n/k --cluster=a
-    run lockctl jobs --check --cluster=a
-    [[ $output != *overdue* ]]
+    fails 0 'forgot e/n/k' lockctl forget e/n/k
+    for name in a b; do
+        run lockctl jobs --check --cluster=$name
+        [[ $output != *overdue* ]]
+    done
 }
 
 # The manual lists several members for each cluster. The test replaces each list with the

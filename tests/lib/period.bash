@@ -8,3 +8,7 @@ stay_in_period() {
 }
 
 with_clock=$HF_SRC/tests/lib/with-clock
+
+# at_noon: export a time zone in which it is now between 12:00 and 13:00. A test that uses
+# --once-per=day then stays within one period, whenever it runs.
+at_noon() { export TZ=NOON$(($(date -u +%-H) - 12)); }
