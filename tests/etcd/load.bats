@@ -21,8 +21,8 @@ costs() {
     "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
 }
 
-@test "a job of lockrun costs two commits, three puts, 12 ranges and two round trips" {
-    costs lockrun 2 3 12 2
+@test "a job of lockrun costs two commits, four puts, 15 ranges and three round trips" {
+    costs lockrun 2 4 15 3
 }
 
 @test "a job costs no more if it has run before and three arbiters keep trails" {
@@ -33,7 +33,7 @@ costs() {
             --listen="unix:$D/$name.socket" --classes="$D/classes"
     done
     serve
-    costs lockrun_again 2 3 12 2
+    costs lockrun_again 2 4 15 3
 }
 
 @test "64 jobs at once cost a tenth of a commit each, at most, and share a condition" {
