@@ -301,7 +301,8 @@ has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' |
         -d '{"action":"ACTIVATE","alarm":"NOSPACE","memberID":"1"}' \
         "$etcd_urls/v3/maintenance/alarm"
     [ "$status:$output" = 0: ]
-    [ -z "$(results)" ]
+    ctl get "$(results)" | grep -a unfinished_ >"$D/record"
+    lacks "$D/record" outcome
     [[ $(lockctl history t/n/k) == *' released '* ]]
 }
 
