@@ -108,8 +108,8 @@ teardown() { lockctl_teardown; }
     run lockctl class show a
     [ "$status" = 0 ]
     [ "${lines[0]}" = "class a, from $D/classes/a.yaml" ]
-    [[ $output == *$'\nttl.default       30s '* ]]
-    [[ $output == *$'\nhold_max          6h '* ]]
+    [[ $output == *$'\nttl.default     30s '* ]]
+    [[ $output == *$'\nhold_max        6h '* ]]
     [[ $output == *'closed starts no job'* ]]
     [[ $output == *'dead holder'* ]]
     run lockctl class show nothing

@@ -78,7 +78,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [[ $output == "{\"store\":\"$PLACE\",\"sealed\":false,\"key\":\"t/n/k\",\"why\":\"held by a live job for "*'"holders":[{"state":"live","mode":"exclusive","token":"'* ]]
     [[ $output == *"\"host\":\"$(hostname)\",\"pid\":$started,\"uid\":$(id -u),\"program\":\"/"* ]]
     [[ $output == *'"note":"nightly work","since":"20'* ]]
-    [[ $output == *'"waiters":[],"kept":[],"waiting":0,"more":false,"last":null,"see_also":[]}' ]]
+    [[ $output == *'"waiters":[],"waiting":0,"more":false,"last":null,"see_also":[]}' ]]
 }
 
 @test "the processes of each shared holder are listed, and --json has the deadline" {
