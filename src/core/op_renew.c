@@ -44,9 +44,9 @@ static void keepalive(struct hf_op *op)
     store->lease = op->request->session.lease;
     store->expect = op->core->seal.identity;
     store->block_until = op->request->in.renew.block_until;
-    store->guard = (struct hf_condition){HF_IF_UNCHANGED,
-                                         hf_bytes_of(HF_PATH_ROOT "epoch"),
-                                         op->core->seal.revision};
+    store->guard =
+        (struct hf_condition){HF_IF_UNCHANGED, hf_bytes_of(HF_STORE_EPOCH_KEY),
+                              op->core->seal.revision};
     op->state = KEEPALIVE;
     hf_op_send(op, &op->txn.send);
     op->u.renew.sent_at = op->txn.send.sent_at;

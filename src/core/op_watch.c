@@ -466,8 +466,8 @@ static enum hf_err decode_change(struct hf_core *core,
         return change->is_delete ? HF_ERR_OK : decode_result(core, seen);
     if (decode_abandonment(seen))
         return HF_ERR_OK;
-    seen->is_epoch = hf_bytes_is_equal(change->record.key,
-                                       hf_bytes_of(HF_PATH_ROOT "epoch"));
+    seen->is_epoch =
+        hf_bytes_is_equal(change->record.key, hf_bytes_of(HF_STORE_EPOCH_KEY));
     /* A record that cannot be parsed is not reported, since Holdfast did not
      * write it. */
     err = hf_holder_cache_info(hf_memo_holders(core), &change->record,

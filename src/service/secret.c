@@ -91,7 +91,7 @@ enum hf_err hf_secret_wait(struct hf_store *store, struct hf_sys *sys,
                            struct hf_error *error)
 {
     struct hf_action get = {.kind = HF_DO_GET,
-                            .key = hf_bytes_of(HF_PATH_ROOT "epoch")};
+                            .key = hf_bytes_of(HF_STORE_EPOCH_KEY)};
     struct hf_branch branch = {.then = &get, .then_count = 1};
     struct hf_store_request request = {
         .kind = HF_STORE_TXN, .branches = &branch, .branch_count = 1};

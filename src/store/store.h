@@ -91,6 +91,17 @@ static inline bool hf_bytes_is_equal(struct hf_bytes a, struct hf_bytes b)
     return a.size == b.size && hf_bytes_has_prefix(a, b);
 }
 
+/* The key in which src/core keeps the current epoch. It is read after each
+ * renewal, so a store may want to cache it. */
+#define HF_STORE_EPOCH_KEY "holdfast/epoch"
+
+static inline bool hf_is_epoch_key(struct hf_bytes key)
+{
+    return hf_bytes_is_equal(
+        key,
+        (struct hf_bytes){HF_STORE_EPOCH_KEY, sizeof(HF_STORE_EPOCH_KEY) - 1});
+}
+
 /* Identifies a lease within one store; 0 means "no lease". */
 typedef uint64_t hf_lease_id;
 /*

@@ -133,6 +133,8 @@ time.sleep(300)' >stranger 3>&- &
     within 20 says '"waiting":1,' lockctl show t/n/k --json
     ends a "$holder"
     appears up
+    # Neither its own record nor those of other jobs may make a renewal need the database.
+    lockrun --key=t/n/other -- true
     flock store/db sleep 7
     is_kept_out
     job_ends_well

@@ -36,8 +36,8 @@ static void announce(struct hf_sqlite *sq)
     sq->commit.highest = revision;
     sq->commit.committing = 1;
     for (change = sq->db.changes; change; change = change->next) {
-        if (change->existed && !change->old_lease)
-            sq->commit.unleased = revision;
+        if (hf_is_epoch_key(change->key))
+            sq->commit.epoch_changed = revision;
     }
     hf_sqlite_write_commit_record(sq);
     for (change = sq->db.changes; change; change = change->next) {

@@ -65,7 +65,7 @@ static void run_txn(struct hf_sqlite *sq, struct hf_store_request *request)
     hf_db_txn(&sq->db, request);
     if (!hf_db_ok(&sq->db) || request->outcome != HF_OUTCOME_COMMITTED)
         return;
-    hf_sqlite_cache_unleased(sq, request);
+    hf_sqlite_cache_epoch(sq, request);
     must_sync = request->is_durable && sq->db.changes;
     if (sq->db.changes)
         hf_sqlite_commit(sq);
@@ -228,7 +228,7 @@ static void embedded_close(struct hf_store *store)
     hf_sqlite_detach(sq);
     hf_sqlite_close_fd(sq->sys, &sq->epoll_fd);
     free(sq->journal_buffer);
-    hf_buf_clear(&sq->unleased);
+    hf_buf_clear(&sq->epoch_cache);
     hf_sqlite_paths_clear(&sq->paths);
     free(sq);
 }

@@ -77,8 +77,8 @@ struct hf_sqlite_commit_record {
     uint64_t highest;    /* the highest revision that may have been issued */
     uint64_t committing; /* 1 while the commit of `highest` is in progress */
     uint64_t leases;     /* the sum of the ids of all leases that have keys */
-    /* The last revision that changed or deleted a key that had no lease. */
-    uint64_t unleased;
+    /* The last revision that changed or deleted the key with the epoch. */
+    uint64_t epoch_changed;
     /* A hash of the database's inode number and ctime after the last commit. */
     uint64_t file_id;
     uint64_t folder; /* a hash of the device and inode of its directory */
@@ -198,10 +198,10 @@ struct hf_sqlite {
     bool liveness_is_old;
     /* The last request was a renewal that did not take the store lock. */
     bool has_renewed;
-    /* A copy of the last key without a lease (such as the epoch) that a GET has
-     * read. The buffer has the format of a key cache. */
-    struct hf_buf unleased;
-    uint64_t unleased_at; /* commit.unleased at the time of that GET */
+    /* A copy of the key with the epoch, as a GET has last read it.
+     * The buffer has the format of a key cache. */
+    struct hf_buf epoch_cache;
+    uint64_t epoch_cached_at; /* commit.epoch_changed at the time of that GET */
     /* Since the last recovery, a damaged or foreign database was moved aside
      * (hf_sqlite_quarantine in files.h). */
     bool has_quarantined;

@@ -139,8 +139,8 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
            (sq->liveness == before || hf_sqlite_check_in_place(sq, false));
 }
 
-void hf_sqlite_cache_unleased(struct hf_sqlite *sq,
-                              const struct hf_store_request *request)
+void hf_sqlite_cache_epoch(struct hf_sqlite *sq,
+                           const struct hf_store_request *request)
 {
     for (size_t i = 0; i < request->branch_count; i++) {
         const struct hf_branch *branch = &request->branches[i];
@@ -150,10 +150,11 @@ void hf_sqlite_cache_unleased(struct hf_sqlite *sq,
         for (size_t j = 0; j < count; j++) {
             const struct hf_record *record = branch->results[j].records;
 
-            if (side[j].kind == HF_DO_GET && record && !record->lease) {
-                hf_buf_reset(&sq->unleased);
-                hf_sqlite_cache_add(&sq->unleased, record);
-                sq->unleased_at = sq->commit.unleased;
+            if (side[j].kind == HF_DO_GET && record &&
+                hf_is_epoch_key(record->key)) {
+                hf_buf_reset(&sq->epoch_cache);
+                hf_sqlite_cache_add(&sq->epoch_cache, record);
+                sq->epoch_cached_at = sq->commit.epoch_changed;
             }
         }
     }
@@ -180,8 +181,8 @@ static bool find_cached(struct hf_sqlite *sq, struct hf_bytes key,
             return hf_sqlite_cache_is_valid(sq, own);
         }
     }
-    return sq->unleased_at == sq->commit.unleased &&
-           hf_sqlite_cache_find(&sq->unleased, key, record);
+    return sq->epoch_cached_at == sq->commit.epoch_changed &&
+           hf_sqlite_cache_find(&sq->epoch_cache, key, record);
 }
 
 /*

@@ -43,12 +43,11 @@ bool hf_sqlite_cache_update(struct hf_sqlite *sq);
 bool hf_sqlite_cache_refresh(struct hf_sqlite *sq);
 
 /*
- * If this TXN request has read a key that has no lease, keep a copy of that
- * key. This is meant for the key with the epoch of the fencing tokens, which is
- * read after each renewal.
+ * If this TXN request has read the key with the epoch, keep a copy of that key,
+ * because it is read after each renewal.
  */
-void hf_sqlite_cache_unleased(struct hf_sqlite *sq,
-                              const struct hf_store_request *request);
+void hf_sqlite_cache_epoch(struct hf_sqlite *sq,
+                           const struct hf_store_request *request);
 
 /*
  * Returns whether the key cache of a lease of ours is still current. This does

@@ -401,7 +401,7 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
 {
     struct hf_db *db = &sq->db;
 
-    hf_buf_reset(&sq->unleased);
+    hf_buf_reset(&sq->epoch_cache);
     sq->liveness_is_old = true;
     for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
         bool reclaims = own->may_reclaim;
