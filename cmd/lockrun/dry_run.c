@@ -18,13 +18,13 @@
 #include "client/call.h"
 #include "client/deadline.h"
 #include "client/open.h"
-#include "cmd/lockrun/busy.h"
-#include "cmd/lockrun/event.h"
-#include "cmd/lockrun/limits.h"
-#include "cmd/lockrun/naming.h"
-#include "cmd/lockrun/nested.h"
-#include "cmd/lockrun/once.h"
-#include "cmd/lockrun/slots.h"
+#include "cmd/lockrun/acquire/nested.h"
+#include "cmd/lockrun/fsm/slots.h"
+#include "cmd/lockrun/holder/busy.h"
+#include "cmd/lockrun/holder/naming.h"
+#include "cmd/lockrun/messages/event.h"
+#include "cmd/lockrun/options/limits.h"
+#include "cmd/lockrun/options/once.h"
 
 static void add_line(const char *name, const char *line, struct hf_buf *out)
 {
@@ -166,8 +166,12 @@ static enum hf_err add_slots(struct hf_transport *transport, const char *key,
     unsigned free_count = 0;
     enum hf_err err = slots_init(&slots, options, rules, key, error);
 
+    if (!err) {
+        slots_list_request(&slots, &list);
+        err = hf_call(sys, transport, &list, error);
+    }
     if (!err)
-        err = slots_list(&slots, sys, transport, &list, error);
+        err = slots_filter_list(&slots, &list, error);
     if (!err) {
         for (unsigned slot = 1; slot <= slots.count; slot++)
             free_count += !slots_holder(&list, slot);
@@ -194,7 +198,7 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
     err = hf_call(sys, transport, &show, error);
     if (!err) {
         if (show.out.records.info_count > 0 &&
-            !busy_is_stale(&show.out.records.infos[0])) {
+            !hold_is_stale(&show.out.records.infos[0])) {
             (void)hf_buf_add_str(&text, "the key ");
             busy_describe(&show.out.records.infos[0], sys, &text);
         }

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys.h"
-#include "cmd/lockrun/options.h"
+#include "cmd/lockrun/options/options.h"
 
 /*
  * Appends to `out` the class, the key, the limits and the command of the run,

@@ -2,7 +2,7 @@
 /* Implements --explain; see explain.h. */
 #include "cmd/lockrun/explain.h"
 
-#include "cmd/lockrun/options.h"
+#include "cmd/lockrun/options/options.h"
 #include "job/signals.h"
 
 /* Advice for the user, for each error that has some. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The main function of lockrun, which runs a command while holding a lock. It
- * parses the command line and chooses what to do; run.h describes the run
+ * parses the command line and chooses what to do; fsm/fsm.h describes the run
  * itself.
  */
 #include <fcntl.h>
@@ -11,12 +11,13 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cmd/lockrun/as_shell.h"
+#include "client/open.h"
 #include "cmd/lockrun/dry_run.h"
 #include "cmd/lockrun/explain.h"
-#include "cmd/lockrun/options.h"
-#include "cmd/lockrun/run.h"
-#include "cmd/lockrun/say.h"
+#include "cmd/lockrun/messages/say.h"
+#include "cmd/lockrun/options/as_shell.h"
+#include "cmd/lockrun/options/options.h"
+#include "cmd/lockrun/shell.h"
 
 /*
  * The size limit for output that lockrun prints instead of running a command,

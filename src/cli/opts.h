@@ -19,7 +19,7 @@
  *     #define OPT(member, kind, ...) \
  *         HF_OPT(struct lockrun_options, member, kind, __VA_ARGS__)
  *     static const struct hf_opt rows[] = {
- *     #include "cmd/lockrun/options.def"
+ *     #include "cmd/lockrun/options/options.def"
  *         HF_OPT_END,
  *     };
  *

@@ -59,6 +59,7 @@ struct hf_session {
     struct hf_hold_ref hold;
     struct hf_result result;
     struct hf_lease lease;
+    bool must_renew; /* see hf_session_renew_now */
 
     /* Up to four requests can be in flight at once. Each *_in_flight flag is
      * true while the transport has that request. */
@@ -216,6 +217,7 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
         session->renew.in.renew.holds = &session->hold;
         session->renew.in.renew.hold_count = 1;
     }
+    session->must_renew = false;
     hf_lease_sent(&session->lease);
     submit(session, &session->renew, &session->renew_in_flight, now, wall);
 }
@@ -549,6 +551,11 @@ static struct hf_time renew_at(const struct hf_session *session)
 {
     struct hf_span within = session->options.renew_within;
 
+    /* The lease has no time for a renewal while one is in flight, or when it
+     * must not be renewed any more. */
+    if (session->state == HELD && session->must_renew &&
+        session->lease.renew_at.ns != INT64_MAX)
+        return session->lease.deadline.sent_at;
     if (session->state == HELD && !session->local && within.ns > 0)
         return hf_lease_renew_within(&session->lease, within);
     return session->state == HELD || session->state == ACQUIRING
@@ -721,6 +728,11 @@ enum hf_err hf_session_left(struct hf_session *session, int status,
         .status = status,
     };
     return submit_job_phase(session, now, wall);
+}
+
+void hf_session_renew_now(struct hf_session *session)
+{
+    session->must_renew = true;
 }
 
 void hf_session_set_result(struct hf_session *session,

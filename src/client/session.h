@@ -136,6 +136,9 @@ enum hf_err hf_session_job(struct hf_session *session,
 enum hf_err hf_session_left(struct hf_session *session, int status,
                             struct hf_time now, struct hf_wall wall)
     __attribute__((warn_unused_result));
+/* Make the next renewal of a held key due at once. If one is in flight, another
+ * follows its answer, which may be out of date. */
+void hf_session_renew_now(struct hf_session *session);
 /* Set the outcome of the job, which a later hf_session_release records. */
 void hf_session_set_result(struct hf_session *session,
                            const struct hf_result *result);

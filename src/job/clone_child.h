@@ -10,8 +10,8 @@
  * ordinary helper process that is still running would prevent that ECHILD, and
  * lockrun would need /proc to tell the helper from the job.
  *
- * So the collector of the job's output (cmd/lockrun/output.h) is a clone child.
- * The guardian itself is an ordinary child.
+ * So the collector of the job's output (cmd/lockrun/process/output.h) is a
+ * clone child. The guardian itself is an ordinary child.
  */
 #ifndef HF_JOB_CLONE_CHILD_H
 #define HF_JOB_CLONE_CHILD_H

@@ -6,8 +6,8 @@
  * lockrun.
  *
  * This header is lockrun's interface to the guardian, and is used by
- * cmd/lockrun/job.c. The guardian process itself is in guardian_watch.c.
- * docs/internals/process-tree.md explains the rules.
+ * cmd/lockrun/process/job.c. The guardian process itself is in
+ * guardian_watch.c. docs/internals/process-tree.md explains the rules.
  */
 #ifndef HF_JOB_GUARDIAN_H
 #define HF_JOB_GUARDIAN_H

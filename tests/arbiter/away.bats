@@ -191,3 +191,53 @@ END
     first=$(deadline)
     within 30 has_moved
 }
+
+@test "L05: -w waits for an arbiter that is not reachable yet" {
+    break_store
+    starts short --key t/n/short -w 1s -- touch ran.short
+    short=$started
+    starts stopped --key t/n/stopped --verbose --restart -w forever -- touch ran.stopped
+    stopped=$started
+    starts slot --key t/n/slot --verbose --slots=2 -w 10m -- touch ran.slot
+    slot=$started
+    starts long --key t/n/long --verbose -w 10m -- touch ran.long
+    for name in stopped slot long; do within 60 grep -q 'trying again' "$D/$name.err"; done
+    ended "$short"
+    [ "$status" = 69 ]
+    kill "$stopped"
+    ended "$stopped"
+    [ "$status" = 143 ]
+    mend_store
+    wait "$slot"
+    wait "$started"
+    [ "$(echo ran.*)" = 'ran.long ran.slot' ]
+}
+
+@test "L03: lockrun renews at once when the kernel says that the wall clock was set" {
+    begins --ttl 5m -- sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state; exec sleep 300'
+    appears state
+    # 03 is TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, and clock 0 is CLOCK_REALTIME.
+    find_timer() { grep -ls '^settime flags: 03$' "/proc/$started/fdinfo/"* | grep . >timer; }
+    within 20 find_timer
+    grep -x 'clockid: 0' "$(<timer)"
+    # A test must not set the clock. Instead it lets that timer expire, which makes the
+    # descriptor readable too. Regular renewals would need over four minutes for this.
+    timeout 120 python3 - "$started" "$(basename "$(<timer)")" "$(<state)" <<'PYTHON'
+import ctypes, os, sys, time
+
+PIDFD_GETFD = 438
+libc = ctypes.CDLL(None, use_errno=True)
+timer = libc.syscall(PIDFD_GETFD, os.pidfd_open(int(sys.argv[1])), int(sys.argv[2]), 0)
+assert timer >= 0, os.strerror(ctypes.get_errno())
+
+def deadline():
+    with open(sys.argv[3]) as state:
+        return [line for line in state if line.startswith("deadline ")]
+
+for _ in range(50):
+    before = deadline()
+    assert libc.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, 0, 10**7), None) == 0
+    while deadline() == before:
+        time.sleep(0.01)
+PYTHON
+}

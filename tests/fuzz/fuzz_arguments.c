@@ -18,7 +18,7 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/options.h"
 #include "cmd/lockfence/frame.h"
-#include "cmd/lockrun/options.h"
+#include "cmd/lockrun/options/options.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { WORDS_MAX = 64, TEXT_MAX = 1 << 20 };

@@ -144,12 +144,12 @@ tests_unit_test_lockrun_daemons_SOURCES = tests/unit/test_lockrun_daemons.c \
 	src/job/daemons.c src/job/pids.c src/job/proc.c
 tests_unit_test_lockrun_daemons_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_events_SOURCES = tests/unit/test_lockrun_events.c \
-	cmd/lockrun/event.c cmd/lockrun/write_line.c
+	cmd/lockrun/messages/event.c cmd/lockrun/messages/write_line.c
 tests_unit_test_lockrun_events_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) \
 	$(JANSSON_LIBS)
 tests_unit_test_lockrun_events_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_lockrun_options_SOURCES = tests/unit/test_lockrun_options.c \
-	cmd/lockrun/mailed.c cmd/lockrun/options.c
+	cmd/lockrun/messages/mailed.c cmd/lockrun/options/options.c
 tests_unit_test_lockrun_options_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_tree_SOURCES = tests/unit/test_lockrun_tree.c \
 	src/job/cgroup.c src/job/pids.c src/job/tree.c
@@ -157,7 +157,7 @@ tests_unit_test_lockrun_tree_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_tree_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=pidfd_open,--wrap=pidfd_send_signal
 tests_unit_test_lockrun_words_SOURCES = tests/unit/test_lockrun_words.c \
-	cmd/lockrun/environment.c src/job/socket_activation.c src/job/pids.c \
+	cmd/lockrun/process/environment.c src/job/socket_activation.c src/job/pids.c \
 	src/job/program.c
 tests_unit_test_lockrun_words_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lockrun/event.h"
+#include "cmd/lockrun/messages/event.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 #include "tests/lib/sys_fake.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lockrun/options.h"
+#include "cmd/lockrun/options/options.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"
 

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/lockrun/environment.h"
+#include "cmd/lockrun/process/environment.h"
 #include "job/pids.h"
 #include "job/program.h"
 #include "job/spawn.h"

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The requests and messages with which a run gets its key; see get_key.h. */
+#include "cmd/lockrun/acquire/get_key.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/call.h"
+#include "client/refusals.h"
+#include "cmd/lockrun/acquire/nested.h"
+#include "cmd/lockrun/holder/busy.h"
+#include "cmd/lockrun/holder/naming.h"
+#include "cmd/lockrun/messages/mailed.h"
+#include "cmd/lockrun/options/limits.h"
+#include "cmd/lockrun/options/once.h"
+#include "cmd/lockrun/run/run_event.h"
+
+/* How long we wait for a killed holder's job to end, and the interval at which
+ * we check. */
+#define DYING_WAIT hf_span_ms(500)
+enum { DYING_STEP_NS = 3000000 };
+
+void run_choose_key(struct run *run)
+{
+    struct hf_job_run job_run = run->fsm.job_run;
+    char key[HF_KEY_SIZE];
+    struct hf_error error;
+
+    if (limits_check(run->options, &run->fsm.rules,
+                     !hf_supports(run->fsm.transport, HF_FEATURE_MANY_HOSTS),
+                     &error) ||
+        naming_key(run->options, &run->program, &run->fsm.rules, key, &error)) {
+        fsm_fail(&run->fsm, &error);
+        return;
+    }
+    once_set_period(run->options, &run->fsm.rules, &job_run);
+    fsm_set_key(&run->fsm, key);
+    fsm_set_job_run(&run->fsm, &job_run);
+    say_step(&run->say, "class %s, key %s", run->fsm.rules.name, key);
+}
+
+/* ---- slots --------------------------------------------------------------- */
+
+void run_list_slots(struct run *run)
+{
+    const struct hf_hold_info *outer;
+    struct hf_request list;
+    struct hf_error error;
+    bool has_failed;
+
+    slots_list_request(&run->fsm.slots, &list);
+    has_failed = hf_call(run->sys, run->fsm.transport, &list, &error) ||
+                 slots_filter_list(&run->fsm.slots, &list, &error);
+    run_read_clocks(run);
+    /* Check whether we run inside a job that already holds one of these slots.
+     * We must not wait then: if the job in each slot waited for a further slot,
+     * none of the jobs would ever end. */
+    outer =
+        has_failed || run->fsm.has_begun_waiting ? NULL : nested_among(&list);
+    if (outer) {
+        run->outer = *outer;
+        fsm_set_key(&run->fsm, outer->key);
+        fsm_outer_found(&run->fsm);
+    } else {
+        fsm_slots_listed(&run->fsm, &list, has_failed ? &error : NULL);
+    }
+    hf_request_clear(&list);
+}
+
+void run_show_queue(struct run *run)
+{
+    struct hf_request show;
+    enum hf_err err;
+
+    slots_queue_request(&run->fsm.slots, &show);
+    err = hf_call(run->sys, run->fsm.transport, &show, NULL);
+    run_read_clocks(run);
+    fsm_queue_shown(&run->fsm, err ? NULL : &show);
+    hf_request_clear(&show);
+}
+
+void run_wait_for_turn(struct run *run)
+{
+    const struct hf_session *session = turns_closing(&run->fsm.turns);
+    struct pollfd ready = {.fd = hf_session_fd(session), .events = POLLIN};
+
+    hf_sys_poll(run->sys, &ready, 1, hf_session_wake_at(session));
+}
+
+void run_report_waiting_for_slot(struct run *run)
+{
+    const struct hf_hold_info *blocker = &run->fsm.slots.blocker;
+
+    say_step(&run->say, "waiting for a slot of %s", run->fsm.slots.key);
+    run_event_busy(run, EVENT_WAITING, blocker->key[0] ? blocker : NULL);
+}
+
+void run_report_turn_lost(struct run *run)
+{
+    run_event(run, EVENT_PLACE_LOST);
+    say(&run->say,
+        "%s: lost the place in the queue (%s): queueing again at the end",
+        run->fsm.slots.key, run->fsm.error.text);
+}
+
+/* ---- waiting ------------------------------------------------------------- */
+
+void run_wait_for_store(struct run *run)
+{
+    struct hf_time at = HF_TIME_NEVER;
+
+    if (fsm_is_acquiring(&run->fsm) && run->fsm.has_begun_waiting &&
+        run->options->is_verbose) {
+        watch_tick(&run->watch, &run->store, run->fsm.key, run->sys, &run->say);
+        at = run->watch.next_at;
+    }
+    run_wait(run, at);
+    run_take_signal(run);
+}
+
+void run_find_outer(struct run *run)
+{
+    if (nested_find(run, &run->outer))
+        fsm_outer_found(&run->fsm);
+}
+
+void run_look_up_outer(struct run *run)
+{
+    if (nested_look_up(run, &run->outer))
+        fsm_outer_found(&run->fsm);
+}
+
+void run_join_outer(struct run *run)
+{
+    nested_end(run, &run->outer);
+}
+
+void run_report_waiting(struct run *run)
+{
+    const struct hf_hold_info *holder = fsm_first_blocker(&run->fsm);
+
+    say_step(&run->say, "waiting for %s", run->fsm.key);
+    /* Report the holder that blocked us when we joined the queue. */
+    if (holder ||
+        hf_session_busy(run->fsm.session)->out.acquire.blockers.waiting)
+        run_event_busy(run, EVENT_WAITING, holder);
+}
+
+void run_report_place_lost(struct run *run)
+{
+    run_event(run, EVENT_PLACE_LOST);
+    say(&run->say,
+        "%s: lost the place in the queue because the lease expired "
+        "(lockrun was stopped, suspended or could not reach the store "
+        "for too long, or the epoch was advanced): queueing again at "
+        "the end",
+        run_name(run));
+}
+
+void run_report_retry(struct run *run)
+{
+    say_step(&run->say, "%s; trying again",
+             hf_session_error(run->fsm.session)->text);
+}
+
+void run_report_signal(struct run *run)
+{
+    char name[16];
+
+    say_step(&run->say, "got SIG%s while waiting",
+             signal_name(run->fsm.outcome.ended_by, name));
+}
+
+/* ---- a refusal ----------------------------------------------------------- */
+
+/*
+ * Called when the key was refused. If the holder's lockrun has just been
+ * killed, its guardian process (job/guardian.h) is ending the job, and the key
+ * may be free in a moment. A refusal would then name a holder that is gone
+ * before anybody reads the message. So in that case we wait for up to
+ * DYING_WAIT.
+ */
+void run_await_dying_holder(struct run *run)
+{
+    struct hf_time limit = hf_time_add(run->fsm.now, DYING_WAIT);
+    const struct timespec step = {.tv_nsec = DYING_STEP_NS};
+    struct hf_hold_info holder = *fsm_first_blocker(&run->fsm);
+
+    while (busy_is_dying(&holder) && !hf_time_reached(limit, run->fsm.now)) {
+        busy_refresh(&run->store, run->fsm.key, run->sys, &holder);
+        if (holder.lease_known && holder.proof == HF_PROOF_DEAD) {
+            fsm_holder_died(&run->fsm);
+            return;
+        }
+        /* Signals that arrive here are handled later. */
+        (void)nanosleep(&step, NULL);
+        run_read_clocks(run);
+    }
+}
+
+/*
+ * Returns the name of the lock for a message such as "NAME is held by ...". The
+ * name is the key if the user chose the key. A key that was derived from the
+ * command line contains unreadable hashes, so we return "this job's lock"
+ * instead.
+ */
+static const char *name_of_lock(const struct run *run)
+{
+    return run->options->key ? run->fsm.key : "this job's lock";
+}
+
+/*
+ * Prints that the key was refused, with a lockctl command that shows details.
+ * For a key that was derived from the command line we suggest `lockctl ls`,
+ * because such a key is too long to type.
+ */
+static void say_refused(const struct run *run, const char *what)
+{
+    const char *store = hf_store_name(run->options->store).text;
+    const char *key = run->fsm.slots.count ? run->fsm.slots.key : run->fsm.key;
+
+    say(&run->say, "%s; nothing was run; for details: lockctl%s%s %s%s", what,
+        store ? " --store=" : "", store ? store : "",
+        run->options->key ? "show " : "ls", run->options->key ? key : "");
+}
+
+static void report_busy(struct run *run)
+{
+    const struct hf_request *busy = hf_session_busy(run->fsm.session);
+    const struct lockrun_options *options = run->options;
+    struct hf_hold_info *holder = fsm_first_blocker(&run->fsm);
+    uint64_t waiting = busy->out.acquire.blockers.waiting;
+    struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
+    bool is_silent = options->skips;
+    const char *what;
+
+    if (run->fsm.slots.why_busy)
+        (void)hf_buf_printf(&text, "%s: ", run->fsm.slots.why_busy);
+    (void)hf_buf_printf(&text, "%s ", name_of_lock(run));
+    if (holder &&
+        (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
+        busy_refresh(&run->store, run->fsm.key, run->sys, holder);
+        busy_describe(holder, run->sys, &text);
+    } else {
+        (void)hf_buf_add_str(&text, "is taken");
+    }
+    /* A request that did not wait had no place in the queue, so report only how
+     * many others are waiting. */
+    if (waiting && !fsm_waits(&run->fsm))
+        (void)hf_buf_printf(&text, "; %" PRIu64 " waiting", waiting);
+    else if (waiting && busy->out.acquire.position == 1)
+        (void)hf_buf_add_str(&text, "; gave up waiting (next in line)");
+    else if (waiting)
+        (void)hf_buf_printf(&text,
+                            "; gave up waiting (number %" PRIu64 " in line)",
+                            busy->out.acquire.position);
+
+    what = text.data ? text.data : run->fsm.key;
+    run_set_reason(run, what);
+    if (is_silent)
+        say_step(&run->say, "%s is taken", run->fsm.key);
+    else
+        say_refused(run, what);
+    run_event_busy(run, EVENT_BUSY, holder);
+    hooks_busy(&run->hooks, holder, what, run->fsm.outcome.status);
+    hf_buf_clear(&text);
+}
+
+/*
+ * Report a duplicate only on a terminal. If many hosts have the same cron line,
+ * all but one of them are duplicates, and cron would mail our message from each
+ * of those hosts. But if the earlier run was that of another job, this job is
+ * not run anywhere, and somebody must be told.
+ */
+static void report_duplicate(struct run *run)
+{
+    const struct hf_acquire_out *answer =
+        &hf_session_busy(run->fsm.session)->out.acquire;
+    const struct lockrun_options *options = run->options;
+    struct hf_hold_info earlier = once_earlier_run(answer, run->fsm.wall);
+    struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
+    const char *what;
+
+    (void)hf_buf_printf(&text, "%s ", options->key ? run->fsm.key : "this job");
+    once_describe_duplicate(&run->fsm.job_run, answer, &text);
+    what = text.data ? text.data : run->fsm.key;
+    run_set_reason(run, what);
+    if (answer->is_other_job || (!options->skips && isatty(STDERR_FILENO)))
+        say(&run->say,
+            "%s; nothing was run; --once-per=off runs it all the same", what);
+    else
+        say_step(&run->say, "%s", what);
+    run_event_busy(run, EVENT_BUSY, &earlier);
+    hooks_busy(&run->hooks, &earlier, what, run->fsm.outcome.status);
+    hf_buf_clear(&text);
+}
+
+void run_report_busy(struct run *run)
+{
+    if (!fsm_waits(&run->fsm))
+        hf_count_refusal(run->fsm.transport, run->fsm.key);
+    if (hf_session_busy(run->fsm.session)->out.acquire.is_duplicate)
+        report_duplicate(run);
+    else
+        report_busy(run);
+    if (is_output_outside_lock())
+        say(&run->say,
+            "%s was skipped, but the rest of the line (after | or >) ran "
+            "without the lock, and may have emptied a file; lock the whole "
+            "line with lockrun -c 'LINE'",
+            run_name(run));
+}

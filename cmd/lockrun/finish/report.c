@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reports a run that failed or was refused; see report.h. */
+#include "cmd/lockrun/finish/report.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <syslog.h>
+#include <unistd.h>
+
+#include "base/duration.h"
+#include "base/escape.h"
+#include "cmd/lockrun/holder/naming.h"
+#include "cmd/lockrun/run/run.h"
+
+enum { TEXT_SIZE = 1024, ENTRY_SIZE = 4096 };
+
+/*
+ * Sends one datagram to the log socket at `path`. We do not use syslog(3),
+ * because it waits forever for a log daemon that hangs, and does not report
+ * errors.
+ */
+static void send_entry(const struct run *run, const char *path,
+                       const char *entry)
+{
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    const struct timeval limit = {.tv_sec = 1};
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    memcpy(to.sun_path, path, strlen(path) + 1);
+    if (fd < 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) ||
+        sendto(fd, entry, strlen(entry), MSG_NOSIGNAL,
+               (const struct sockaddr *)&to, sizeof(to)) < 0)
+        say(&run->say, "--log: cannot write to %s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+}
+
+static void write_log(const struct run *run, bool is_refused, int status)
+{
+    const char *event = is_refused ? "busy" : "failure";
+    int priority = is_refused ? LOG_NOTICE : LOG_ERR;
+    char entry[ENTRY_SIZE];
+    char text[TEXT_SIZE];
+
+    if (is_refused)
+        snprintf(entry, sizeof(entry), "%s; nothing was run", run->reason);
+    else
+        snprintf(entry, sizeof(entry), "%.600s failed: %s",
+                 run->fsm.key[0] ? run->fsm.key : run->options->command[0],
+                 run->reason);
+    /* Escape the text, so that a newline in a holder's note cannot start
+     * another field of the journal entry. */
+    hf_escape_cut(text, sizeof(text), entry, strlen(entry));
+    if (run->options->log.index == LOG_TO_SYSLOG) {
+        snprintf(entry, sizeof(entry), "<%d>lockrun[%d]: %s",
+                 LOG_USER | priority, (int)getpid(), text);
+        send_entry(run, "/dev/log", entry);
+        return;
+    }
+    snprintf(entry, sizeof(entry),
+             "MESSAGE=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=lockrun\n"
+             "LOCK_KEY=%s\nLOCK_EVENT=%s\nLOCK_STATUS=%d\n",
+             text, priority, run->fsm.key, event, status);
+    send_entry(run, "/run/systemd/journal/socket", entry);
+}
+
+static void explain_status(struct run *run, int status)
+{
+    struct hf_span ran =
+        hf_span_ms(hf_span_to_ms_up(run->fsm.outcome.run_time));
+    char name[16];
+
+    if (run->fsm.outcome.ended_by && run->fsm.outcome.cause)
+        snprintf(run->reason, sizeof(run->reason),
+                 "got SIG%s before the job had started",
+                 signal_name(run->fsm.outcome.ended_by, name));
+    else if (run->fsm.outcome.ended_by)
+        snprintf(run->reason, sizeof(run->reason), "killed by SIG%s after %s",
+                 signal_name(run->fsm.outcome.ended_by, name),
+                 hf_duration_print(ran).text);
+    else
+        snprintf(run->reason, sizeof(run->reason), "exited with %d after %s",
+                 status, hf_duration_print(ran).text);
+}
+
+/*
+ * Tells the collector (the process that has stored the job's output for
+ * --output-on-failure) whether to print that output, and waits until the
+ * collector is done or a signal arrives. Returns whether the job has printed
+ * anything.
+ */
+static bool finish_output(struct run *run, bool has_failed)
+{
+    bool has_printed;
+    struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLIN},
+                             {.fd = run->signals.fd, .events = POLLIN}};
+
+    output_decide(&run->output, has_failed);
+    while (!ready[0].revents && !run->fsm.outcome.late_signal) {
+        (void)poll(ready, 2, -1);
+        run_take_signal(run);
+    }
+    has_printed = !output_was_empty(&run->output);
+    close(run->output.fd);
+    return has_printed;
+}
+
+/* Prints a line about a job that failed without any output. Cron sends a mail
+ * only if there is output, so the failure would otherwise go unnoticed. */
+static void report_silent_failure(const struct run *run)
+{
+    char program[HF_PROGRAM_SIZE];
+    char host[HF_HOST_SIZE] = "";
+
+    program_describe(&run->program, run->options->command, program);
+    naming_host(host);
+    say(&run->say, "%s failed on %s and printed nothing: %s", program, host,
+        run->reason);
+}
+
+void report_end(struct run *run, int status)
+{
+    bool is_refused =
+        run->fsm.outcome.cause &&
+        strcmp(run->fsm.outcome.cause, hf_err_name(HF_ERR_BUSY)) == 0;
+    bool has_failed = status != 0 && !is_refused;
+    /* If run->reason is set, the failure has already been printed. */
+    bool is_silent = has_failed && !run->reason[0];
+
+    if (is_silent)
+        explain_status(run, status);
+    /* If the run failed before it asked for its key, run->fsm.key is empty. The
+     * log and the failure hook then get the value of --key, if any. */
+    if (!run->fsm.key[0] &&
+        (run->options->on_failure || run->options->log.index))
+        fsm_set_key(&run->fsm, run->options->whole_key);
+    if ((has_failed || is_refused) && run->options->log.index != LOG_TO_NONE)
+        write_log(run, is_refused, status);
+    if (has_failed)
+        hooks_failure(&run->hooks, run->reason, status, run->fsm.outcome.cause,
+                      run->fsm.outcome.job_token);
+    if (run->output.pid && !finish_output(run, has_failed) && is_silent)
+        report_silent_failure(run);
+}

@@ -1,0 +1,487 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The phases from CONNECTING to GRANTED, in which a run gets its key. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "client/fail_open.h"
+#include "cmd/lockrun/fsm/steps.h"
+#include "cmd/lockrun/options/limits.h"
+
+/* A hypervisor's pause can stop all clocks of this machine. Only the next
+ * renewal then reveals that the lease has expired, so it must come soon. */
+#define RENEW_WITHIN hf_span_ms(5000)
+/* After no arbiter has answered, the next attempt follows after a random time
+ * between this and twice this. */
+enum { RETRY_MS = 500 };
+
+bool fsm_is_acquiring(const struct fsm *fsm)
+{
+    return fsm->phase == PHASE_READING_RULES ||
+           fsm->phase == PHASE_CHOOSING_SLOT || fsm->phase == PHASE_ASKING;
+}
+
+struct hf_hold_info *fsm_first_blocker(const struct fsm *fsm)
+{
+    const struct hf_records *blockers =
+        &hf_session_busy(fsm->session)->out.acquire.blockers;
+
+    return blockers->info_count ? blockers->infos : NULL;
+}
+
+/* ---- the time to wait ---------------------------------------------------- */
+
+/* Returns how long the run may wait in all. */
+static int64_t total_wait_ms(const struct fsm *fsm)
+{
+    const struct lockrun_options *options = fsm->options;
+
+    /* When we ask again after fsm_holder_died, do not wait: the first
+     * request has already used up the time to wait. */
+    if (options->is_try || fsm->has_seen_dying)
+        return 0;
+    if (options->wait.is_given && options->wait.span.ns != INT64_MAX)
+        return hf_span_to_ms_up(options->wait.span);
+    /* "-w forever", which --restart implies, means as long as the class
+     * allows. */
+    if (options->wait.is_given || options->restarts)
+        return fsm->rules.name[0] ? fsm->rules.wait_max_ms : INT64_MAX;
+    return fsm->rules.wait_default_ms;
+}
+
+bool fsm_waits(const struct fsm *fsm)
+{
+    return total_wait_ms(fsm) > 0;
+}
+
+static int64_t remaining_wait_ms(const struct fsm *fsm)
+{
+    return total_wait_ms(fsm) -
+           hf_time_since(fsm->now, fsm->began_at).ns / 1000000;
+}
+
+/*
+ * Returns how long the next request may wait for the key. A wait of 0 means to
+ * try once, without joining the queue. So if the run is meant to wait, the
+ * result is at least 1 ms, even if its time to wait is used up.
+ */
+static int64_t wait_ms(const struct fsm *fsm)
+{
+    return fsm_waits(fsm) ? MAX(remaining_wait_ms(fsm), 1) : 0;
+}
+
+/* ---- the request --------------------------------------------------------- */
+
+void fsm_step_connecting(struct fsm *fsm)
+{
+    fsm->has_tried_store = true;
+    fsm_free_session(fsm);
+    if (!hf_time_reached(fsm->resume_at, fsm->now))
+        fsm_emit(fsm, ACTION_WAIT);
+    else if (!fsm->transport)
+        fsm_emit(fsm, ACTION_OPEN_STORE);
+    else
+        fsm_emit(fsm, ACTION_OPEN_SESSION);
+}
+
+void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given)
+{
+    const struct lockrun_options *options = fsm->options;
+    struct hf_session_options with = *given;
+    struct hf_error error;
+
+    /* Opening the store can switch the steady clock to another of the kernel's
+     * clocks, so the time to wait cannot count from an earlier reading. */
+    fsm->began_at = hf_time_min(fsm->began_at, fsm->now);
+    with.renew_within = RENEW_WITHIN;
+    with.ttl_ms =
+        options->ttl.is_given ? hf_span_to_ms_up(options->ttl.span) : 0;
+    with.grace.ns = options->grace.is_given ? options->grace.span.ns : -1;
+    snprintf(with.class_name, sizeof(with.class_name), "%s",
+             options->class_name);
+    memcpy(fsm->host, with.holder.host, sizeof(fsm->host));
+    fsm->session = hf_session_new(fsm->transport, &with);
+    if (fsm->session) {
+        fsm_move(fsm, PHASE_READING_RULES);
+        return;
+    }
+    (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory for the session");
+    fsm_fail(fsm, &error);
+}
+
+static void handle_rules(struct fsm *fsm)
+{
+    if (fsm->slots.count) {
+        fsm_move(fsm, PHASE_CHOOSING_SLOT);
+        return;
+    }
+    fsm->rules = *hf_session_rules(fsm->session);
+    if (hf_supports(fsm->transport, HF_FEATURE_FAIL_OPEN))
+        fsm_emit(fsm, fsm->rules.fails_open ? ACTION_SAVE_RULES
+                                            : ACTION_FORGET_RULES);
+    fsm_emit(fsm, ACTION_CHOOSE_KEY);
+    fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
+    if (fsm->options->expect_every.is_given)
+        fsm_emit(fsm, ACTION_SEND_EXPECT);
+    fsm_move(fsm, PHASE_NAMING);
+}
+
+static void request_key(struct fsm *fsm, struct hf_session_want *want)
+{
+    memcpy(want->key, fsm->key, sizeof(want->key));
+    want->digest = fsm->rules.digest;
+    hf_session_acquire(fsm->session, want, fsm->now, fsm->wall);
+    fsm_move(fsm, PHASE_ASKING);
+}
+
+void fsm_step_naming(struct fsm *fsm)
+{
+    struct hf_session_want want = {
+        .mode = (enum hf_mode)fsm->options->mode,
+        .wait_ms = wait_ms(fsm),
+        .run = fsm->job_run,
+    };
+    struct hf_error error;
+
+    fsm->asked_at = fsm->now;
+    if (!limits_slots(fsm->options, &fsm->rules)) {
+        request_key(fsm, &want);
+    } else if (slots_init(&fsm->slots, fsm->options, &fsm->rules, fsm->key,
+                          &error)) {
+        fsm_fail(fsm, &error);
+    } else {
+        memcpy(fsm->slots.host, fsm->host, sizeof(fsm->host));
+        fsm->slots.until = hf_time_add(fsm->now, hf_span_ms(want.wait_ms));
+        fsm_move(fsm, PHASE_CHOOSING_SLOT);
+    }
+}
+
+/* ---- slots --------------------------------------------------------------- */
+
+enum { TURN_TTL_MS = 10000 };
+
+/*
+ * Returns the TTL for the lease of a turn (the key that the first job in the
+ * queue for a slot holds), or 0 to use the job's TTL. If the holder of the turn
+ * dies, the whole queue is blocked, and an arbiter (a lock server) notices the
+ * death only when the lease expires. So with an arbiter a turn gets a short
+ * TTL.
+ */
+static int64_t ttl_of_turn(const struct fsm *fsm)
+{
+    int64_t ttl_ms =
+        MIN(MAX(TURN_TTL_MS, fsm->rules.ttl_min_ms), fsm->rules.ttl_max_ms);
+
+    return hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) ? ttl_ms : 0;
+}
+
+/* Does what slots.c has chosen. Only a request for a turn waits in a queue. */
+static void follow_choice(struct fsm *fsm)
+{
+    const struct slots *slots = &fsm->slots;
+    struct hf_session_want want = {.wait_ms = 0};
+
+    if (slots->chosen_key[0])
+        fsm_set_key(fsm, slots->chosen_key);
+    switch (slots->choice) {
+    case SLOTS_SHOW_QUEUE:
+        fsm_emit(fsm, ACTION_SHOW_QUEUE);
+        break;
+    case SLOTS_POLL_AGAIN:
+        if (!fsm->has_begun_waiting)
+            fsm_emit(fsm, ACTION_REPORT_WAITING_FOR_SLOT);
+        fsm->has_begun_waiting = true;
+        fsm_emit(fsm, ACTION_WAIT);
+        break;
+    case SLOTS_REQUEST_TURN:
+        want.ttl_ms = ttl_of_turn(fsm);
+        if (!hf_time_reached(slots->until, fsm->now))
+            want.wait_ms =
+                hf_span_to_ms_up(hf_time_since(slots->until, fsm->now));
+        request_key(fsm, &want);
+        break;
+    case SLOTS_REQUEST_SLOT:
+        request_key(fsm, &want);
+        break;
+    }
+}
+
+void fsm_slots_listed(struct fsm *fsm, const struct hf_request *list,
+                      const struct hf_error *error)
+{
+    if (!error) {
+        slots_choose(&fsm->slots, &fsm->turns, list, fsm->now);
+        follow_choice(fsm);
+    } else if (slots_wait_after_error(&fsm->slots, error->code, fsm->now)) {
+        fsm_emit(fsm, ACTION_WAIT);
+    } else {
+        fsm_fail(fsm, error);
+    }
+}
+
+void fsm_queue_shown(struct fsm *fsm, const struct hf_request *show)
+{
+    slots_choose_by_queue(&fsm->slots, show && !show->out.records.info_count);
+    follow_choice(fsm);
+}
+
+/* Renews the turns that we hold. Returns false if one of them is lost. */
+static bool renew_turns(struct fsm *fsm)
+{
+    const struct hf_error *why = turns_renew(&fsm->turns, fsm->now, fsm->wall);
+
+    if (!why)
+        return true;
+    fsm->error = *why;
+    fsm_emit(fsm, ACTION_REPORT_TURN_LOST);
+    turns_end_all(&fsm->turns);
+    return false;
+}
+
+/* ---- waiting ------------------------------------------------------------- */
+
+/* Whether we have just learned that we have to wait for the key. */
+static bool begins_to_wait(const struct fsm *fsm)
+{
+    if (fsm->has_begun_waiting || fsm->phase != PHASE_ASKING)
+        return false;
+    /* Until an arbiter has named a holder or waiter that blocks us, we are
+     * merely waiting for its answer. */
+    return hf_session_is_local(fsm->session) || fsm_first_blocker(fsm) ||
+           hf_session_busy(fsm->session)->out.acquire.blockers.waiting;
+}
+
+static void handle_no_event(struct fsm *fsm)
+{
+    if (!renew_turns(fsm))
+        return;
+    if (fsm->phase == PHASE_CHOOSING_SLOT &&
+        hf_time_reached(fsm->slots.poll_at, fsm->now)) {
+        fsm_emit(fsm, ACTION_LIST_SLOTS);
+        return;
+    }
+    if (begins_to_wait(fsm)) {
+        fsm->has_begun_waiting = true;
+        /* Keep waiting, unless we run inside the job that holds the key. That
+         * job waits for us, so our wait would never end. */
+        fsm_emit(fsm, ACTION_FIND_OUTER);
+        fsm_emit(fsm, ACTION_REPORT_WAITING);
+    }
+    fsm_emit(fsm, ACTION_WAIT);
+}
+
+static void leave_queue(struct fsm *fsm)
+{
+    hf_session_abandon(fsm->session, fsm->now, fsm->wall);
+    fsm_move(fsm, PHASE_LEAVING);
+}
+
+void fsm_end_wait(struct fsm *fsm, int number)
+{
+    fsm->outcome.status = STATUS_SIGNAL + number;
+    fsm->outcome.cause = "signal";
+    fsm->outcome.ended_by = number;
+    fsm_emit(fsm, ACTION_REPORT_SIGNAL);
+    if (fsm_is_acquiring(fsm))
+        leave_queue(fsm);
+    else
+        fsm_move(fsm, PHASE_ENDING);
+}
+
+void fsm_outer_found(struct fsm *fsm)
+{
+    fsm->action_count = 0;
+    fsm->is_nested = true;
+    if (fsm->phase == PHASE_ASKING)
+        leave_queue(fsm);
+    else
+        fsm_emit(fsm, ACTION_JOIN_OUTER);
+}
+
+void fsm_step_leaving(struct fsm *fsm)
+{
+    if (!fsm_await_session_end(fsm))
+        return;
+    if (fsm->outcome.ended_by)
+        fsm_move(fsm, PHASE_ENDING);
+    else if (fsm->outcome.late_signal)
+        fsm_end_wait(fsm, fsm->outcome.late_signal);
+    else if (fsm->is_nested)
+        fsm_emit(fsm, ACTION_JOIN_OUTER);
+    else
+        fsm_move(fsm, PHASE_CONNECTING);
+}
+
+/* ---- the answer ---------------------------------------------------------- */
+
+static void handle_busy(struct fsm *fsm)
+{
+    if (fsm->slots.count && !fsm->slots.why_busy) {
+        fsm_move(fsm, PHASE_CONNECTING);
+        return;
+    }
+    /* Only a local store can see that a holder is dead; an arbiter waits for
+     * the lease to expire. */
+    if (!fsm->slots.count && !fsm->has_seen_dying && fsm_first_blocker(fsm) &&
+        hf_session_is_local(fsm->session))
+        fsm_emit(fsm, ACTION_AWAIT_DYING_HOLDER);
+    fsm_emit(fsm, ACTION_FIND_OUTER);
+    fsm_move(fsm, PHASE_REFUSED);
+}
+
+void fsm_holder_died(struct fsm *fsm)
+{
+    fsm->action_count = 0;
+    fsm->has_seen_dying = true;
+    fsm_move(fsm, PHASE_CONNECTING);
+}
+
+static int busy_status(const struct lockrun_options *options)
+{
+    if (options->conflict.is_given)
+        return (int)options->conflict.number;
+    return options->skips ? 0 : hf_err_status(HF_ERR_BUSY);
+}
+
+void fsm_step_refused(struct fsm *fsm)
+{
+    fsm->outcome.was_refused =
+        !hf_session_busy(fsm->session)->out.acquire.is_duplicate;
+    fsm_abort(fsm, busy_status(fsm->options), hf_err_name(HF_ERR_BUSY));
+    fsm_emit(fsm, ACTION_REPORT_BUSY);
+}
+
+/* Whether the job may start without a lock, provided that its class allows it.
+ */
+static bool could_start_unlocked(const struct fsm *fsm)
+{
+    return fsm_can_fail_open(fsm) &&
+           hf_fail_open_may_start(fsm->session, fsm->has_begun_waiting);
+}
+
+static void handle_failure(struct fsm *fsm)
+{
+    enum hf_err err = hf_session_error(fsm->session)->code;
+
+    /* The class was changed after we had read its rules. Ask again under the
+     * new rules; a search for a slot begins anew. */
+    if (err == HF_ERR_OUTDATED) {
+        turns_end_all(&fsm->turns);
+        fsm->slots = (struct slots){.count = 0};
+        fsm_move(fsm, PHASE_CONNECTING);
+        return;
+    }
+    if (fsm->slots.count &&
+        slots_wait_after_error(&fsm->slots, err, fsm->now)) {
+        fsm->slots.was_refused = true;
+        fsm_move(fsm, PHASE_CONNECTING);
+        return;
+    }
+    /*
+     * The store has refused a new hold if an operator has frozen the key or a
+     * quota is used up. Existing holds are not affected, and we may be running
+     * inside the job of another lockrun that has such a hold on our key. If so,
+     * nested_end either runs our command under that hold (as with
+     * --nested=join), or reports the nesting as an error.
+     */
+    if (err == HF_ERR_FROZEN || err == HF_ERR_QUOTA)
+        fsm_emit(fsm, ACTION_LOOK_UP_OUTER);
+    if (hf_supports(fsm->transport, HF_FEATURE_FAIL_OPEN) &&
+        hf_fail_open_is_withdrawn(fsm->session))
+        fsm_emit(fsm, ACTION_FORGET_RULES);
+    if (could_start_unlocked(fsm) && !fsm->rules.name[0])
+        fsm_emit(fsm, ACTION_RECALL_RULES);
+    fsm_move(fsm, PHASE_FAILED);
+}
+
+/* Whether -w covers the failure of the session. An arbiter may become reachable
+ * at any moment, as when this host has just booted. */
+static bool waits_for_arbiter(const struct fsm *fsm)
+{
+    return hf_session_error(fsm->session)->code == HF_ERR_UNAVAILABLE &&
+           hf_supports(fsm->transport, HF_FEATURE_MANY_HOSTS) &&
+           fsm->options->wait.is_given && remaining_wait_ms(fsm) > 2 * RETRY_MS;
+}
+
+void fsm_step_failed(struct fsm *fsm)
+{
+    if (could_start_unlocked(fsm) && fsm->rules.fails_open) {
+        fsm_emit(fsm, ACTION_CHOOSE_KEY);
+        fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
+        fsm_move(fsm, PHASE_FAILING_OPEN);
+    } else if (waits_for_arbiter(fsm)) {
+        int64_t pause_ms = RETRY_MS + (int64_t)(fsm->random % RETRY_MS);
+
+        fsm->resume_at = hf_time_add(fsm->now, hf_span_ms(pause_ms));
+        fsm_emit(fsm, ACTION_REPORT_RETRY);
+        fsm_move(fsm, PHASE_CONNECTING);
+    } else {
+        fsm_fail(fsm, hf_session_error(fsm->session));
+    }
+}
+
+void fsm_step_failing_open(struct fsm *fsm)
+{
+    fsm->protection = PROTECTION_UNLOCKED;
+    fsm_emit(fsm, ACTION_REPORT_UNLOCKED);
+    fsm_move(fsm, PHASE_STARTING);
+}
+
+void fsm_step_granted(struct fsm *fsm)
+{
+    struct slots *slots = &fsm->slots;
+
+    if (slots->count && slots->choice == SLOTS_REQUEST_TURN) {
+        /* We got a turn. Its lease needs the present connection and session,
+         * because a connection serves only one session. So move both into the
+         * struct turn, and open new ones for our next request. */
+        turns_keep(&fsm->turns, slots->asked_turn, fsm->transport,
+                   fsm->session);
+        fsm->transport = NULL;
+        fsm->session = NULL;
+        memset(slots->tried, 0, sizeof(slots->tried));
+        fsm_move(fsm, PHASE_CONNECTING);
+        return;
+    }
+    if (!renew_turns(fsm))
+        return;
+    if (slots->count && !slots_may_keep(slots, &fsm->turns)) {
+        hf_session_release(fsm->session, fsm->now, fsm->wall);
+        fsm_move(fsm, PHASE_LEAVING);
+        return;
+    }
+    fsm->protection = PROTECTION_HELD;
+    fsm_move(fsm, PHASE_STARTING);
+}
+
+void fsm_step_acquiring(struct fsm *fsm)
+{
+    switch (fsm_session_event(fsm)) {
+    case HF_SESSION_NO_EVENT:
+        handle_no_event(fsm);
+        break;
+    case HF_SESSION_READY:
+        handle_rules(fsm);
+        break;
+    case HF_SESSION_GRANTED:
+        fsm_move(fsm, PHASE_GRANTED);
+        break;
+    case HF_SESSION_BUSY:
+        handle_busy(fsm);
+        break;
+    case HF_SESSION_PLACE_LOST:
+        fsm_emit(fsm, ACTION_REPORT_PLACE_LOST);
+        break;
+    case HF_SESSION_FAILED:
+        handle_failure(fsm);
+        break;
+    case HF_SESSION_ENDED:
+    case HF_SESSION_RELEASED:
+    case HF_SESSION_DOUBT:
+    case HF_SESSION_RENEWED:
+    case HF_SESSION_TERM:
+    case HF_SESSION_KILL:
+        fsm_fail(fsm, hf_session_error(fsm->session));
+        break;
+    }
+}

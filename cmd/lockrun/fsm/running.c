@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The phases from STARTING to RELEASING, in which the job has its key. */
+#include "client/fail_open.h"
+#include "cmd/lockrun/fsm/steps.h"
+#include "cmd/lockrun/options/limits.h"
+
+/* Whether a job that holds the lock may keep running after its deadline, given
+ * the present state of the session. */
+static bool unlocked_may_continue(const struct fsm *fsm)
+{
+    return fsm->rules.fails_open && fsm_can_fail_open(fsm) &&
+           fsm->protection != PROTECTION_LOST &&
+           hf_fail_open_may_go_on(fsm->session);
+}
+
+struct hf_span fsm_grace(const struct fsm *fsm)
+{
+    if (hf_session_token(fsm->session))
+        return hf_session_deadline(fsm->session)->grace;
+    return fsm->options->grace.is_given ? fsm->options->grace.span
+                                        : hf_deadline_default_grace(limits_ttl(
+                                              fsm->options, &fsm->rules));
+}
+
+struct fsm_deadlines fsm_deadlines(const struct fsm *fsm)
+{
+    const struct hf_deadline *deadline = hf_session_deadline(fsm->session);
+
+    /*
+     * The guardian ends the job at the deadlines that we return. A job that
+     * runs without a lock has no deadlines.
+     *
+     * A job also has none while renewals fail because the lock servers are
+     * unreachable, if its class lets it continue without the lock in that
+     * situation (unlocked.h). We lift the deadlines as soon as the renewals
+     * fail. If we waited until the lease is lost, the guardian might already
+     * have ended the job.
+     */
+    if (fsm_is_unlocked(fsm) || unlocked_may_continue(fsm))
+        return (struct fsm_deadlines){HF_TIME_NEVER, HF_TIME_NEVER,
+                                      HF_TIME_NEVER};
+    return (struct fsm_deadlines){
+        .term_at = hf_deadline_term_at(deadline),
+        .kill_at = hf_deadline_kill_at(deadline),
+        .expires_at = hf_time_add(deadline->sent_at, deadline->ttl),
+    };
+}
+
+static void set_max_run(struct fsm *fsm)
+{
+    struct hf_span most = hf_span_ms(fsm->rules.hold_max_ms);
+
+    fsm->max_run_at = HF_TIME_NEVER;
+    if (fsm->options->max_run.is_given)
+        fsm->max_run_at = hf_time_add(fsm->now, fsm->options->max_run.span);
+    else if (most.ns > 0)
+        fsm->max_run_at = hf_time_add(fsm->now, most);
+}
+
+void fsm_step_starting(struct fsm *fsm)
+{
+    fsm->granted_at = fsm->now;
+    fsm->outcome.job_token = hf_session_token(fsm->session);
+    /* --max-run counts from the grant. */
+    set_max_run(fsm);
+    fsm_emit(fsm, ACTION_START_JOB);
+}
+
+void fsm_job_started(struct fsm *fsm)
+{
+    fsm_move(fsm, PHASE_RUNNING);
+}
+
+void fsm_clock_was_set(struct fsm *fsm)
+{
+    if (fsm->phase == PHASE_RUNNING)
+        hf_session_renew_now(fsm->session);
+}
+
+/* The lease is ending: stops the job with `how`, or lets it go on unlocked. */
+static void lose_lock(struct fsm *fsm, enum action how)
+{
+    if (unlocked_may_continue(fsm)) {
+        fsm->protection = PROTECTION_UNLOCKED;
+        fsm_emit(fsm, ACTION_REPORT_UNLOCKED);
+    } else {
+        fsm->protection = PROTECTION_LOST;
+        fsm_emit(fsm, how);
+    }
+}
+
+static void publish_lease(struct fsm *fsm)
+{
+    /* Once the job is being stopped because of its lease, the guardian's
+     * deadline is no longer moved. */
+    if (fsm->protection != PROTECTION_LOST)
+        fsm_emit(fsm, ACTION_SET_DEADLINES);
+    if (hf_session_token(fsm->session))
+        fsm_emit(fsm, ACTION_WRITE_STATE);
+}
+
+/* Handles one event of the session. Returns false if there was none. */
+static bool handle_session_event(struct fsm *fsm)
+{
+    enum hf_session_event event = fsm_session_event(fsm);
+
+    if (fsm_is_unlocked(fsm))
+        return event != HF_SESSION_NO_EVENT;
+    if (event == HF_SESSION_DOUBT)
+        fsm_emit(fsm, ACTION_REPORT_DOUBT);
+    else if (event == HF_SESSION_RENEWED)
+        fsm_emit(fsm, ACTION_REPORT_RENEWAL);
+    else if (event == HF_SESSION_TERM)
+        lose_lock(fsm, ACTION_TERMINATE_JOB);
+    else if (event == HF_SESSION_KILL)
+        lose_lock(fsm, ACTION_KILL_JOB);
+    return event != HF_SESSION_NO_EVENT;
+}
+
+void fsm_step_running(struct fsm *fsm)
+{
+    if (handle_session_event(fsm))
+        return;
+    publish_lease(fsm);
+    if (hf_time_reached(fsm->max_run_at, fsm->now)) {
+        fsm->is_over_max_run = true;
+        fsm->max_run_at = HF_TIME_NEVER;
+        fsm_emit(fsm, ACTION_END_JOB);
+    }
+    fsm_emit(fsm, ACTION_WATCH_JOB);
+}
+
+/* Sets the exit status and its cause. Returns the ending for the job's record.
+ */
+static enum hf_ending decide_outcome(struct fsm *fsm)
+{
+    struct outcome *outcome = &fsm->outcome;
+
+    outcome->is_lost =
+        outcome->job.was_ended_by_guardian ||
+        (hf_session_is_lost(fsm->session) && !fsm_is_unlocked(fsm));
+    if (outcome->is_lost) {
+        outcome->status = hf_err_status(HF_ERR_LOST);
+        outcome->cause = hf_err_name(HF_ERR_LOST);
+        return HF_ENDING_LOST;
+    }
+    if (fsm->is_over_max_run) {
+        outcome->status = STATUS_MAX_RUN;
+        outcome->cause = "max-run";
+        return HF_ENDING_MAX_RUN;
+    }
+    outcome->status = outcome->job.status;
+    outcome->ended_by = outcome->job.died_of;
+    return outcome->ended_by ? HF_ENDING_SIGNAL : HF_ENDING_EXIT;
+}
+
+static void conclude(struct fsm *fsm)
+{
+    enum hf_ending ending = decide_outcome(fsm);
+
+    if (fsm->outcome.status || !fsm->options->is_for_keeper)
+        fsm_set_result(fsm, ending);
+    fsm_emit(fsm, ACTION_REPORT_OUTCOME);
+    /* The key is never released while a process of the job is left. */
+    if (fsm->outcome.job.has_survivors) {
+        fsm_emit(fsm, ACTION_REPORT_SURVIVORS);
+        fsm_move(fsm, PHASE_ENDING);
+    } else {
+        fsm_emit(fsm, ACTION_RECORD_JOB_GONE);
+        fsm_move(fsm, PHASE_JOB_GONE);
+    }
+}
+
+void fsm_job_ended(struct fsm *fsm, const struct job_end *end)
+{
+    struct hf_time kill_at =
+        hf_deadline_kill_at(hf_session_deadline(fsm->session));
+
+    fsm->outcome.job = *end;
+    /*
+     * If the job is gone and the deadline has passed, the job may not have
+     * ended by itself. lockrun may have been stalled, while another holder took
+     * the key and killed the job. lockrun must then exit with the status for a
+     * lost lease, and not with that of the command. To find out, let the
+     * session ask the store whether we still hold the key.
+     */
+    if (!end->has_survivors && hf_time_reached(kill_at, fsm->now))
+        fsm_move(fsm, PHASE_VERIFYING);
+    else
+        conclude(fsm);
+}
+
+void fsm_step_verifying(struct fsm *fsm)
+{
+    if (handle_session_event(fsm))
+        return;
+    publish_lease(fsm);
+    conclude(fsm);
+}
+
+static void end_after_job(struct fsm *fsm)
+{
+    if (fsm->outcome.is_lost)
+        fsm_emit(fsm, ACTION_REPORT_LOST_JOB_GONE);
+    fsm_move(fsm, PHASE_ENDING);
+}
+
+void fsm_step_job_gone(struct fsm *fsm)
+{
+    /*
+     * If the job ran without a lock, skip the release in two cases. Either we
+     * never got the key, or the arbiter is still unreachable, so that we would
+     * wait for its answer in vain.
+     */
+    if (fsm_is_unlocked(fsm) && (!hf_session_is_lost(fsm->session) ||
+                                 hf_session_in_doubt(fsm->session))) {
+        end_after_job(fsm);
+        return;
+    }
+    hf_session_release(fsm->session, fsm->now, fsm->wall);
+    fsm_move(fsm, PHASE_RELEASING);
+}
+
+void fsm_step_releasing(struct fsm *fsm)
+{
+    if (!fsm_await_session_end(fsm))
+        return;
+    fsm_emit(fsm, ACTION_REPORT_RELEASE);
+    end_after_job(fsm);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files of the state machine share. The shell uses only fsm.h. */
+#ifndef LOCKRUN_STEPS_H
+#define LOCKRUN_STEPS_H
+
+#include "cmd/lockrun/fsm/fsm.h"
+
+/* ---- phase.c ---- */
+
+/* Changes the phase. Aborts the process if the move is not in the table. */
+void fsm_move(struct fsm *fsm, enum phase to);
+/* Queues an action. The step must not go on to change what the action reads. */
+void fsm_emit(struct fsm *fsm, enum action action);
+/* Returns the session's next event. */
+enum hf_session_event fsm_session_event(struct fsm *fsm);
+/* Takes a step towards the end of a session that was released or abandoned.
+ * Returns true when it is over. */
+bool fsm_await_session_end(struct fsm *fsm);
+/* Frees the session, if there is one. */
+void fsm_free_session(struct fsm *fsm);
+/* Sets the result that the release records, with the status of the outcome. */
+void fsm_set_result(struct fsm *fsm, enum hf_ending ending);
+/* Whether the store and the options permit a job without a lock, provided that
+ * its class does. */
+bool fsm_can_fail_open(const struct fsm *fsm);
+
+/* Each fsm_step_* takes one step in the phases that fsm.c lists for it. */
+
+/* ---- acquiring.c ---- */
+
+void fsm_step_connecting(struct fsm *fsm);
+void fsm_step_acquiring(struct fsm *fsm);
+void fsm_step_naming(struct fsm *fsm);
+void fsm_step_leaving(struct fsm *fsm);
+void fsm_step_refused(struct fsm *fsm);
+void fsm_step_failed(struct fsm *fsm);
+void fsm_step_failing_open(struct fsm *fsm);
+void fsm_step_granted(struct fsm *fsm);
+/* Gives up on the key because of the signal `number`. */
+void fsm_end_wait(struct fsm *fsm, int number);
+
+/* ---- running.c ---- */
+
+void fsm_step_starting(struct fsm *fsm);
+void fsm_step_running(struct fsm *fsm);
+void fsm_step_verifying(struct fsm *fsm);
+void fsm_step_job_gone(struct fsm *fsm);
+void fsm_step_releasing(struct fsm *fsm);
+
+#endif

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks the options against the limits of the class; see limits.h. A *class*
+ * is a named set of rules for locks, such as the longest TTL and wait.
+ */
+#include "cmd/lockrun/options/limits.h"
+
+#include <string.h>
+
+#include "base/duration.h"
+#include "client/deadline.h"
+#include "cmd/lockrun/options/once.h"
+
+/* Checks that the duration of an option, if it was given, is between `least_ms`
+ * and `most_ms`. "forever" is always accepted. */
+static enum hf_err check_span(const struct hf_opt_span *span,
+                              const char *option, int64_t least_ms,
+                              int64_t most_ms, const struct hf_class *rules,
+                              struct hf_error *error)
+{
+    struct hf_span least = hf_span_ms(least_ms);
+    struct hf_span most = hf_span_ms(most_ms);
+
+    if (!span->is_given || span->span.ns == INT64_MAX)
+        return HF_ERR_OK;
+    if (span->span.ns > most.ns)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s %s is longer than class %s allows (%s)", option,
+                            hf_duration_print(span->span).text, rules->name,
+                            hf_duration_print(most).text);
+    if (span->span.ns < least.ns)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s %s is shorter than class %s allows (%s)",
+                            option, hf_duration_print(span->span).text,
+                            rules->name, hf_duration_print(least).text);
+    return HF_ERR_OK;
+}
+
+static enum hf_err check_grace(const struct lockrun_options *options,
+                               const struct hf_class *rules,
+                               struct hf_error *error)
+{
+    struct hf_span ttl = limits_ttl(options, rules);
+
+    if (!options->grace.is_given ||
+        hf_deadline_grace_fits(ttl, options->grace.span))
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_USAGE,
+        "--grace %s is too long for a TTL of %s: a third of the TTL and two "
+        "retries are reserved for renewals; use a longer --ttl",
+        hf_duration_print(options->grace.span).text,
+        hf_duration_print(ttl).text);
+}
+
+static enum hf_err check_slots(const struct lockrun_options *options,
+                               const struct hf_class *rules,
+                               struct hf_error *error)
+{
+    unsigned count = limits_slots(options, rules);
+
+    if (!count && (options->is_one_per_host || rules->one_per_host))
+        return hf_error_set(
+            error, HF_ERR_USAGE, "%s needs --slots, or a class that has slots",
+            options->is_one_per_host ? "--one-per-host"
+                                     : "the class field one_per_host");
+    if (count && options->mode == HF_SHARED)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "a slot cannot be shared: leave out -s");
+    if (rules->slots && count > rules->slots)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--slots %u is more than class %s allows (%lld)",
+                            count, rules->name, (long long)rules->slots);
+    return HF_ERR_OK;
+}
+
+enum hf_err limits_check(const struct lockrun_options *options,
+                         const struct hf_class *rules, bool is_one_host,
+                         struct hf_error *error)
+{
+    enum hf_err err = HF_ERR_OK;
+
+    if (options->mode == HF_SHARED && !rules->shared)
+        return hf_error_set(
+            error, HF_ERR_DENIED,
+            "class %s does not allow shared holds (its mode is exclusive)",
+            rules->name);
+    /* -n overrides -w. */
+    if (!options->is_try)
+        err = check_span(&options->wait, "-w", 0, rules->wait_max_ms, rules,
+                         error);
+    if (!err)
+        err = check_span(&options->ttl, "--ttl", rules->ttl_min_ms,
+                         rules->ttl_max_ms, rules, error);
+    if (!err)
+        err = check_grace(options, rules, error);
+    if (!err)
+        err = check_slots(options, rules, error);
+    if (!err)
+        err = once_check(options, rules, error);
+    if (!err && rules->hold_max_ms > 0)
+        err = check_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
+                         rules, error);
+    if (!err && is_one_host && options->requires_arbiter)
+        err = hf_error_set(
+            error, HF_ERR_CONFIG,
+            "--require-arbiter needs an arbiter, but the store is a file, "
+            "which other hosts do not see; check lockctl config");
+    return err;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks the options against the limits of the lock's class (its named set of
+ * rules) before the key is requested, so that the messages can name the
+ * offending option. The lock service itself (src/core) checks the limits again,
+ * because it also serves other clients.
+ */
+#ifndef LOCKRUN_LIMITS_H
+#define LOCKRUN_LIMITS_H
+
+#include "api/request.h"
+#include "base/err.h"
+#include "cmd/lockrun/options/options.h"
+
+/* Returns the TTL of the lease to request: that of --ttl, or the class's
+ * default. */
+static inline struct hf_span limits_ttl(const struct lockrun_options *options,
+                                        const struct hf_class *rules)
+{
+    return options->ttl.is_given ? options->ttl.span
+                                 : hf_span_ms(rules->ttl_default_ms);
+}
+
+/* Checks the options against the class `rules`. `is_one_host` says that the
+ * store is a local file and not a lock server. Errors: USAGE, DENIED,
+ * CONFIG. */
+enum hf_err limits_check(const struct lockrun_options *options,
+                         const struct hf_class *rules, bool is_one_host,
+                         struct hf_error *error);
+/* Returns the number of slots (jobs that may run at the same time), from
+ * --slots or else from the class; 0 if the run uses no slots. */
+static inline unsigned limits_slots(const struct lockrun_options *options,
+                                    const struct hf_class *rules)
+{
+    int64_t count =
+        options->slots.is_given ? options->slots.number : rules->slots;
+
+    /* A newer version of the server may allow more slots (jobs that run at the
+     * same time) than this lockrun can handle. */
+    return (uint64_t)count > HF_SLOTS_MAX ? HF_SLOTS_MAX : (unsigned)count;
+}
+
+#endif

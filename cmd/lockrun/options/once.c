@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The period in which a job runs only once; see once.h. */
+#include "cmd/lockrun/options/once.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/words.h"
+#include "cli/date.h"
+#include "client/period.h"
+
+/* Returns the period that the option or the class names, HF_PERIOD_OFF, or 0.
+ */
+static int64_t named_period(const struct lockrun_options *options,
+                            const struct hf_class *rules)
+{
+    return options->once_per_ms ? options->once_per_ms : rules->once_per_ms;
+}
+
+/* Returns the option by which the job is meant to run several times, or NULL.
+ */
+static const char *option_for_many_runs(const struct lockrun_options *options,
+                                        const struct hf_class *rules)
+{
+    if (options->mode == HF_SHARED)
+        return "--shared";
+    if (options->slots.is_given || rules->slots ||
+        hf_key_slot(options->whole_key))
+        return "--slots";
+    return options->restarts ? "--restart" : NULL;
+}
+
+enum hf_err once_check(const struct lockrun_options *options,
+                       const struct hf_class *rules, struct hf_error *error)
+{
+    const char *option = option_for_many_runs(options, rules);
+    bool has_period = named_period(options, rules) > 0;
+
+    if (options->is_until_success && !named_period(options, rules))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "--until-success needs a period, such as --once-per=day");
+    if (!has_period || !option)
+        return HF_ERR_OK;
+    if (options->once_per_ms)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--once-per allows one run, and %s allows several: "
+                            "use only one of them",
+                            option);
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "class %s allows one run (once_per), and %s allows "
+                        "several: add --once-per=off",
+                        rules->name, option);
+}
+
+void once_set_period(const struct lockrun_options *options,
+                     const struct hf_class *rules, struct hf_job_run *run)
+{
+    int64_t period_ms = named_period(options, rules);
+
+    run->may_repeat = !period_ms && hf_class_has_default_period(rules) &&
+                      !option_for_many_runs(options, rules);
+    if (run->may_repeat)
+        period_ms = HF_PERIOD_MINUTE;
+    run->period_ms = period_ms == HF_PERIOD_OFF ? 0 : period_ms;
+    run->period_start_ms =
+        run->period_ms ? hf_period_start(run->period_ms, run->started_ms) : 0;
+    run->until_success = run->period_ms && options->is_until_success;
+}
+
+struct hf_hold_info once_earlier_run(const struct hf_acquire_out *answer,
+                                     struct hf_wall now)
+{
+    const struct hf_job_start *earlier = &answer->earlier;
+    struct hf_hold_info info = {
+        .who = {.pid = earlier->pid,
+                .uid = earlier->uid,
+                .since_wall_ms = earlier->run.started_ms},
+        .age_ms = hf_sum_ns(now.ns / 1000000, -earlier->run.started_ms),
+    };
+
+    memcpy(info.who.identity, earlier->identity, sizeof(info.who.identity));
+    memcpy(info.who.host, earlier->host, sizeof(info.who.host));
+    memcpy(info.who.program, earlier->program, sizeof(info.who.program));
+    return info;
+}
+
+void once_describe_duplicate(const struct hf_job_run *run,
+                             const struct hf_acquire_out *answer,
+                             struct hf_buf *to)
+{
+    const struct hf_holder who =
+        once_earlier_run(answer, (struct hf_wall){0}).who;
+    const char *where = hf_holder_where(&who);
+
+    if (where == who.identity && hf_begins_with(where, "cert:"))
+        where += strlen("cert:");
+    (void)hf_buf_printf(
+        to, "has had its run (once per %s%s): %s was started on %s at %s",
+        hf_period_print(run->period_ms).text,
+        run->until_success ? ", with one attempt in a minute" : "",
+        who.program[0] ? who.program : "a program", where,
+        hf_date_print(who.since_wall_ms).text);
+    if (answer->is_other_job)
+        (void)hf_buf_printf(
+            to,
+            " (uid %" PRIu32 ", once per %s), which is another program, user "
+            "or period; different jobs need different keys",
+            who.uid, hf_period_print(answer->earlier.run.period_ms).text);
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Parses lockrun's command line, and checks it as far as is possible without a
+ * store. options.def defines the options, which fill the first part of struct
+ * lockrun_options; options_read derives the rest.
+ */
+#ifndef LOCKRUN_OPTIONS_H
+#define LOCKRUN_OPTIONS_H
+
+#include <stdbool.h>
+
+#include "api/request.h"
+#include "base/err.h"
+#include "cli/opts.h"
+#include "client/config.h"
+#include "cmd/lockrun/options/leftover.h"
+
+enum { OUTPUT_DEFAULT, OUTPUT_ON_FAILURE, OUTPUT_ALWAYS };
+enum { LOG_TO_NONE, LOG_TO_JOURNAL, LOG_TO_SYSLOG };
+/* The values of --log, indexed by LOG_TO_* and terminated by NULL. */
+extern const char *const log_names[];
+
+/* The parsed command line. The help texts in options.def explain the
+ * members. */
+struct lockrun_options {
+    bool is_try;
+    struct hf_opt_span wait;
+    int mode; /* enum hf_mode */
+    struct hf_opt_number conflict;
+    bool skips;
+    const char *once_per;
+    bool is_until_success;
+    bool requires_arbiter;
+    struct hf_opt_number slots;
+    bool is_one_per_host;
+    struct hf_opt_span jitter;
+    struct hf_opt_word nested;
+
+    const char *class_name;
+    const char *key;
+    struct hf_opt_span ttl;
+    struct hf_opt_span grace;
+    struct hf_opt_span max_run;
+    const char *note;
+    const char *store;
+
+    const char *line; /* -c */
+    struct hf_opt_word leftover_word;
+    bool restarts;
+    const char *on_busy;
+    const char *on_doubt;
+    const char *on_failure;
+    int output; /* OUTPUT_* */
+    struct hf_opt_span expect_every;
+    struct hf_opt_word log; /* LOG_TO_* */
+    bool is_json;
+    struct hf_opt_number json_fd;
+    bool is_verbose;
+    bool is_dry_run;
+    bool is_for_keeper;
+    struct hf_opt_number explained;
+
+    /* ---- derived by options_read ---- */
+    int64_t once_per_ms;    /* as from hf_period_parse; 0 if not given */
+    bool joins;             /* --nested=join */
+    enum leftover leftover; /* --leftover */
+    char **command;         /* the command to run, NULL-terminated */
+    char *shell_command[4]; /* the storage for `command` with -c */
+    /* The value of --key, completed to a full key; "" without --key. */
+    char whole_key[HF_KEY_SIZE];
+};
+
+extern const struct hf_tool lockrun_tool;
+
+/*
+ * Parses and checks the command line. `options` then points into argv and the
+ * environment. options->command stays NULL for --help, --explain and similar
+ * options. Errors: USAGE.
+ */
+enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
+                         struct hf_opts *opts, struct hf_error *error);
+/* Uses the configuration file to fill in the settings that the command line has
+ * not given. `options` then points into `config`. */
+void options_add_defaults(struct lockrun_options *options,
+                          const struct hf_config *config);
+
+#endif

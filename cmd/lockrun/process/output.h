@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Implements --output-on-failure. The job writes into a pipe. A child of
+ * lockrun, the *collector*, copies the first and the last 512 KiB of that
+ * output to a deleted temporary file. Because the collector is a separate
+ * process, a slow disk or reader never delays a renewal, and the output is
+ * printed even if lockrun is killed. Output that cannot be stored is printed
+ * immediately.
+ */
+#ifndef LOCKRUN_OUTPUT_H
+#define LOCKRUN_OUTPUT_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "cmd/lockrun/messages/say.h"
+
+struct output {
+    pid_t pid; /* of the collector, or 0 if there is none */
+    /* A socket that becomes readable when the collector has finished printing.
+     * The caller closes it. */
+    int fd;
+};
+
+/*
+ * Starts the collector; call this with signals blocked. Returns the descriptor
+ * to which the job should write, and which the caller closes. After an error,
+ * prints a message and returns 0.
+ */
+int output_start(struct output *output, const struct say *say);
+/* Tells the collector that the job has ended, and whether to print or discard
+ * the output. Does not wait. */
+void output_decide(const struct output *output, bool prints);
+/* Whether the job has printed nothing at all. Call this when output->fd is
+ * readable. Also returns true if the collector was killed. */
+bool output_was_empty(const struct output *output);
+
+#endif
