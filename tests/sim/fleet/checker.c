@@ -153,7 +153,8 @@ static bool is_death_noticed_in_time(const struct run *run)
 
 void checker_killed(struct run *run)
 {
-    if (is_death_noticed_in_time(run))
+    /* A client that waits for a slot may be the holder of a turn. */
+    if (!run->line->plan->slots && is_death_noticed_in_time(run))
         run->line->waiter_died_at = world.now;
     else
         abandon(run->line);
@@ -189,6 +190,18 @@ void checker_refused(const struct run *run, const struct hf_error *error)
         paths_promised_since(run->host, MAY_REFUSE) <= run->asked_at)
         verdict_fail("refused", "%s has a healthy path, but fails: %s",
                      run->name, error->text);
+}
+
+void checker_gives_up(const struct run *run, const struct hf_error *error)
+{
+    int64_t left = run->asked_at + run->wait - world.now;
+
+    /* No attempt begins in the last second, and the host's clock may be fast.
+     */
+    if (error->code == HF_ERR_UNAVAILABLE && left > SECOND + run->wait / 100)
+        verdict_fail("impatient",
+                     "%s may wait for another %.1f s, but fails: %s", run->name,
+                     seconds(left), error->text);
 }
 
 static int64_t wait_limit(const struct run *run)
@@ -295,15 +308,25 @@ static bool may_overlap(const struct run *run)
 
 static void check_overlap(const struct run *run)
 {
+    const struct line_plan *plan = run->line->plan;
     const struct run *other;
+    int64_t running = 1;
 
     TAILQ_FOREACH(other, &run->line->runs, entry)
     {
-        if (other != run && is_job_running(other) &&
-            !(run->is_shared && other->is_shared) && !may_overlap(run) &&
-            !may_overlap(other))
+        if (other == run || !is_job_running(other) ||
+            (run->is_shared && other->is_shared) || may_overlap(run) ||
+            may_overlap(other))
+            continue;
+        if (!plan->slots || strcmp(run->key, other->key) == 0)
             verdict_fail("overlap", "%s starts while %s is at work", run->name,
                          other->name);
+        if (++running > plan->slots)
+            verdict_fail("slots", "%s starts while all slots are in use",
+                         run->name);
+        if (plan->is_one_per_host && other->host == run->host)
+            verdict_fail("slots", "%s starts while its host has another slot",
+                         run->name);
     }
 }
 

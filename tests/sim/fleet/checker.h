@@ -14,14 +14,15 @@
  *
  * The names of the checks, and when each fails:
  *   twice, skipped: see once.h.
- *   overlap: two jobs of one line run at the same time.
- *   unlocked: a job runs without a lock, although its host has a healthy path.
- *   stopped: a job loses its lock, although its host has a healthy path.
- *   renewed: a renewal succeeds after a later epoch has begun.
- *   advanced: an epoch advance without --now finishes while a job of an earlier
- *     epoch is running.
- *   refused: a client gets an error, although its host has a healthy path.
- *   busy: a key is reported as taken, although nobody can be holding it.
+ *   overlap: two jobs of one line run at the same time, unless in different
+ * slots. slots: more jobs run than there are slots, or two despite
+ * --one-per-host. impatient: lockrun fails because of an outage, although -w
+ * has time left. unlocked: a job runs without a lock, although its host has a
+ * healthy path. stopped: a job loses its lock, although its host has a healthy
+ * path. renewed: a renewal succeeds after a later epoch has begun. advanced: an
+ * epoch advance without --now finishes while a job of an earlier epoch is
+ * running. refused: a client gets an error, although its host has a healthy
+ * path. busy: a key is reported as taken, although nobody can be holding it.
  *   wait: a client keeps waiting, although nobody can be holding the key.
  *   fence: a fenced counter loses an increment, or refuses the newest holder.
  *
@@ -45,6 +46,7 @@ struct run {
     struct hf_sim_random random;
     /* How long the client waits for the key. With 0 it tries only once. */
     int64_t wait;
+    int64_t jitter; /* the longest delay before it asks */
     bool is_shared;
     bool is_curl;
     bool has_sigterm;
@@ -168,6 +170,8 @@ void checker_refused(const struct run *run, const struct hf_error *error);
 void checker_job_not_started(struct run *run);
 /* The job starts. */
 void checker_job_starts(struct run *run);
+/* Report that lockrun ends a run because of `error`. */
+void checker_gives_up(const struct run *run, const struct hf_error *error);
 /* Report that the job starts or continues without a lock, because of `why`. */
 void checker_job_unlocked(struct run *run, const struct hf_error *why);
 /*

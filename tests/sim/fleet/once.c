@@ -71,9 +71,6 @@ void once_begin(struct run *run)
     if ((plan->class != CLASS_ONCE && plan->class != CLASS_BATCH) ||
         run->is_shared)
         return;
-    /* Some runs have been delayed since their start, as by --jitter. */
-    if (one_in(&run->random, 4))
-        job_run->started_ms -= between(&run->random, 0, 4 * PERIOD_MS);
     job_run->may_repeat = plan->class == CLASS_BATCH;
     job_run->until_success = plan->class == CLASS_ONCE && plan->host_count % 2;
     job_run->period_ms =

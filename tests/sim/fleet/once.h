@@ -13,7 +13,7 @@
 
 #include "tests/sim/fleet/checker.h"
 
-/* Set run->job_run for a lockrun that is about to ask for its key. */
+/* Set run->job_run for a lockrun that has just been started. */
 void once_begin(struct run *run);
 /* Report that the job starts. */
 void once_job_starts(const struct run *run);

@@ -646,7 +646,7 @@ void operator_freeze(struct fault *fault)
  * Request a forced release as alice, and approve it as bob. Returns false if
  * the approval has failed, in which case it may still take effect later.
  */
-static bool force(struct line *line, uint64_t token)
+static bool force(const char *key, uint64_t token)
 {
     struct hf_request ask = {
         .kind = HF_REQUEST_FORCE,
@@ -654,8 +654,8 @@ static bool force(struct line *line, uint64_t token)
     struct hf_request approve = {.kind = HF_REQUEST_APPROVE};
     bool is_settled = true;
 
-    snprintf(ask.key, sizeof(ask.key), "%s", line->key);
-    snprintf(approve.key, sizeof(approve.key), "%s", line->key);
+    snprintf(ask.key, sizeof(ask.key), "%s", key);
+    snprintf(approve.key, sizeof(approve.key), "%s", key);
     if (call_as(&fleet.alice, &ask) && ask.out.forces.count) {
         snprintf(approve.in.force.id, sizeof(approve.in.force.id), "%s",
                  ask.out.forces.items->words.id);
@@ -663,7 +663,7 @@ static bool force(struct line *line, uint64_t token)
                  "%06u", (unsigned)(token % 1000000));
         is_settled = call_as(&fleet.bob, &approve);
         if (is_settled)
-            SAY("the release of %s is approved", line->key);
+            SAY("the release of %s is approved", approve.key);
     }
     hf_request_clear(&ask);
     hf_request_clear(&approve);
@@ -690,7 +690,7 @@ void operator_force(struct fault *fault)
         if (line->plan->class == CLASS_FENCED)
             line->may_overlap_until = NEVER;
         line->may_stop_until = NEVER;
-        if (force(line, run->token))
+        if (force(run->key, run->token))
             line->may_overlap_until = MIN(line->may_overlap_until, world.now);
         line->may_stop_until = world.now;
         checker_disturbance();

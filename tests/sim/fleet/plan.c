@@ -50,6 +50,23 @@ static void make_service(struct line_plan *line, bool has_curl)
     line->job_max = 3600 * SECOND;
 }
 
+static void draw_options(struct line_plan *line, struct hf_sim_random *random)
+{
+    bool has_period = line->class == CLASS_ONCE || line->class == CLASS_BATCH;
+    bool may_have_slots =
+        (line->class == CLASS_DEFAULT || line->class == CLASS_OPEN) &&
+        !line->has_curl && !line->has_readers;
+
+    /* The longer jitter delays a run by several periods (once.c). */
+    line->jitter = (has_period ? 40 : 2) * SECOND;
+    line->is_expected = one_in(random, 4);
+    line->restarts = line->wait && !has_period && one_in(random, 4);
+    if (may_have_slots && one_in(random, 2)) {
+        line->slots = between(random, 1, 3);
+        line->is_one_per_host = one_in(random, 2);
+    }
+}
+
 static struct line_plan draw_line(const struct plan *plan, size_t part)
 {
     static const int64_t ttls_s[] = {10, 10, 15, 15, 20, 30, 60};
@@ -74,6 +91,7 @@ static struct line_plan draw_line(const struct plan *plan, size_t part)
         line.begins_at = between(&random, 0, plan->duration);
     if (one_in(&random, 6))
         make_service(&line, one_in(&random, 2));
+    draw_options(&line, &random);
     return line;
 }
 
@@ -214,6 +232,13 @@ static void print_line(const struct line_plan *line)
         printf("waits up to %d s\n", (int)(line->wait / SECOND));
     else
         printf("tries every %d s\n", (int)(line->period / SECOND));
+    if (line->slots)
+        printf("      with --slots=%d%s\n", (int)line->slots,
+               line->is_one_per_host ? " --one-per-host" : "");
+    if (line->is_expected)
+        puts("      with --expect-every");
+    if (line->restarts)
+        puts("      with --restart");
 }
 
 void plan_print(const struct plan *plan)

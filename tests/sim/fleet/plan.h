@@ -82,6 +82,12 @@ struct line_plan {
     int64_t job_max;  /* The longest time that the job takes. */
     bool has_readers; /* Some runs take the key in shared mode. */
     bool has_curl;    /* Some runs use curl instead of lockrun. */
+
+    int64_t jitter; /* the --jitter of some runs, or 0 */
+    int64_t slots;  /* --slots, or 0 */
+    bool is_one_per_host;
+    bool is_expected; /* --expect-every */
+    bool restarts;
 };
 
 struct plan {

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "tests/sim/fleet/curl.h"
-#include "tests/sim/fleet/lockrun.h"
 #include "tests/sim/fleet/proxy.h"
+#include "tests/sim/fleet/shell.h"
 #include "tests/sim/fleet/task.h"
 
 /* The schedule of one command line on one host, like an entry in a crontab. */
@@ -26,18 +26,27 @@ struct entry {
 
 static struct entry entries[LINES_MAX][HOSTS_MAX];
 
+static void run_curl(struct run *run)
+{
+    bool is_clean;
+
+    checker_key_requested(run);
+    is_clean = curl(run);
+    if (is_clean && run->stage == RUN_FINISHING)
+        proxy_note_finished(run);
+    checker_client_exits(run, is_clean);
+}
+
 static void run_client(void *argument)
 {
     struct run *run = argument;
     const struct line_plan *plan = run->line->plan;
     struct entry *entry = &entries[run->line - lines][run->host - fleet.hosts];
-    bool is_clean;
 
-    checker_key_requested(run);
-    is_clean = run->is_curl ? curl(run) : lockrun(run);
-    if (is_clean && run->stage == RUN_FINISHING)
-        proxy_note_finished(run);
-    checker_client_exits(run, is_clean);
+    if (run->is_curl)
+        run_curl(run);
+    else
+        lockrun(run);
     if (plan->wait)
         event_set(&entry->event,
                   world.now + between(&entry->random, 10 * MS, plan->period));
@@ -69,6 +78,8 @@ static void start_run(struct event *event)
     run->is_curl = plan->has_curl && one_in(&run->random, 2);
     run->is_shared =
         plan->has_readers && !run->is_curl && one_in(&run->random, 2);
+    if (one_in(&run->random, 4))
+        run->jitter = plan->jitter;
     snprintf(run->name, sizeof(run->name), "line %zu on %s", plan->part,
              run->host->machine->name);
     snprintf(run->key, sizeof(run->key), "%s", run->line->key);
