@@ -27,6 +27,7 @@ type acquisition struct {
 	key       string
 	askedAt   instant
 	waitUntil instant
+	job       jobRun // zero unless the lock is a job
 
 	// The grant id is a random id by which the arbiters recognize copies of one request.
 	// Each attempt has a new grant id, and may use another lease.
@@ -48,7 +49,7 @@ func (c *Client) newAcquisition(key string, session *Session, options []Option) 
 // run makes attempts until the key is granted or refused. If waits is false, it does not wait
 // for a key that others hold.
 func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(ctx.Err(), a.startJob()); err != nil {
 		return nil, err
 	}
 	if waits {
@@ -86,8 +87,11 @@ func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
 func (a *acquisition) isWaiting() bool { return now() < a.waitUntil }
 
 // isFailure reports whether the error means that no arbiter has granted or refused the request,
-// so that asking again may help.
-func isFailure(err error) bool { return errors.Is(err, ErrUnavailable) && statusOf(err) == 0 }
+// so that asking again may help. It does not help if all arbiters were asked and a clock is wrong.
+func isFailure(err error) bool {
+	failure, ok := errors.AsType[*Error](err)
+	return ok && failure.Kind == ErrUnavailable && failure.status == 0 && failure.Code != "clock"
+}
 
 // retriesAfter reports whether the wait goes on. If so, the program does not get the error, so
 // it is logged.
@@ -125,16 +129,19 @@ func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock 
 	}
 	// Withdraw the request, because it may have got the key (L5). That is unnecessary only
 	// if an arbiter has definitely refused the request and no copy of it is unanswered.
-	a.giveUp(ctx, strays || got == nil || got.Unsettled || got.Token != 0)
+	a.giveUp(ctx, got, strays || got == nil || got.Unsettled || got.Token != 0)
 	return nil, isNewLease, err
 }
 
 // giveUp withdraws the request if it may have got the key, and leaves the lease. If ctx has ended,
 // giveUp returns after giveUpLimit at the latest, and the rest is done in the background.
-func (a *acquisition) giveUp(ctx context.Context, mayHaveKey bool) {
+func (a *acquisition) giveUp(ctx context.Context, got *answer, mayHaveKey bool) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		if a.isJob && got != nil && got.status == http.StatusCreated {
+			a.givePeriodBack(got)
+		}
 		if mayHaveKey {
 			a.withdraw(0)
 		}
@@ -158,7 +165,12 @@ func (a *acquisition) body() any {
 	if a.lease != nil {
 		session = a.lease.id
 	}
+	job := a.job
+	if a.isJob {
+		job.ClockMs = a.client.wallClock().UnixMilli()
+	}
 	return struct {
+		jobRun
 		Secret  string `json:"secret"`
 		Grant   string `json:"grant"`
 		Class   string `json:"class"`
@@ -166,15 +178,14 @@ func (a *acquisition) body() any {
 		Mode    string `json:"mode,omitempty"`
 		TTLMs   int64  `json:"ttl_ms,omitempty"`
 		WaitMs  int64  `json:"wait_ms,omitempty"`
-		OwnerID string `json:"owner_id"`
 		Host    string `json:"host"`
 		PID     int    `json:"pid"`
 		UID     int    `json:"uid"`
 		Program string `json:"program"`
 		Note    string `json:"note,omitempty"`
-	}{a.client.secret, a.grantID, a.class, session, a.mode, a.ttl.Milliseconds(),
+	}{job, a.client.secret, a.grantID, a.class, session, a.mode, a.ttl.Milliseconds(),
 		max(a.waitUntil.sub(now()), 0).Milliseconds(),
-		a.client.ownerID, a.client.host, os.Getpid(), uid, a.client.program, a.note}
+		a.client.host, os.Getpid(), uid, a.client.program, a.note}
 }
 
 func (a *acquisition) fits(got *answer) bool {
@@ -203,6 +214,8 @@ func (a *acquisition) ask(ctx context.Context) (got *answer, strays bool, err er
 		switch {
 		case err == nil && got.status == http.StatusCreated:
 			return got, strays, nil
+		case err == nil && got.Duplicate:
+			return got, strays, a.refuseDuplicate(got.earlierRun)
 		case err == nil && got.status == http.StatusConflict:
 			return got, strays, busyError(a.key, holdersOf(got.Holders))
 		case err == nil:
@@ -239,7 +252,8 @@ func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt insta
 	}
 	l := a.lease
 	lock := &Lock{lease: l, session: a.session, verified: make(chan struct{}), askedAt: a.askedAt,
-		grantedAt: now(), hold: holdRef{Key: a.key, Token: got.Token, Grant: got.Grant, Mode: a.mode}}
+		grantedAt: now(), isJob: a.isJob,
+		hold: holdRef{Key: a.key, Token: got.Token, Grant: got.Grant, Mode: a.mode}}
 	values := context.WithValue(context.WithoutCancel(ctx), sessionOf(a.key), l.id)
 	lock.ctx, lock.cancel = context.WithCancelCause(values)
 

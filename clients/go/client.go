@@ -34,8 +34,8 @@ import (
 // program needs only one Client.
 type Client struct {
 	transport *transport
-	secret    string // keeps other processes from renewing or releasing our sessions
-	ownerID   string // tells the arbiter that a repeated try is ours, and no duplicate run
+	secret    string           // keeps other processes from renewing or releasing our sessions
+	wallClock func() time.Time // only for periods
 	host      string
 	program   string
 	logger    *slog.Logger // nil for the default logger
@@ -60,7 +60,7 @@ func newClient(transport *transport, logger *slog.Logger) *Client {
 	return &Client{
 		transport: transport,
 		secret:    randomID(),
-		ownerID:   randomID(),
+		wallClock: time.Now,
 		host:      cut(host, 64),
 		program:   cut(filepath.Base(os.Args[0]), 128),
 		classes:   map[string]class{},
@@ -106,6 +106,10 @@ type settings struct {
 	ttl   time.Duration
 	mode  string
 	note  string
+
+	isJob        bool
+	period       time.Duration
+	untilSuccess bool
 }
 
 // WithClass selects the lock's class, instead of the class "default". A class is a named

@@ -10,6 +10,7 @@ import (
 // The kinds of errors, for [errors.Is].
 var (
 	ErrBusy        = errors.New("somebody else holds the key")
+	ErrDuplicate   = errors.New("the job has had its run in this period")
 	ErrDeadlock    = errors.New("the caller would wait for a key that it holds itself")
 	ErrLost        = errors.New("the lock is lost")
 	ErrReleased    = errors.New("the lock is released")

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,7 @@ type FakeArbiter struct {
 	isDown    bool
 	lastToken int64
 	sessions  map[string]*fakeSession
+	runs      []fakeRun
 }
 
 type fakeSession struct {
@@ -45,9 +47,26 @@ type fakeHold struct {
 	record record
 }
 
+// A fakeRun is a run with a period whose key was granted.
+type fakeRun struct {
+	fakeRequest
+	key          string
+	hasSucceeded bool
+}
+
+// excludes reports whether this run makes the one that is asked for a duplicate.
+func (r fakeRun) excludes(key string, asked jobRun) bool {
+	sinceMs := asked.PeriodStartMs
+	if asked.UntilSuccess && !r.hasSucceeded {
+		sinceMs = max(sinceMs, time.UnixMilli(asked.StartedMs).Truncate(time.Minute).UnixMilli())
+	}
+	return asked.PeriodMs != 0 && r.key == key && r.RunID != asked.RunID && r.StartedMs >= sinceMs
+}
+
 // fakeRequest has the members of all request bodies that the fake reads.
 type fakeRequest struct {
 	record
+	jobRun
 	Grant  string    `json:"grant"`
 	Token  string    `json:"token"`
 	TTLMs  int64     `json:"ttl_ms"`
@@ -141,6 +160,7 @@ func (f *FakeArbiter) serve(r request, asked fakeRequest) answer {
 		if !f.remove(r.query.Get("grant")) {
 			return answer{status: http.StatusPreconditionFailed}
 		}
+		f.recordOutcome(r.query)
 		if r.query.Has("last") {
 			delete(f.sessions, r.query.Get("session"))
 		}
@@ -186,6 +206,19 @@ func (f *FakeArbiter) remove(grant string) (wasHeld bool) {
 	return false
 }
 
+func (f *FakeArbiter) recordOutcome(release url.Values) {
+	i := slices.IndexFunc(f.runs, func(r fakeRun) bool { return r.Grant == release.Get("grant") })
+	if i < 0 {
+		return
+	}
+	switch release.Get("outcome") {
+	case "not-started":
+		f.runs = slices.Delete(f.runs, i, i+1)
+	case "exit":
+		f.runs[i].hasSucceeded = !release.Has("status")
+	}
+}
+
 func (f *FakeArbiter) open(asked fakeRequest) answer {
 	if f.sessions == nil {
 		f.sessions = map[string]*fakeSession{}
@@ -211,6 +244,12 @@ func (f *FakeArbiter) acquire(key string, asked fakeRequest) answer {
 	if asked.Session != "" && f.sessions[asked.Session] == nil {
 		return sessionEnded()
 	}
+	for _, run := range f.runs {
+		if run.excludes(key, asked.jobRun) {
+			earlier := earlierRun{Duplicate: true, EarlierProgram: run.Program, EarlierHost: run.Host}
+			return answer{status: http.StatusConflict, earlierRun: earlier}
+		}
+	}
 	holders := f.holders(key)
 	isOwn := slices.ContainsFunc(holders, func(r record) bool { return r.Session == asked.Session })
 	isTaken := len(holders) > 0 && (holders[0].Mode != "shared" || asked.Mode != "shared")
@@ -222,6 +261,9 @@ func (f *FakeArbiter) acquire(key string, asked fakeRequest) answer {
 	}
 	if asked.Session == "" {
 		asked.Session = f.open(asked).Session
+	}
+	if asked.PeriodMs != 0 {
+		f.runs = append(f.runs, fakeRun{fakeRequest: asked, key: key})
 	}
 	f.lastToken++
 	asked.Kind, asked.Identity = "hold", "fake"

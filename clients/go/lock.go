@@ -22,6 +22,7 @@ type Lock struct {
 	verified  chan struct{} // closed when the work may start
 	askedAt   instant
 	grantedAt instant
+	isJob     bool
 
 	// These fields are protected by the mutex of the lease.
 	stopBy      instant // when the work must have stopped; set when ctx ends
@@ -177,7 +178,7 @@ func (k *Lock) sendRelease(query url.Values) error {
 		path:   "locks/" + k.hold.Key,
 		query:  query,
 		strays: &strays,
-		fits:   func(a *answer) bool { return isDone(a) || a.status == http.StatusPreconditionFailed },
+		fits:   answersRelease,
 	})
 	if isLast && err == nil && isDone(got) {
 		l.mu.Lock()

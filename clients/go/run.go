@@ -37,8 +37,8 @@ func (c *Client) Do(ctx context.Context, key string, work func(context.Context, 
 // or the key is frozen.
 //
 // Lead returns when ctx ends, when lead returns while the key is still held, or after an error
-// that trying again cannot fix: [ErrDenied], [ErrInvalid], [ErrConfig] or [ErrDeadlock]. It
-// releases the key before it returns.
+// that trying again cannot fix: [ErrDenied], [ErrInvalid], [ErrConfig], [ErrDeadlock] or
+// [ErrDuplicate]. It releases the key before it returns.
 func (c *Client) Lead(ctx context.Context, key string, lead func(context.Context, *Lock) error, options ...Option) error {
 	for {
 		lock, err := c.Lock(ctx, key, options...)
@@ -59,7 +59,7 @@ func (c *Client) Lead(ctx context.Context, key string, lead func(context.Context
 
 func isLasting(err error) bool {
 	return errors.Is(err, ErrDenied) || errors.Is(err, ErrInvalid) || errors.Is(err, ErrConfig) ||
-		errors.Is(err, ErrDeadlock)
+		errors.Is(err, ErrDeadlock) || errors.Is(err, ErrDuplicate)
 }
 
 // run calls work, and then releases the key, even if work panics. lost is nil unless the lock was
@@ -80,11 +80,20 @@ func (k *Lock) run(ctx context.Context, work func(context.Context, *Lock) error)
 		}
 	})()
 	defer func() {
-		if err := k.Unlock(); errors.Is(err, ErrLost) {
+		if err := k.endRun(workErr); errors.Is(err, ErrLost) {
 			lost = err
 		} else if err != nil {
 			k.lease.client.warn("cannot release a key", "key", k.Key(), "error", err)
 		}
 	}()
+	workErr = errors.New("the work has not returned") // the outcome after a panic
 	return work(clockedContext{workCtx, k}, k), nil
+}
+
+// endRun releases the key. Only a job records the outcome.
+func (k *Lock) endRun(workErr error) error {
+	if k.isJob {
+		return k.Finish(workErr)
+	}
+	return k.Unlock()
 }

@@ -50,6 +50,7 @@ type answer struct {
 	retryAfter time.Duration
 
 	class
+	earlierRun
 	Session   string    `json:"session"`
 	TTLMs     int64     `json:"ttl_ms"`
 	Token     int64     `json:"token,string"`
@@ -64,6 +65,8 @@ type answer struct {
 }
 
 func isDone(a *answer) bool { return a.status == http.StatusNoContent }
+
+func answersRelease(a *answer) bool { return isDone(a) || a.status == http.StatusPreconditionFailed }
 
 // A transport sends a request to one arbiter after the other until an arbiter answers (L1, L2).
 type transport struct {

@@ -109,7 +109,8 @@ class Blocking(WithArbiter):
             with session.lock(KEY) as lock:
                 use = lock._use
                 assert use
-                use.core.submit(use.release)  # like a thread that has just passed the same checks
+                # Act like a thread that has just passed the same checks.
+                use.core.submit(lambda: use.release({}))
             self.assertTrue(other.held)
 
     def test_host_names_are_looked_up_after_the_main_thread_has_ended(self) -> None:

@@ -18,11 +18,14 @@ from dataclasses import dataclass
 from ._clock import now, to_ms
 from ._core import CLEAN_UP_LIMIT, Core
 from ._endpoint import HEDGE_AFTER, Answer, Members, Request
-from ._errors import Busy, Holder, HoldfastError, Invalid, LockLost, Unavailable
+from ._errors import Busy, Duplicate, Holder, HoldfastError, Invalid, LockLost, Unavailable
 from ._lease import Hold, Lease
-from ._transport import has_ttl, is_done, is_failure
+from ._period import Run
+from ._transport import answers_release, has_ttl, is_done, is_failure
 
 ANSWER_ALLOWANCE = 1.0  # seconds after a timeout in which the arbiter's last answer may arrive
+# The outcome that gives a job's period back. 69 is lockrun's status for "unavailable".
+NOT_STARTED: Members = {"outcome": "not-started", "status": 69}
 _LOST_SESSIONS_MAX = 5  # sessions that may be lost after the wait has ended
 _LONGEST_POLL = 30.0
 _SEGMENT = re.compile(r"(?!\.\.?$)[A-Za-z0-9._@:+=%-]{1,128}")
@@ -54,6 +57,8 @@ class Wanted:
     timeout: float | None
     mode: str
     note: str
+    period: int  # 0 unless the lock is a job
+    until_success: bool
 
 
 class Leases:
@@ -95,6 +100,7 @@ class Acquisition:
         self._leases = leases
         self._wanted = wanted
         self._asked_at = asked_at
+        self._run = Run(wanted.period, wanted.until_success) if wanted.period else None
         self._ttl = wanted.ttl
         self._wait_until = -math.inf
         # A short timeout must leave time to get past an arbiter that is silent.
@@ -173,14 +179,25 @@ class Acquisition:
             is_refused = isinstance(error, HoldfastError) and error.status and answer is None
             # A further cancellation must not keep us from withdrawing the request, or the
             # key may stay taken.
-            await asyncio.shield(self._give_up(request.has_strays or not is_refused))
+            await asyncio.shield(self._give_up(answer, request.has_strays or not is_refused))
             raise
 
-    async def _give_up(self, may_have_key: bool) -> None:
+    async def _give_up(self, grant: Answer | None, may_have_key: bool) -> None:
+        if grant and self._run:
+            await self._give_period_back(grant)
         if may_have_key:
             await self._withdraw("")  # L5
         if self._lease:
             await self._lease.leave(self._wanted.key)
+
+    async def _give_period_back(self, grant: Answer) -> None:
+        """Releases a grant that the program never got. A withdrawal would only free the key."""
+        members = {"secret": self._core.secret, **NOT_STARTED}
+        for name in "token", "grant", "session", "unsure":
+            members[name] = grant.members.get(name)
+        request = Request("DELETE", f"locks/{self._wanted.key}", lambda: members, answers_release)
+        with suppress(HoldfastError):
+            await self._core.clean_up(request, CLEAN_UP_LIMIT, None)
 
     def _members(self) -> Members:
         return {
@@ -191,12 +208,12 @@ class Acquisition:
             "mode": self._wanted.mode,
             "ttl_ms": to_ms(self._ttl or 0),
             "wait_ms": to_ms(max(self._wait_until - now(), 0)),
-            "owner_id": self._core.owner_id,
             "host": _cut(socket.gethostname(), 64),
             "pid": os.getpid(),
             "uid": os.geteuid() if hasattr(os, "geteuid") else None,
             "program": _cut(os.path.basename(sys.argv[0]), 128),
             "note": _cut(self._wanted.note, 200),
+            **(self._run.members() if self._run else {}),
         }
 
     def _fits(self, answer: Answer) -> bool:
@@ -233,10 +250,23 @@ class Acquisition:
                 raise
             if answer.status == 201:
                 return answer
+            if answer.members.get("duplicate"):
+                raise self._duplicate(answer)
             if answer.status == 409:
                 raise _busy(self._wanted.key, answer)
             self._queued = answer
             request.poll = min((self._ttl or math.inf) / 6, _LONGEST_POLL)
+
+    def _duplicate(self, answer: Answer) -> Duplicate:
+        """Programs ignore this error, so it is logged if another job has used up the period."""
+        program, host = (answer.members.get(f"earlier_{name}", "?") for name in ("program", "host"))
+        text = f"{self._wanted.key} has had its run in this period, by {program} on {host}"
+        if answer.members.get("other_job"):
+            text += ", with another program, user or period; give each job its own key"
+            self._core.log.write(logging.WARNING, text)
+        error = Duplicate(text)
+        error.status = answer.status
+        return error
 
     async def _verify(self, answer: Answer, first_sent_at: float) -> Hold:
         """Creates the Hold for a grant.

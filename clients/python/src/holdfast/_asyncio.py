@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
+from ._acquire import NOT_STARTED
 from ._base import (
     ELECTION_PAUSE,
     ERRORS_THAT_LAST,
@@ -20,12 +21,13 @@ from ._base import (
     ask_for_holders,
     lost_if_closed,
 )
+from ._endpoint import Members
 from ._errors import Busy, Closed, Holder, HoldfastError, LockLost, Unavailable
 from ._lease import Signals
 from ._log import logger
 from ._postgres import CLAIM, GUARD, READ_COMMITTED, async_database, reporting_stale_token
 from ._runtime import Runtime
-from ._use import Use
+from ._use import Use, outcome_of_block
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -140,17 +142,17 @@ class AsyncLock(BaseLock):
         use.is_block = True
         await self._acquire(use)
         if use.over.is_set:  # already lost, so this raises LockLost
-            await self._end_block(use)
+            await self._end_block(use, NOT_STARTED)
         self._block, self._has_cancelled = _current_task(), False
         return self
 
-    async def _end_block(self, use: Use) -> None:
+    async def _end_block(self, use: Use, outcome: Members) -> None:
         try:
             await _wait_despite_cancellation(self._threads)
         finally:
             # The fence signal cancels the block, but not a thread that it has started in another
             # way than with `to_thread`.
-            ended = use.core.submit(lambda: use.end_block(has_work_ended=False))
+            ended = use.core.submit(lambda: use.end_block(outcome, has_work_ended=False))
         with lost_if_closed():
             await ended.wait_async()
 
@@ -163,7 +165,7 @@ class AsyncLock(BaseLock):
         if use is None:  # in a child of fork
             return
         try:
-            await self._end_block(use)
+            await self._end_block(use, outcome_of_block(error))
         except LockLost:
             if not error or (is_only_fence and isinstance(error, asyncio.CancelledError)):
                 raise

@@ -12,9 +12,10 @@ from typing import Any, TypedDict
 from ._acquire import Leases, Wanted, complete_key, hold_records, holder_of
 from ._errors import Closed, ConfigError, Denied, Holder, Invalid, LockLost
 from ._lease import Hold
+from ._period import parse_period
 from ._runtime import Runtime
 from ._sync import PerProcess, Result
-from ._use import Turns, Use
+from ._use import Turns, Use, exited
 
 ELECTION_PAUSE = 1.0  # seconds before `lead` asks again; prevents a busy loop
 ERRORS_THAT_LAST = (ConfigError, Denied, Invalid)
@@ -31,6 +32,14 @@ class LockOptions(TypedDict, total=False):
     """Other shared holders may have the key at the same time."""
     note: str
     """Up to 200 bytes that lockctl shows with the lock."""
+    once_per: str | int
+    """Makes the lock a job that runs at most once in each "minute", "hour", "day", "week" or
+    "month" of local time, or in each period of this many seconds, which must divide a day. A run
+    counts once its key is granted. After that, `with` raises Duplicate and `acquire` returns False.
+    `with` and `release(status)` record the outcome for lockctl jobs."""
+    until_success: bool
+    """With `once_per`: only a recorded success uses up the period. Until then, the job may be
+    tried once in each minute."""
     on_doubt: Callable[[bool], object]
     """Called with True when a renewal has failed or is overdue: start no new work. Called with
     False if a renewal then succeeds in time. It must not block, acquire or release."""
@@ -45,6 +54,16 @@ def _checked_timeout(timeout: float | None) -> float | None:
     if not timeout >= 0:
         raise ValueError(f"a timeout must be at least 0, or -1 for none, not {timeout}")
     return timeout
+
+
+def _checked_period(options: LockOptions) -> int:
+    if "once_per" not in options:
+        if options.get("until_success"):
+            raise Invalid("until_success needs once_per")
+        return 0
+    if options.get("shared"):
+        raise Invalid("a shared lock cannot have once_per")
+    return parse_period(options["once_per"])
 
 
 def ask_for_holders(runtime: Runtime, name: str) -> Result[list[Holder]]:
@@ -96,6 +115,8 @@ class BaseLock:
             timeout=_checked_timeout(options.get("timeout")),
             mode="shared" if options.get("shared") else "",
             note=options.get("note", ""),
+            period=_checked_period(options),
+            until_success=options.get("until_success", False),
         )
         self._turns: PerProcess[Turns] = PerProcess()
 
@@ -189,7 +210,7 @@ class BaseLock:
         use = self._use
         if use is None or use.hold is None:
             raise Invalid(f"the lock on {self.key} is not acquired")
-        return use.core.submit(lambda: use.release(status))
+        return use.core.submit(lambda: use.release({} if status is None else exited(status)))
 
     def _guard_values(self) -> tuple[str, str, str]:
         hold = self._granted()

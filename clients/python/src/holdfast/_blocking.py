@@ -27,7 +27,7 @@ from ._log import logger
 from ._postgres import CLAIM, GUARD, READ_COMMITTED, blocking_database, reporting_stale_token
 from ._runtime import Runtime
 from ._statement import WatchedExit, entering_statement
-from ._use import Use
+from ._use import Use, outcome_of_block
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -142,7 +142,7 @@ class Lock(BaseLock):
         # it if it only says that no arbiter answered: the work was still done under the
         # lock, and the key will become free later.
         with suppress(HoldfastError if error else Unavailable), lost_if_closed():
-            use.core.submit(use.end_block).wait()
+            use.core.submit(functools.partial(use.end_block, outcome_of_block(error))).wait()
 
     def claim(self, connection: Any) -> None:
         """Records the lock's token in PostgreSQL, which then refuses writes of earlier holders.
@@ -214,6 +214,8 @@ class Client:
         - timeout: how long to wait while others hold the key; 0 tries once.
         - shared: other shared holders may have the key at the same time.
         - note: a text that lockctl shows with the lock.
+        - once_per: run at most once in each period, such as "day", on whichever host asks first.
+        - until_success: only a success uses up that period.
         - on_doubt(in_doubt): called when doubt begins or ends.
         - on_fence(): called when the work must stop.
         """

@@ -77,11 +77,6 @@ class Core:
         self.transport = Transport(endpoints, self.log)
         self.uses: set[Use] = set()  # the locks that are held or awaited
         self.secret = secrets.token_hex(16)  # keeps other processes from using our sessions
-        # A class (a named set of rules for locks) can have a duplicate window: a time after
-        # each grant in which the same job is refused on other hosts, so that it runs on
-        # only one. This id lets the arbiter recognize our own further requests, which the
-        # window does not block.
-        self.owner_id = secrets.token_hex(16)
         self._classes: dict[str, Answer] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
         self._pid = os.getpid()

@@ -32,6 +32,10 @@ class Busy(HoldfastError):
     holders: Sequence[Holder] = ()
 
 
+class Duplicate(Busy):
+    """A job with `once_per` has had its run in this period."""
+
+
 class LockLost(HoldfastError):
     """The lease could not be renewed in time, or the hold is gone."""
 

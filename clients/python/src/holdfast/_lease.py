@@ -17,7 +17,7 @@ from ._core import CLEAN_UP_LIMIT, Core
 from ._endpoint import Answer, Members, Request
 from ._errors import HoldfastError, LockLost, Revoked, Unavailable
 from ._log import logger
-from ._transport import RETRY_FOR, TIME_LIMIT, has_ttl, is_done
+from ._transport import RETRY_FOR, TIME_LIMIT, answers_release, has_ttl, is_done
 
 _HOLDS_MAX = 500  # L8
 _HOLD_BYTES = 100
@@ -131,9 +131,7 @@ class Hold:
             lease.end(LockLost("the session is closed"), now())
         members = {**self.ref, **outcome, "key": "", "secret": lease.core.secret}
         members |= {"session": lease.id, "last": is_last, "unsure": lease.unsure}
-        request = Request(
-            "DELETE", f"locks/{self.key}", lambda: members, lambda got: got.status in (204, 412)
-        )
+        request = Request("DELETE", f"locks/{self.key}", lambda: members, answers_release)
         try:
             answer = await lease.core.clean_up(request, RETRY_FOR, lease.ended)
             lease.is_closed |= is_last and is_done(answer)

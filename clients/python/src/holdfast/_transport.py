@@ -22,14 +22,21 @@ def is_done(answer: Answer) -> bool:
     return answer.status == 204
 
 
+def answers_release(answer: Answer) -> bool:
+    return answer.status in (204, 412)
+
+
 def has_ttl(answer: Answer) -> bool:
     ttl_ms = answer.members.get("ttl_ms")
     return isinstance(ttl_ms, int) and ttl_ms > 0
 
 
 def is_failure(error: BaseException) -> bool:
-    """True if no arbiter has granted or refused the request, so that asking again may help."""
-    return isinstance(error, Unavailable) and not error.status
+    """True if no arbiter has granted or refused the request, so that asking again may help.
+
+    It does not help if all arbiters were asked and a clock is wrong.
+    """
+    return isinstance(error, Unavailable) and not error.status and error.code != "clock"
 
 
 class Transport:

@@ -14,9 +14,10 @@ from contextlib import suppress
 from contextvars import ContextVar
 from typing import Any
 
-from ._acquire import ANSWER_ALLOWANCE, Acquisition, Leases, Wanted, hold_records
+from ._acquire import ANSWER_ALLOWANCE, NOT_STARTED, Acquisition, Leases, Wanted, hold_records
 from ._clock import now, to_ms
 from ._core import Core
+from ._endpoint import Members
 from ._errors import Busy, Cancelled, Deadlock, HoldfastError, LockLost
 from ._lease import Hold, Signals
 from ._statement import Statement
@@ -27,6 +28,17 @@ _NO_SIGNALS = Signals(lambda _: None, lambda: None)
 
 # The uses that the running code is inside of. New tasks and children of fork inherit them.
 _enclosing: ContextVar[tuple["weakref.ref[Use]", ...]] = ContextVar("holdfast", default=())
+
+
+def exited(status: int) -> Members:
+    """Returns the outcome of work that has ended with this status."""
+    return {"outcome": "exit", "status": status}
+
+
+def outcome_of_block(error: BaseException | None) -> Members:
+    """Returns the outcome of a block that has raised `error`, or nothing."""
+    has_succeeded = error is None or (isinstance(error, SystemExit) and error.code in (None, 0))
+    return exited(0 if has_succeeded else 1)
 
 
 class Turns:
@@ -135,32 +147,31 @@ class Use:
         if self._is_active:
             asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
         elif not self._is_finished:
-            self.core.spawn(self.abandon())
+            self.core.spawn(self.abandon(exited(1)))
 
     def cancel(self) -> None:
         """Ends the wait, if it is still going on."""
         if self._task and not self._task.cancelling():
             self._task.cancel()
 
-    async def abandon(self) -> None:
+    async def abandon(self, outcome: Members = NOT_STARTED) -> None:
         """Cancels the wait because its caller has gone, and releases the key if it was granted."""
         self.cancel()
         if self._task:
             await asyncio.wait([self._task])
         with suppress(HoldfastError):
-            await self.end_block()
+            await self.end_block(outcome)
 
-    async def release(self, status: int | None = None) -> None:
+    async def release(self, outcome: Members) -> None:
         """Raises LockLost if the lock was lost before. A second call does nothing."""
         hold, self.hold = self.hold, None
         if hold is None:
             return
         self.over.set()
-        lost, outcome = hold.state().error, {}
-        if status is not None:
-            outcome = {
+        lost = hold.state().error
+        if outcome.get("outcome") == "exit":
+            outcome = outcome | {
                 "outcome": "lost" if lost else "exit",
-                "status": status,
                 "ran_ms": to_ms(now() - self._granted_at),
                 "waited_ms": to_ms(self._granted_at - self._asked_at),
             }
@@ -178,8 +189,8 @@ class Use:
         if lost:
             raise type(lost)(*lost.args)
 
-    async def end_block(self, *, has_work_ended: bool = True) -> None:
-        """Releases the key at the end of a block.
+    async def end_block(self, outcome: Members, *, has_work_ended: bool = True) -> None:
+        """Releases the key at the end of a block. Only a job records the outcome.
 
         If the lease is lost and the work may still be stopping, the key is left to expire instead,
         so that the work has all the time that the fence signal has promised (S11).
@@ -188,7 +199,7 @@ class Use:
             if self.hold and not has_work_ended and not self.hold.lease.is_alive():
                 hold, self.hold = self.hold, None
                 raise LockLost(str(hold.state().error))
-            await self.release()
+            await self.release(outcome if self._wanted.period else {})
         finally:
             self._finish()
 
@@ -198,7 +209,7 @@ class Use:
         has_ended = caller.done() if isinstance(caller, asyncio.Task) else not caller.is_alive()
         if (caller is closer or has_ended) and not (self.is_block and self._is_active):
             with suppress(HoldfastError):
-                await self.end_block(has_work_ended=False)
+                await self.end_block({}, has_work_ended=False)
 
     def _finish(self) -> None:
         self._is_finished = True

@@ -7,6 +7,7 @@ import secrets
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Self, TypeVar
@@ -114,6 +115,23 @@ class _Endpoint(Endpoint):
         return Answer(status, members, sent_at, 0)
 
 
+@dataclass
+class _Run:
+    """A run with a period whose key was granted."""
+
+    hold: Members
+    has_succeeded: bool = False
+
+    def excludes(self, key: str, asked: Members) -> bool:
+        """Tells whether this run makes the one that is asked for a duplicate."""
+        if key != self.hold["key"] or asked["run_id"] == self.hold["run_id"]:
+            return False
+        since_ms = asked["period_start_ms"]
+        if asked["until_success"] and not self.has_succeeded:
+            since_ms = max(since_ms, asked["started_ms"] // 60_000 * 60_000)
+        return bool(self.hold["started_ms"] >= since_ms)
+
+
 class _Service:
     """Answers the requests of docs/protocol.md. Callers must hold `mutex`."""
 
@@ -122,6 +140,7 @@ class _Service:
         self.is_down = False
         self._tokens = itertools.count(1)
         self._holds: list[Members] = []
+        self._runs: dict[str, _Run] = {}  # by token
         self._sessions: dict[str, tuple[int, float]] = {}  # the TTL in ms, and the last renewal
 
     def answer(self, method: str, path: str, asked: Members) -> _Reply:
@@ -140,7 +159,9 @@ class _Service:
                 return self._acquire(name, asked)
             case "DELETE", "locks":
                 was_held = self.remove_holds(key=name, token=asked["token"])
-                if asked["last"]:
+                if was_held and asked["token"] in self._runs:
+                    self._record_outcome(asked)
+                if asked.get("last"):
                     self._close(asked["session"])
                 return (204 if was_held else 412), {}
             case "PUT", "withdrawn":
@@ -161,6 +182,12 @@ class _Service:
         found = self._find_holds(**members)
         self._holds = [hold for hold in self._holds if hold not in found]
         return bool(found)
+
+    def _record_outcome(self, asked: Members) -> None:
+        if asked.get("outcome") == "not-started":
+            del self._runs[asked["token"]]
+        elif asked.get("outcome") == "exit":
+            self._runs[asked["token"]].has_succeeded = asked["status"] == 0
 
     def _find_holds(self, **members: str) -> list[Members]:
         return [hold for hold in self._holds if members.items() <= hold.items()]
@@ -186,6 +213,11 @@ class _Service:
         session, mode = asked["session"], asked["mode"] or "exclusive"
         if session and session not in self._sessions:
             return _SESSION_ENDED
+        is_job = "period_ms" in asked
+        for run in self._runs.values():
+            if is_job and run.excludes(key, asked):
+                earlier = {f"earlier_{name}": run.hold[name] for name in ("program", "host")}
+                return 409, {"duplicate": True, **earlier}
         holders = self._find_holds(key=key)
         if any("exclusive" in (mode, holder["mode"]) for holder in holders):
             is_own = any(holder["session"] == session for holder in holders)
@@ -195,4 +227,6 @@ class _Service:
         if not session:
             hold |= self._open(asked)
         self._holds.append(hold)
+        if is_job:
+            self._runs[hold["token"]] = _Run(hold)
         return 201, hold
