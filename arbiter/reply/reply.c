@@ -164,22 +164,32 @@ void reply_error(struct replier *replier, struct hf_exchange *exchange,
     send_body(replier, exchange, status, &body);
 }
 
+/* The Go and Python clients of 0.9.0 take a 409 or 412 with a code for an
+ * outage. Unlike most HTTP clients, they send no Accept header. */
+static bool accepts_every_code(const struct hf_exchange *exchange)
+{
+    return hf_http_header(exchange->request, "Accept") != NULL;
+}
+
 void reply_answer(struct replier *replier, struct hf_exchange *exchange,
                   int status, const struct hf_request *request)
 {
     struct hf_buf body = HF_BUF_INIT(HF_WIRE_ANSWER_MAX);
     struct hf_error error;
     int usual_status;
+    enum hf_err err = hf_wire_add_answer(request, &usual_status, &body);
 
-    if (hf_wire_add_answer(request, &usual_status, &body)) {
+    if (!status)
+        status = usual_status;
+    if (!err && accepts_every_code(exchange))
+        err = hf_wire_add_code(request, status, &body);
+    if (err) {
         hf_buf_clear(&body);
         (void)hf_error_set(&error, HF_ERR_NOMEM,
                            "the answer is too long; ask for less");
         reply_error(replier, exchange, 0, &error);
         return;
     }
-    if (!status)
-        status = usual_status;
     count_and_log(replier, exchange, status, request, NULL);
     send_body(replier, exchange, status, &body);
 }

@@ -239,7 +239,7 @@ func busyError(key string, holders []Holder) error {
 		first := holders[0]
 		err = newError(ErrBusy, "%s is taken by %s (pid %d) on %s", key, first.Program, first.PID, first.Host)
 	}
-	err.Holders = holders
+	err.Code, err.Holders = "busy", holders
 	return err
 }
 

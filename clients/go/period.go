@@ -76,6 +76,7 @@ func (a *acquisition) startJob() error {
 func (a *acquisition) refuseDuplicate(earlier earlierRun) error {
 	err := newError(ErrDuplicate, "%s has had its run in this period, by %s on %s",
 		a.key, earlier.EarlierProgram, earlier.EarlierHost)
+	err.Code = "busy"
 	if earlier.OtherJob {
 		a.client.warn("skipped for a run with another program, user or period; give each job its own key",
 			"key", a.key, "error", err)

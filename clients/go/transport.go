@@ -32,8 +32,8 @@ type request struct {
 	path   string // below /v1/
 	query  url.Values
 	body   func() any // called for each attempt, because the remaining wait shrinks
-	// fits reports whether an answer without an error code has the form that an arbiter gives to
-	// this request. Any other answer may be from a proxy, and counts as a failure (S1).
+	// fits reports whether an answer has a form that the sender of this request handles itself.
+	// Any other answer without an error code may be from a proxy, and counts as a failure (S1).
 	fits func(*answer) bool
 
 	poll       time.Duration // how long the arbiter may delay its answer to a waiter
@@ -189,7 +189,7 @@ func (c *call) judge(result attempt) (isFinal bool, refusal error) {
 	endpoint, got, cause := c.transport.endpoints[result.index], result.answer, result.err
 	switch {
 	case cause != nil:
-	case got.Code == "" && c.fits(got):
+	case c.fits(got):
 		return true, nil
 	case got.Code == "" || got.status < http.StatusBadRequest:
 		cause = fmt.Errorf("an answer with status %d is not from an arbiter", got.status)

@@ -439,14 +439,18 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
         add_answer(json, kind, "201", "The key is granted.");
         add_answer(json, kind, "202",
                    "Still waiting: ask again with the same grant id.");
-        add_answer(json, kind, "409", "Others have the key.");
+        add_answer(json, kind, "409",
+                   "Others have the key. With an Accept header, the answer "
+                   "also has the code busy.");
     } else if (kind == HF_REQUEST_RELEASE || !hf_wire_rows[kind].out->name) {
         add_answer(json, kind, "204", "Done.");
     } else {
         add_answer(json, kind, "200", "Done.");
     }
     if (kind == HF_REQUEST_RELEASE)
-        add_answer(json, kind, "412", "There is no such hold.");
+        add_answer(json, kind, "412",
+                   "There is no such hold. With an Accept header, the answer "
+                   "also has the code not-held.");
     if (kind == HF_REQUEST_MAP_MOVE || kind == HF_REQUEST_EPOCH_ADVANCE)
         add_answer(json, kind, "412", "The record has changed meanwhile.");
     add_problems(json, kind);

@@ -112,6 +112,13 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
                                struct hf_buf *body);
 
 /*
+ * If `status` is 409 or 412, add the members `code` and `detail` to the `body`
+ * that hf_wire_add_answer has written. Errors: as for that function.
+ */
+enum hf_err hf_wire_add_code(const struct hf_request *request, int status,
+                             struct hf_buf *body);
+
+/*
  * Append the response body for an error, as in RFC 9457
  * (application/problem+json). If *status is 0, it is set to the usual status
  * for that error.

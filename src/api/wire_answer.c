@@ -98,6 +98,30 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
                           : hf_field_encode(row->out, request, body);
 }
 
+static const char *detail_of(const struct hf_request *request)
+{
+    if (request->kind == HF_REQUEST_ACQUIRE)
+        return request->out.acquire.is_duplicate
+                   ? "the job has had its run in this period"
+                   : "the key is taken";
+    return request->kind == HF_REQUEST_RELEASE
+               ? "there is no such hold"
+               : "the record has changed meanwhile";
+}
+
+enum hf_err hf_wire_add_code(const struct hf_request *request, int status,
+                             struct hf_buf *body)
+{
+    if (status != 409 && status != 412)
+        return HF_ERR_OK;
+    hf_assert(body->size >= 2 && body->data[body->size - 1] == '}');
+    body->size--;
+    return hf_buf_printf(
+        body, "%s\"code\":\"%s\",\"detail\":\"%s\"}", body->size > 1 ? "," : "",
+        hf_err_name(status == 409 ? HF_ERR_BUSY : HF_ERR_NOT_HELD),
+        detail_of(request));
+}
+
 /* ---- reading ------------------------------------------------------------ */
 
 /*

@@ -265,7 +265,7 @@ class Acquisition:
             text += ", with another program, user or period; give each job its own key"
             self._core.log.write(logging.WARNING, text)
         error = Duplicate(text)
-        error.status = answer.status
+        error.code, error.status = "busy", answer.status
         return error
 
     async def _verify(self, answer: Answer, first_sent_at: float) -> Hold:
@@ -322,5 +322,5 @@ def _busy(key: str, answer: Answer) -> Busy:
     holders = [holder_of(record) for record in answer.members.get("holders", [])]
     by = "".join(f" by {h.program} (pid {h.pid}) on {h.host}" for h in holders[:1])
     error = Busy(f"{key} is taken{by}")
-    error.holders, error.status = holders, answer.status
+    error.holders, error.code, error.status = holders, "busy", answer.status
     return error

@@ -46,8 +46,8 @@ class Request:
     members: Callable[[], Members]
     """Called for each attempt, because the remaining wait shrinks. Empty members are not sent."""
     fits: Callable[[Answer], bool]
-    """Tells whether an answer without an error code has the form that an arbiter gives to this
-    request. Any other answer may be from a proxy, and counts as a failure (S1).
+    """Tells whether an answer has a form that the sender of this request handles itself. Any other
+    answer without an error code may be from a proxy, and counts as a failure (S1).
     """
     poll: float = 0
     """How many seconds the arbiter may delay its answer to a waiter."""
@@ -144,6 +144,7 @@ class Endpoint:
         return httpx.Request(
             request.method,
             f"{base}/v1/{quote(request.path)}",
+            headers={"Accept": "application/json, application/problem+json"},
             params=None if has_body else members,
             json=members if has_body else None,
         )

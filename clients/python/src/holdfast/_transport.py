@@ -124,7 +124,7 @@ class _Call:
             self._fail(endpoint, str(error) or type(error).__name__)
             return None
         code, detail = str(answer.members.get("code", "")), str(answer.members.get("detail"))
-        if not code and self._request.fits(answer):
+        if self._request.fits(answer):
             self._transport.current, self._transport.last_failure = index, ""
             return answer
         self._request.has_strays |= answer.status >= 500 or bool(answer.members.get("unsettled"))
