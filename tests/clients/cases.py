@@ -367,8 +367,9 @@ def the_end_of_a_session_leaves_no_time(scene):
     client = scene.client(ttl=12)
     client.hold(scene.key)
     client.hold(scene.other_key)
-    asked = scene.proxy.seen("acquire")[0].members
-    ask(ARBITERS[0], "DELETE", f"/v1/sessions/{asked['session']}?secret={asked['secret']}")
+    session = scene.records(scene.key, "hold")[0]["session"]
+    secret = scene.proxy.seen("acquire")[0].members["secret"]
+    ask(ARBITERS[0], "DELETE", f"/v1/sessions/{session}?secret={secret}")
     for key in scene.key, scene.other_key:
         client.expect("fence", key)
         assert client.state(key) == (False, 0)
@@ -429,7 +430,7 @@ def the_release_of_one_key_keeps_the_others(scene):
     assert client.release(scene.key) == "ok"
     assert not client.state(scene.key)[0]
     assert scene.take(scene.key)
-    assert not scene.proxy.seen("release")[0].members.get("last")
+    assert scene.proxy.seen("release")[0].members.get("last", "false") == "false"
     scene.await_renewals(1)
     assert client.holds(scene.other_key) and scene.holder_token(scene.other_key) == token
 
@@ -610,7 +611,7 @@ def clients_on_the_socket_and_on_tls_exclude_each_other(scene):
     remote = scene.client(ttl=60, store=f"https://127.0.0.1:1,https://127.0.0.1:{TLS_PORT}")
     first = local.hold(key)
     [record] = scene.records(key.replace("%", "%25"), "hold")
-    assert (record["key"], int(record["token"]), record["pid"]) == (key, first, local.process.pid)
+    assert (record["key"], int(record["token"])) == (key, first)
     assert remote.acquire(key) == remote.acquire(key, wait=1) == "busy"
     remote.begin(key, wait=60)
     assert local.release(key) == "ok"
@@ -631,7 +632,7 @@ def shared_holders_keep_out_only_exclusive_ones(scene):
     assert scene.take(scene.key)
 
 
-@case("", BOTH)
+@case("L10", BOTH)
 def the_last_release_closes_the_session(scene):
     client = scene.client(ttl=120)
     client.hold(scene.key)

@@ -115,6 +115,14 @@ END
         -s "$HF_SRC/clients/python/tests" 3>&-
 }
 
+@test "the conformance suite runs for a foreign client without a build" {
+    local etcd adapter="$venv/bin/python $HF_SRC/tests/clients/adapters/adapter.py blocking"
+    etcd=$("$HF_SRC/tests/peers/etcd/build" --where 3.6)
+    PATH=$PATH:$etcd HF_BUILD=$D/none HF_PEERS=$D/none PYTHONPATH=$HF_SRC/clients/python/src \
+        "$HF_SRC/tests/clients/run" --installed "$adapter" -f a_suspension 3>&- | tee out
+    grep -x '2 passed, 0 failed' out
+}
+
 @test "the wheel installs into an empty environment, where the examples run as printed" {
     local readme=$HF_SRC/clients/python/README.md
     (cd "$HF_SRC/clients/python" && "$venv/bin/hatchling" build -t wheel -d "$D")

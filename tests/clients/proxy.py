@@ -25,22 +25,23 @@ DROP = None  # a rule returns this to close the connection without an answer
 UNAVAILABLE = 503, {"title": "unavailable", "status": 503, "code": "unavailable", "detail": "test"}
 
 
-def ask_over(connection, method, target, body):
+def ask_over(connection, method, target, body, accept=None):
     """Returns the status and the members of the answer."""
     try:
-        connection.request(method, target, json.dumps(body) if body else None)
+        headers = {"Accept": accept} if accept else {}
+        connection.request(method, target, json.dumps(body) if body else None, headers)
         response = connection.getresponse()
         return response.status, json.loads(response.read() or "{}")
     finally:
         connection.close()
 
 
-def ask(path, method, target, body=None):
+def ask(path, method, target, body=None, accept=None):
     """Sends a request to the arbiter on the Unix socket `path`."""
     connection = http.client.HTTPConnection("arbiter")
     connection.sock = socket.socket(socket.AF_UNIX)
     connection.sock.connect(path)
-    return ask_over(connection, method, target, body)
+    return ask_over(connection, method, target, body, accept)
 
 
 class Exchange:
@@ -63,6 +64,7 @@ class Exchange:
         self.number = 0  # counts the requests of this kind, from 1
         self.answer = None  # the answer that the client gets
         self.answered_at = None  # when the case's rule has returned that answer
+        self._accept = handler.headers.get("Accept")
         self._arbiter = handler.server.arbiter
 
     def describe(self):
@@ -74,7 +76,7 @@ class Exchange:
 
     def forward(self):
         try:
-            return ask(self._arbiter, self.method, self.target, self.body)
+            return ask(self._arbiter, self.method, self.target, self.body, self._accept)
         except (OSError, http.client.HTTPException):
             return DROP
 
@@ -96,7 +98,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return
         status, members = answer
         body = b"" if status == 204 else json.dumps(members).encode()
-        self.wfile.write(f"HTTP/1.1 {status} -\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+        kind = "application/problem+json" if "title" in members else "application/json"
+        head = f"HTTP/1.1 {status} -\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.wfile.write(head.encode() + body)
 
     do_GET = do_POST = do_PUT = do_DELETE = serve
 

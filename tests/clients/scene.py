@@ -172,6 +172,7 @@ class Scene(ExitStack):
         environment = os.environ | {"HOLDFAST_CONFIG": config, "https_proxy": "http://127.0.0.1:1"}
         if can_suspend:
             command = [PROGRAMS / "shifted_clock", self.folder / "resumed", *command]
+            environment["HF_RESUMED"] = self.folder / "resumed"
             environment["LD_PRELOAD"] = PROGRAMS / "no_vdso.so"
         client = Client(command, environment)
         self.clients.append(client)

@@ -74,7 +74,11 @@ def check_rules():
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="tests/clients/run")
+    parser = argparse.ArgumentParser(
+        prog="tests/clients/run",
+        epilog="With --installed as the first argument, the programs in the PATH are used instead "
+        "of the build, and each client must be the command of an adapter.",
+    )
     parser.add_argument("clients", nargs="*", default=list(ADAPTERS),
                         help=f"{', '.join(ADAPTERS)}, or the command of another adapter")
     parser.add_argument("-f", "--filter", default="", help="only cases whose name matches")
