@@ -5,7 +5,8 @@ EXTRA_DIST += tests/clients clients
 if HAVE_ETCD
 SUITES += clients
 suite_clients = tests/clients/run tests/clients/packages.bats
-RELEASE_SUITES += clients_mutants
+RELEASE_SUITES += clients_mutants frameworks
+suite_frameworks = tests/clients/release/frameworks.bats
 suite_clients_mutants = tests/clients/release/mutants
 
 check_PROGRAMS += tests/clients/adapter tests/clients/shifted_clock tests/clients/no_vdso.so
