@@ -194,8 +194,10 @@ class Process(WithArbiter):
             file.write(f"certificate: {pem}\nkey: {pem}\n")
         self.run_program(f"""
             import time
+            vars(os).pop("memfd_create", None)  # as in conda's Python
+            holdfast.Client("https://a", config="{pem}.conf")
             sys.platform = "other"
-            del os.memfd_create, os.geteuid, time.CLOCK_BOOTTIME, time.clock_gettime
+            del os.geteuid, time.CLOCK_BOOTTIME, time.clock_gettime
             holdfast.Client("https://a", config="{pem}.conf")
             with holdfast.Client().lock(KEY):
                 pass

@@ -7,7 +7,7 @@ import ssl
 import sys
 import tempfile
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import yaml
 
@@ -90,10 +90,17 @@ def _require_spiffe_id(context: ssl.SSLContext, ids: list[str]) -> None:
     context.sslobject_class = Connection
 
 
+def _file_in_memory() -> IO[str]:
+    """Returns a file without a name. conda's Python lacks memfd_create even on Linux."""
+    if hasattr(os, "memfd_create"):
+        return open(os.memfd_create("holdfast"), "w")
+    return tempfile.TemporaryFile("w", dir="/dev/shm")
+
+
 def _load_certificate(context: ssl.SSLContext, pem: str) -> None:
     if sys.platform == "linux":
-        # The ssl module loads keys only from files. A memfd keeps the key off the disk.
-        with open(os.memfd_create("holdfast"), "w") as file:
+        # The ssl module loads keys only from files. This one keeps the key off the disk.
+        with _file_in_memory() as file:
             print(pem, file=file, flush=True)
             context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
     else:
