@@ -3,6 +3,7 @@
  * Reads JSON objects into structs; see base/field.h. It uses the jansson
  * parser.
  */
+#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -258,36 +259,62 @@ static void seed_parser(void)
     json_object_seed(words[0] ^ words[1] ^ words[2] ^ words[3]);
 }
 
-/*
- * If an allocation fails, jansson 2.14 may report that, or report a syntax
- * error, or silently return a string or number that lacks a character. So we
- * count failed allocations ourselves, across all threads.
- */
-static _Atomic uint8_t failed_allocations;
+/* The text that the parser has not read yet. */
+struct input {
+    const char *text;
+    size_t size;
+    bool lacks_memory;
+};
 
-static void *note_malloc(size_t size)
+static bool is_digit(char c)
 {
-    void *memory = malloc(size);
+    return c >= '0' && c <= '9';
+}
 
-    if (!memory)
-        failed_allocations++;
-    return memory;
+/* Give the parser the next part of the text. It clears errno when it converts a
+ * number, so a part ends after each run of digits, and errno is read first. */
+static size_t read_part(void *to, size_t room, void *data)
+{
+    struct input *input = data;
+    size_t most = room < input->size ? room : input->size;
+    size_t size = 0;
+
+    input->lacks_memory |= errno == ENOMEM;
+    if (!most)
+        return 0;
+    while (size < most && !is_digit(input->text[size]))
+        size++;
+    while (size < most && is_digit(input->text[size]))
+        size++;
+    memcpy(to, input->text, size);
+    input->text += size;
+    input->size -= size;
+    return size;
+}
+
+/*
+ * Run the parser, and return false if an allocation may have failed. jansson
+ * 2.14 may report that, or report a syntax error, or silently return a string
+ * or number that lacks a character. Its allocator belongs to the program that
+ * links libholdfast and must not be replaced, so we watch errno.
+ */
+static bool load(const char *text, size_t size, json_t **root,
+                 json_error_t *why)
+{
+    struct input input = {.text = text, .size = size};
+
+    errno = 0;
+    *root = json_load_callback(read_part, &input, JSON_REJECT_DUPLICATES, why);
+    return !input.lacks_memory && errno != ENOMEM;
 }
 
 static enum hf_err parse(const char *text, size_t size, json_t **root,
                          struct hf_error *error)
 {
     json_error_t why = {.text = ""};
-    json_malloc_t allocator;
-    json_free_t deallocator;
-    uint8_t failed_before;
+    bool is_reliable;
 
     seed_parser();
-    /* Replace only the default allocator. A program that links libholdfast may
-     * have set its own. */
-    json_get_alloc_funcs(&allocator, &deallocator);
-    if (allocator == malloc)
-        json_set_alloc_funcs(note_malloc, deallocator);
     if (size > HF_FIELD_BYTES_MAX)
         return hf_error_set(error, HF_ERR_USAGE,
                             "too long: %zu bytes, at most %d are allowed", size,
@@ -296,9 +323,14 @@ static enum hf_err parse(const char *text, size_t size, json_t **root,
         return hf_error_set(error, HF_ERR_USAGE,
                             "nested more than %d levels deep",
                             HF_FIELD_DEPTH_MAX);
-    failed_before = failed_allocations;
-    *root = json_loadb(text, size, JSON_REJECT_DUPLICATES, &why);
-    if (failed_allocations != failed_before) {
+    is_reliable = load(text, size, root, &why);
+    /* A result gets a second chance, because malloc also sets errno when it
+     * cannot extend the heap and succeeds with mmap instead. */
+    if (!is_reliable && *root) {
+        json_decref(*root);
+        is_reliable = load(text, size, root, &why);
+    }
+    if (!is_reliable) {
         json_decref(*root);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }

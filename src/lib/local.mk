@@ -6,8 +6,8 @@ include_HEADERS = src/lib/holdfast.h
 sharedexecdir = $(libdir)
 sharedexec_PROGRAMS = libholdfast.so.0
 libholdfast_so_0_SOURCES = src/lib/holdfast.c src/lib/locks.c src/lib/no_local.c
-# -z nodelete keeps dlclose(3) from unloading this library, because jansson keeps a
-# pointer to our allocation function (see src/base/field_decode.c).
+# -z nodelete keeps dlclose(3) from unloading this library, because it never undoes its
+# initialization of libcurl, which other threads of the program may be using.
 libholdfast_so_0_LDFLAGS = $(filter-out -pie,$(AM_LDFLAGS)) -shared -pthread \
 	-Wl,-soname,libholdfast.so.0 -Wl,-z,defs -Wl,-z,nodelete
 libholdfast_so_0_LDADD = $(HF_HTTPS_LIBS) -ljansson -lyaml

@@ -2,6 +2,7 @@
 /* Wrappers of malloc, calloc and realloc that can fail; see nth_malloc.h. */
 #include "tests/lib/nth_malloc.h"
 
+#include <errno.h>
 #include <stddef.h>
 
 void *__real_malloc(size_t size);
@@ -50,6 +51,7 @@ static bool must_fail(void)
     if (fails_at == 0 || seen != fails_at)
         return false;
     has_failed = true;
+    errno = ENOMEM;
     return true;
 }
 

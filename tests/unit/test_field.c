@@ -420,10 +420,25 @@ static void size_and_depth_have_limits(void **state)
     refuses(text, "nested more than 4");
 }
 
+static void reading_leaves_the_allocator_of_the_parser_alone(void **state)
+{
+    struct hf_error error;
+    struct thing thing;
+    json_malloc_t allocator;
+
+    (void)state;
+    assert_int_equal(hf_field_decode(fields, "{}", 2, &thing, &error),
+                     HF_ERR_USAGE);
+    json_get_alloc_funcs(&allocator, NULL);
+    assert_true(allocator == malloc);
+}
+
 static void a_lack_of_memory_is_never_called_a_wrong_record(void **state)
 {
-    const char *text = "{\"version\":1,\"name\":\"x\",\"colour\":\"blue\","
-                       "\"token\":\"12345678901234567890\"}";
+    /* The parser's buffer grows within the token. A number follows, whose
+     * conversion clears errno. */
+    const char *text = "{\"token\":\"12345678901234567890\",\"version\":1,"
+                       "\"name\":\"x\",\"colour\":\"blue\"}";
     struct hf_error error;
     struct thing thing;
     enum hf_err err;
@@ -568,6 +583,7 @@ int main(void)
         cmocka_unit_test(only_a_single_object_is_accepted),
         cmocka_unit_test(nul_and_broken_utf8_in_text_are_refused),
         cmocka_unit_test(size_and_depth_have_limits),
+        cmocka_unit_test(reading_leaves_the_allocator_of_the_parser_alone),
         cmocka_unit_test(a_lack_of_memory_is_never_called_a_wrong_record),
         cmocka_unit_test(a_table_with_a_wrong_row_is_not_sound),
         cmocka_unit_test(a_list_is_written_and_read),
