@@ -12,10 +12,6 @@
  * no signals while a renewal blocks. */
 #define BLOCK_MIN hf_span_ms(50)
 #define BLOCK_MAX hf_span_ms(1000)
-/* A renewal is slow if the next renewal is already due when its answer arrives.
- * After this many slow renewals before the job has started, we conclude that
- * the TTL is too short for this arbiter. */
-enum { SLOW_RENEWALS_MAX = 5 };
 
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
                     struct hf_span ttl, struct hf_span grace)
@@ -41,15 +37,6 @@ struct hf_time hf_lease_renew_within(const struct hf_lease *lease,
         return lease->renew_at;
     return hf_time_min(lease->renew_at,
                        hf_time_add(lease->deadline.sent_at, within));
-}
-
-bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
-                           struct hf_time now)
-{
-    struct hf_deadline next = {.sent_at = sent_at, .ttl = lease->deadline.ttl};
-
-    return hf_time_reached(hf_deadline_renew_at(&next), now) &&
-           ++lease->slow_renewals >= SLOW_RENEWALS_MAX;
 }
 
 bool hf_lease_overdue(struct hf_lease *lease)

@@ -31,9 +31,8 @@ struct hf_lease {
     struct hf_span stall;
     struct hf_time kill_due; /* when to kill; set with the verdict TERM */
     enum hf_verdict verdict;
-    unsigned slow_renewals; /* slow renewals before the job has started */
-    bool in_doubt;          /* the last renewal has failed or is overdue */
-    bool is_gone;           /* the store has reported that the hold is gone */
+    bool in_doubt; /* the last renewal has failed or is overdue */
+    bool is_gone;  /* the store has reported that the hold is gone */
 };
 
 /* Start tracking a lease whose request was sent at `sent_at`. A negative
@@ -47,13 +46,6 @@ bool hf_lease_needs_renewal(const struct hf_lease *lease, struct hf_time now);
  * `within` this time. Retries of a failed renewal keep their own schedule. */
 struct hf_time hf_lease_renew_within(const struct hf_lease *lease,
                                      struct hf_span within);
-/* Call this for each answer to a renewal that is sent before the job starts.
- * The renewal counts as slow if the next renewal is already due when the answer
- * arrives. Returns true at the fifth slow renewal. The caller must then give
- * up; otherwise it would keep renewing, and holding the key, without ever
- * starting the job. */
-bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
-                           struct hf_time now);
 /* Report that the renewal in flight is taking too long. Returns true if the
  * lease was not in doubt before. */
 bool hf_lease_overdue(struct hf_lease *lease);

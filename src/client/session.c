@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/duration.h"
-#include "client/lease.h"
+#include "client/holds.h"
 
 enum state {
     NEW,        /* no request sent yet */
@@ -56,7 +56,9 @@ struct hf_session {
     unsigned openings; /* how many sessions have been opened so far */
 
     struct hf_session_ref ref;
-    struct hf_hold_ref hold;
+    struct hf_holds holds; /* empty, or only `hold` */
+    struct hf_own_hold hold;
+    struct hf_hold_ref listed; /* its entry in a renewal */
     struct hf_result result;
     struct hf_lease lease;
     bool must_renew; /* see hf_session_renew_now */
@@ -164,6 +166,7 @@ static void pick_random(const struct hf_session *session, size_t from,
 static void open_session(struct hf_session *session, struct hf_time now,
                          struct hf_wall wall)
 {
+    hf_holds_remove(&session->holds, &session->hold);
     memset(&session->ref, 0, sizeof(session->ref));
     init_request(session, &session->main, HF_REQUEST_SESSION_OPEN);
     session->main.in.open.ttl_ms = session->options.ttl_ms;
@@ -210,13 +213,10 @@ static void send_renewal(struct hf_session *session, struct hf_time now,
      * before the next one is due. If at least two renewals have been slow, try
      * the next arbiter, which may be faster. */
     session->renew.in.renew.tries_next =
-        session->state == VERIFYING && session->lease.slow_renewals > 1;
+        session->state == VERIFYING && session->hold.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
         session->renew.needed_by = hf_lease_next_deadline(&session->lease);
-    if (session->state != ACQUIRING) {
-        session->renew.in.renew.holds = &session->hold;
-        session->renew.in.renew.hold_count = 1;
-    }
+    hf_holds_list(&session->holds, &session->renew, &session->listed);
     session->must_renew = false;
     hf_lease_sent(&session->lease);
     submit(session, &session->renew, &session->renew_in_flight, now, wall);
@@ -228,7 +228,7 @@ static void send_release(struct hf_session *session, struct hf_time now,
 {
     set_state(session, RELEASING);
     init_request(session, &session->main, HF_REQUEST_RELEASE);
-    hf_request_set_hold(&session->main, &session->hold);
+    hf_request_set_hold(&session->main, &session->hold.ref);
     session->main.in.hold.last = true;
     session->main.in.hold.result = session->result;
     session->main.in.hold.is_job = session->want.run.started_ms != 0;
@@ -323,7 +323,7 @@ static void enter_held(struct hf_session *session)
 static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
-    if (!hf_lease_needs_renewal(&session->lease, now)) {
+    if (session->hold.state == HF_HOLD_CONFIRMED) {
         enter_held(session);
         return;
     }
@@ -337,13 +337,8 @@ static void handle_granted(struct hf_session *session, struct hf_time now,
     struct hf_request *request = &session->main;
 
     session->ref = request->session;
-    session->hold = (struct hf_hold_ref){
-        .mode = request->in.acquire.mode,
-        .token = request->out.acquire.token,
-    };
-    memcpy(session->hold.key, request->key, sizeof(session->hold.key));
-    memcpy(session->hold.grant, request->out.acquire.grant,
-           sizeof(session->hold.grant));
+    hf_holds_add(&session->holds, &session->hold, request, &session->lease,
+                 now);
     if (session->renew_in_flight)
         hf_lease_cancelled(&session->lease);
     cancel_request(session, &session->renew, &session->renew_in_flight, now,
@@ -411,7 +406,7 @@ static void handle_lost_hold(struct hf_session *session)
     (void)hf_error_set(&session->error, HF_ERR_LOST,
                        "the lock on %s is lost: its lease expired, or somebody "
                        "released it",
-                       session->hold.key);
+                       session->hold.ref.key);
     queue_event(session, HF_SESSION_KILL);
 }
 
@@ -428,46 +423,37 @@ static void handle_failed_renewal(struct hf_session *session,
         queue_event(session, HF_SESSION_DOUBT);
 }
 
+/* Act on a successful renewal in the state VERIFYING. */
+static void handle_verified(struct hf_session *session, struct hf_time now,
+                            struct hf_wall wall)
+{
+    if (session->hold.state == HF_HOLD_CONFIRMED)
+        enter_held(session);
+    else if (session->hold.state == HF_HOLD_GONE)
+        rejoin_queue(session, now, wall);
+    else if (!session->local &&
+             hf_hold_is_too_slow(&session->hold, &session->lease,
+                                 &session->error))
+        close_session(session, HF_SESSION_FAILED, now, wall);
+    else
+        send_renewal(session, now, wall);
+}
+
 static void handle_renewed(struct hf_session *session, struct hf_time now,
                            struct hf_wall wall)
 {
-    const struct hf_request *request = &session->renew;
-    bool must_notify =
-        hf_lease_renewed(&session->lease, request->sent_at,
-                         hf_span_ms(request->out.renew.ttl_ms), now);
+    bool must_notify = hf_holds_renewed(&session->holds, &session->renew,
+                                        &session->lease, now);
 
-    session->ref = request->session;
+    session->ref = session->renew.session;
     if (session->state == ACQUIRING)
         return;
-    if (!session->hold.is_held) {
-        if (session->state == VERIFYING)
-            rejoin_queue(session, now, wall);
-        else
-            handle_lost_hold(session);
-        return;
-    }
-    if (session->state == VERIFYING) {
-        /* The process may have been stalled during this renewal too, so check
-         * the age of the lease again. */
-        if (hf_lease_needs_renewal(&session->lease, now))
-            send_renewal(session, now, wall);
-        else
-            enter_held(session);
-    } else if (must_notify) {
+    if (session->state == VERIFYING)
+        handle_verified(session, now, wall);
+    else if (session->hold.state == HF_HOLD_GONE)
+        handle_lost_hold(session);
+    else if (must_notify)
         queue_event(session, HF_SESSION_RENEWED);
-    }
-}
-
-static bool is_too_slow(struct hf_session *session, struct hf_time now)
-{
-    if (session->state != VERIFYING || session->local ||
-        !hf_lease_is_too_short(&session->lease, session->renew.sent_at, now))
-        return false;
-    (void)hf_error_set(&session->error, HF_ERR_OVERLOADED,
-                       "answers of the arbiter take more than a third of the "
-                       "TTL (%s); use a longer TTL",
-                       hf_duration_print(session->lease.deadline.ttl).text);
-    return true;
 }
 
 static void handle_renew_answer(struct hf_session *session, struct hf_time now,
@@ -475,10 +461,7 @@ static void handle_renew_answer(struct hf_session *session, struct hf_time now,
 {
     switch (session->renew.answer) {
     case HF_ANSWER_DONE:
-        if (is_too_slow(session, now))
-            close_session(session, HF_SESSION_FAILED, now, wall);
-        else
-            handle_renewed(session, now, wall);
+        handle_renewed(session, now, wall);
         return;
     case HF_ANSWER_LOST:
         if (session->state == HELD)
@@ -592,7 +575,7 @@ static bool check_deadline(struct hf_session *session, struct hf_time now)
     if (!session->lease.in_doubt)
         (void)hf_error_set(&session->error, HF_ERR_LOST,
                            "the lease of %s was not renewed in time",
-                           session->hold.key);
+                           session->hold.ref.key);
     queue_event(session, session->lease.verdict == HF_VERDICT_KILL
                              ? HF_SESSION_KILL
                              : HF_SESSION_TERM);
@@ -801,7 +784,7 @@ const struct hf_class *hf_session_rules(const struct hf_session *session)
 
 uint64_t hf_session_token(const struct hf_session *session)
 {
-    return session->hold.token;
+    return session->hold.ref.token;
 }
 
 const char *hf_session_id(const struct hf_session *session)

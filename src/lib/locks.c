@@ -16,18 +16,16 @@
 #include <string.h>
 
 #include "api/wire.h"
-#include "client/lease.h"
+#include "client/holds.h"
 
 enum {
     /* What one hold adds to the size of a renewal request, besides its key. */
     HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
     /*
-     * An acquisition fails when the lock's `delays` reaches this number. A new
-     * grant must be confirmed by a renewal before it is used, and `delays`
-     * counts each renewal that was answered too slowly for that. Once
-     * `wait_until` has passed, `delays` also counts each loss of the session or
-     * of the grant.
+     * An acquisition fails when the lock's `delays` reaches this number. Once
+     * `wait_until` has passed, `delays` counts each loss of the session or of
+     * the grant.
      */
     DELAYS_MAX = 5,
     /* The limit for concurrent releases, each of which needs a connection. */
@@ -55,6 +53,7 @@ struct session {
     char first_key[HF_KEY_SIZE];
     struct hf_session_ref ref;
     struct hf_lease lease;
+    struct hf_holds holds;      /* of its VERIFYING and HELD locks */
     struct hf_error error;      /* why the session could not be opened */
     struct hf_hold_ref *listed; /* the holds listed in the last renewal */
     size_t lock_count;
@@ -82,8 +81,9 @@ struct hf_lock {
     struct hf_lock_state state;
     bool is_leaving; /* hf_lock_release has been called */
     bool is_dropped; /* hf_lock_forget has been called */
-    struct hf_hold_ref hold;
-    uint8_t grant_id[HF_GRANT_ID_SIZE];
+    /* The key, mode and grant id of the acquisition. Its token is 0. */
+    struct hf_hold_ref asked;
+    struct hf_own_hold hold; /* set by the grant */
     struct hf_time wait_until;
     struct hf_time retry_at; /* while PLACING, RELEASING or WITHDRAWING */
     unsigned delays;
@@ -95,8 +95,6 @@ struct hf_lock {
      * only newer sessions.
      */
     uint64_t misdirected;
-    /* This lock's entry in the session's last renewal, or NULL. */
-    const struct hf_hold_ref *listed;
     struct call call;
 };
 
@@ -159,7 +157,7 @@ static void cancel(const struct hf_locks *locks, struct call *call)
 
 static size_t bytes_of(const struct hf_lock *lock)
 {
-    return HOLD_BYTES + strlen(lock->hold.key);
+    return HOLD_BYTES + strlen(lock->asked.key);
 }
 
 /*
@@ -182,7 +180,6 @@ static void leave_session(struct hf_lock *lock)
         lock->session->bytes -= bytes_of(lock);
     }
     lock->session = NULL;
-    lock->listed = NULL;
     lock->stage = lock->state.is_finished ? OVER : PLACING;
 }
 
@@ -222,7 +219,7 @@ static void assign_session(struct hf_lock *lock)
     while (session && !can_join(session, lock))
         session = session->next;
     if (!session)
-        session = new_session(lock->locks, lock->hold.key);
+        session = new_session(lock->locks, lock->asked.key);
     if (!session) {
         (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
         finish(lock, &error);
@@ -244,17 +241,17 @@ static void acquire(struct hf_lock *lock)
     struct hf_span left = hf_time_since(lock->wait_until, now_of(locks));
 
     /* Each acquisition has a new, random grant id (rule S2). */
-    if (locks->sys->random(locks->sys, lock->grant_id, HF_GRANT_ID_SIZE)) {
+    if (locks->sys->random(locks->sys, lock->asked.grant, HF_GRANT_ID_SIZE)) {
         (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE,
                            "cannot get random bytes");
         finish(lock, &request->error);
         leave_session(lock);
         return;
     }
-    memcpy(request->key, lock->hold.key, sizeof(request->key));
-    memcpy(request->in.acquire.grant, lock->grant_id, HF_GRANT_ID_SIZE);
+    memcpy(request->key, lock->asked.key, sizeof(request->key));
+    memcpy(request->in.acquire.grant, lock->asked.grant, HF_GRANT_ID_SIZE);
     request->session = lock->session->ref;
-    request->in.acquire.mode = lock->hold.mode;
+    request->in.acquire.mode = lock->asked.mode;
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     request->in.acquire.holder = locks->options.holder;
     /* We send the WITHDRAW for a cancelled ACQUIRE ourselves. The transport
@@ -273,6 +270,7 @@ static void acquire(struct hf_lock *lock)
 static void begin_withdrawal(struct hf_lock *lock)
 {
     cancel(lock->locks, &lock->call);
+    hf_holds_remove(&lock->session->holds, &lock->hold);
     lock->stage = WITHDRAWING;
 }
 
@@ -291,7 +289,7 @@ static void restart_acquisition(struct hf_lock *lock)
         (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
                            "sessions keep ending before %s is granted; use a "
                            "longer TTL",
-                           lock->hold.key);
+                           lock->asked.key);
         finish(lock, &error);
     }
     begin_withdrawal(lock);
@@ -317,7 +315,7 @@ static void mark_lost(struct hf_lock *lock, struct hf_time deadline,
         (void)hf_error_set(&state->error, HF_ERR_LOST,
                            "the lock on %s is lost: its lease could not be "
                            "renewed in time, or somebody released it",
-                           lock->hold.key);
+                           lock->asked.key);
 }
 
 static void copy_lease(struct hf_lock *lock)
@@ -335,7 +333,7 @@ static void mark_held(struct hf_lock *lock)
 {
     lock->stage = HELD;
     lock->state.is_granted = true;
-    lock->state.token = lock->hold.token;
+    lock->state.token = lock->hold.ref.token;
     memcpy(lock->state.session, lock->session->ref.id, HF_SESSION_ID_SIZE);
     copy_lease(lock);
 }
@@ -364,10 +362,9 @@ static void handle_grant(struct hf_lock *lock)
     struct session *session = lock->session;
 
     session->ref.was_unsure |= request->session.was_unsure;
-    lock->hold.token = request->out.acquire.token;
-    memcpy(lock->hold.grant, request->out.acquire.grant, HF_GRANT_ID_SIZE);
-    if (session->stage != OPEN ||
-        hf_lease_needs_renewal(&session->lease, now_of(lock->locks)))
+    hf_holds_add(&session->holds, &lock->hold, request, &session->lease,
+                 now_of(lock->locks));
+    if (session->stage != OPEN || lock->hold.state != HF_HOLD_CONFIRMED)
         lock->stage = VERIFYING;
     else
         mark_held(lock);
@@ -382,10 +379,10 @@ static void handle_busy(struct hf_lock *lock)
     if (blockers->info_count)
         (void)hf_error_set(
             &error, HF_ERR_BUSY, "%s is taken by %s (pid %u) on %s",
-            lock->hold.key, blockers->infos->who.program,
+            lock->asked.key, blockers->infos->who.program,
             blockers->infos->who.pid, hf_holder_where(&blockers->infos->who));
     else
-        (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken", lock->hold.key);
+        (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken", lock->asked.key);
     finish(lock, &error);
     leave_session(lock);
 }
@@ -425,7 +422,7 @@ static void acquire_answered(struct hf_lock *lock)
         end_session(lock->locks, session, now_of(lock->locks), NULL);
         restart_acquisition(lock);
     } else if (request->is_misdirected &&
-               strcmp(session->first_key, lock->hold.key) != 0) {
+               strcmp(session->first_key, lock->asked.key) != 0) {
         lock->misdirected = session->number;
         leave_session(lock);
     } else {
@@ -505,16 +502,14 @@ static void check_hold(struct hf_lock *lock)
     struct hf_error error;
 
     if (lock->stage == HELD) {
-        if (!lock->listed->is_held)
+        if (lock->hold.state == HF_HOLD_GONE)
             mark_lost(lock, now, NULL);
-    } else if (!lock->listed->is_held) {
+    } else if (lock->hold.state == HF_HOLD_GONE) {
         restart_acquisition(lock);
-    } else if (!hf_lease_needs_renewal(&lock->session->lease, now)) {
+    } else if (lock->hold.state == HF_HOLD_CONFIRMED) {
         mark_held(lock);
-    } else if (++lock->delays >= DELAYS_MAX) {
-        (void)hf_error_set(&error, HF_ERR_OVERLOADED,
-                           "answers of the arbiter take more than a third of "
-                           "the TTL; use a longer TTL");
+    } else if (hf_hold_is_too_slow(&lock->hold, &lock->session->lease,
+                                   &error)) {
         finish(lock, &error);
         begin_withdrawal(lock);
     }
@@ -540,10 +535,9 @@ static void renewal_answered(struct hf_locks *locks, struct session *session)
     } else if (request->answer != HF_ANSWER_DONE) {
         (void)hf_lease_failed(&session->lease, now);
     } else {
-        (void)hf_lease_renewed(&session->lease, request->sent_at,
-                               hf_span_ms(request->out.renew.ttl_ms), now);
+        (void)hf_holds_renewed(&session->holds, request, &session->lease, now);
         for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
-            if (has_hold(lock, session) && lock->listed)
+            if (has_hold(lock, session))
                 check_hold(lock);
         }
     }
@@ -590,24 +584,8 @@ static void dispatch_answer(struct hf_locks *locks,
 
 /* ---- what is due --------------------------------------------------------- */
 
-/*
- * A renewal normally leaves out the holds of locks that are marked as lost.
- * Return whether the next renewal must list them anyway, because the session
- * has no other holds and the list must not be empty (rule L8).
- */
-static bool lists_lost_holds(const struct hf_locks *locks,
-                             const struct session *session)
-{
-    for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
-        if (has_hold(lock, session) && !lock->state.is_lost)
-            return false;
-    }
-    return true;
-}
-
 static void renew(struct hf_locks *locks, struct session *session)
 {
-    bool lists_lost = lists_lost_holds(locks, session);
     struct hf_hold_ref *listed = calloc(session->lock_count, sizeof(*listed));
     struct hf_request *request =
         init_request(locks, &session->call, HF_REQUEST_RENEW);
@@ -617,16 +595,8 @@ static void renew(struct hf_locks *locks, struct session *session)
         return;
     }
     free(session->listed);
-    session->listed = request->in.renew.holds = listed;
-    for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
-        if (lock->session == session)
-            lock->listed = NULL;
-        if (has_hold(lock, session) && (lists_lost || !lock->state.is_lost)) {
-            lock->listed = listed;
-            *listed++ = lock->hold;
-            request->in.renew.hold_count++;
-        }
-    }
+    session->listed = listed;
+    hf_holds_list(&session->holds, request, listed);
     request->session = session->ref;
     request->needed_by = hf_lease_next_deadline(&session->lease);
     hf_lease_sent(&session->lease);
@@ -683,12 +653,9 @@ static void send_release(struct hf_lock *lock)
         init_request(locks, &lock->call,
                      withdraws ? HF_REQUEST_WITHDRAW : HF_REQUEST_RELEASE);
 
-    hf_request_set_hold(request, &lock->hold);
     request->needed_by = hf_deadline_kill_at(&session->lease.deadline);
-    if (withdraws) {
-        memcpy(request->in.hold.grant, lock->grant_id, HF_GRANT_ID_SIZE);
-        request->in.hold.token = 0;
-    } else {
+    hf_request_set_hold(request, withdraws ? &lock->asked : &lock->hold.ref);
+    if (!withdraws) {
         request->session = session->ref;
         /*
          * The release of the last lock also closes the session at the arbiter,
@@ -869,8 +836,8 @@ struct hf_lock *hf_locks_acquire(struct hf_locks *locks, const char *key,
     if (!lock)
         return NULL;
     lock->locks = locks;
-    snprintf(lock->hold.key, sizeof(lock->hold.key), "%s", key);
-    lock->hold.mode = mode;
+    snprintf(lock->asked.key, sizeof(lock->asked.key), "%s", key);
+    lock->asked.mode = mode;
     lock->wait_until = hf_time_add(now_of(locks), hf_span_ms(wait_ms));
     lock->next = locks->all;
     locks->all = lock;
@@ -881,6 +848,7 @@ void hf_lock_release(struct hf_lock *lock)
 {
     lock->is_leaving = true;
     if (lock->stage == HELD) {
+        hf_holds_remove(&lock->session->holds, &lock->hold);
         lock->stage = RELEASING;
     } else if (lock->stage == ACQUIRING || lock->stage == VERIFYING) {
         begin_withdrawal(lock);
