@@ -164,13 +164,6 @@ void reply_error(struct replier *replier, struct hf_exchange *exchange,
     send_body(replier, exchange, status, &body);
 }
 
-/* The Go and Python clients of 0.9.0 take a 409 or 412 with a code for an
- * outage. Unlike most HTTP clients, they send no Accept header. */
-static bool accepts_every_code(const struct hf_exchange *exchange)
-{
-    return hf_http_header(exchange->request, "Accept") != NULL;
-}
-
 void reply_answer(struct replier *replier, struct hf_exchange *exchange,
                   int status, const struct hf_request *request)
 {
@@ -181,7 +174,7 @@ void reply_answer(struct replier *replier, struct hf_exchange *exchange,
 
     if (!status)
         status = usual_status;
-    if (!err && accepts_every_code(exchange))
+    if (!err)
         err = hf_wire_add_code(request, status, &body);
     if (err) {
         hf_buf_clear(&body);

@@ -148,7 +148,6 @@ func (e *endpoint) roundTrip(ctx context.Context, pool *http.Transport, r reques
 	if err != nil {
 		return nil, err
 	}
-	message.Header.Set("Accept", "application/json, application/problem+json")
 	if body != nil {
 		message.Header.Set("Content-Type", "application/json")
 	}

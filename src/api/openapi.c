@@ -440,7 +440,7 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
         add_answer(json, kind, "202",
                    "Still waiting: ask again with the same grant id.");
         add_answer(json, kind, "409",
-                   "Others have the key. With an Accept header, the answer "
+                   "Others have the key. The answer "
                    "also has the code busy.");
     } else if (kind == HF_REQUEST_RELEASE || !hf_wire_rows[kind].out->name) {
         add_answer(json, kind, "204", "Done.");
@@ -449,7 +449,7 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
     }
     if (kind == HF_REQUEST_RELEASE)
         add_answer(json, kind, "412",
-                   "There is no such hold. With an Accept header, the answer "
+                   "There is no such hold. The answer "
                    "also has the code not-held.");
     if (kind == HF_REQUEST_MAP_MOVE || kind == HF_REQUEST_EPOCH_ADVANCE)
         add_answer(json, kind, "412", "The record has changed meanwhile.");

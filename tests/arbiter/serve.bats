@@ -27,7 +27,7 @@ has_code() {
     [ "$(python3 -c 'import json, sys; print(json.load(sys.stdin).get("code"))' <"$D/body")" = "$1" ]
 }
 
-@test "L59: 409 and 412 have a code, except for the Go and Python clients of 0.9.0" {
+@test "L59: 409 and 412 have a code" {
     arbiter_start
     answers 201 POST /v1/locks/a/b
     answers 409 POST /v1/locks/a/b
@@ -35,10 +35,6 @@ has_code() {
     answers 412 DELETE '/v1/locks/a/free?token=1'
     has_code not-held
     answers 202 POST /v1/locks/a/b "$(printf '{"wait_ms":60000,"grant":"%032d"}' 1)"
-    has_code None
-    answers 409 POST /v1/locks/a/b '' -H Accept:
-    has_code None
-    answers 412 DELETE '/v1/locks/a/free?token=1' '' -H Accept:
     has_code None
 }
 

@@ -25,23 +25,22 @@ DROP = None  # a rule returns this to close the connection without an answer
 UNAVAILABLE = 503, {"title": "unavailable", "status": 503, "code": "unavailable", "detail": "test"}
 
 
-def ask_over(connection, method, target, body, accept=None):
+def ask_over(connection, method, target, body):
     """Returns the status and the members of the answer."""
     try:
-        headers = {"Accept": accept} if accept else {}
-        connection.request(method, target, json.dumps(body) if body else None, headers)
+        connection.request(method, target, json.dumps(body) if body else None)
         response = connection.getresponse()
         return response.status, json.loads(response.read() or "{}")
     finally:
         connection.close()
 
 
-def ask(path, method, target, body=None, accept=None):
+def ask(path, method, target, body=None):
     """Sends a request to the arbiter on the Unix socket `path`."""
     connection = http.client.HTTPConnection("arbiter")
     connection.sock = socket.socket(socket.AF_UNIX)
     connection.sock.connect(path)
-    return ask_over(connection, method, target, body, accept)
+    return ask_over(connection, method, target, body)
 
 
 class Exchange:
@@ -64,7 +63,6 @@ class Exchange:
         self.number = 0  # counts the requests of this kind, from 1
         self.answer = None  # the answer that the client gets
         self.answered_at = None  # when the case's rule has returned that answer
-        self._accept = handler.headers.get("Accept")
         self._arbiter = handler.server.arbiter
 
     def describe(self):
@@ -76,7 +74,7 @@ class Exchange:
 
     def forward(self):
         try:
-            return ask(self._arbiter, self.method, self.target, self.body, self._accept)
+            return ask(self._arbiter, self.method, self.target, self.body)
         except (OSError, http.client.HTTPException):
             return DROP
 

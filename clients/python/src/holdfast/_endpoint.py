@@ -144,7 +144,6 @@ class Endpoint:
         return httpx.Request(
             request.method,
             f"{base}/v1/{quote(request.path)}",
-            headers={"Accept": "application/json, application/problem+json"},
             params=None if has_body else members,
             json=members if has_body else None,
         )
