@@ -250,6 +250,16 @@ END
     is_free
 }
 
+@test "background work that SIGTERM cuts short is no success, and a SIGKILL is reported" {
+    begins --grace 1s -- sh -c "trap '' TERM; sleep 300 &"
+    within 30 grep -q 'still running' err
+    kill -TERM "$started"
+    ended "$started"
+    [ "$status" = 143 ]
+    grep 'sent SIGKILL; --grace' err
+    lockctl jobs --failed | grep SIGTERM
+}
+
 @test "the next job starts only after the first one has cleaned up" {
     cat >job <<END
 #!/bin/sh

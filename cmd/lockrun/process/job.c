@@ -216,6 +216,17 @@ static void forward_signal(struct job *job, const struct arrived *arrived,
         forward_to_command(job, number);
 }
 
+/* A signal ends the work that the command has left in the background. That work
+ * is unfinished, so the job has not succeeded, even if the command has. */
+static void interrupt_leftovers(struct job *job, int number, struct hf_time now)
+{
+    if (job->has_leftovers && !job->status) {
+        job->status = 128 + number;
+        job->died_of = number;
+    }
+    job_end(job, now);
+}
+
 void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now)
 {
@@ -234,7 +245,7 @@ void job_signal(struct job *job, const struct arrived *arrived,
     if (!job->has_ended)
         forward_signal(job, arrived, now);
     else if (must_end_leftovers(job))
-        job_end(job, now);
+        interrupt_leftovers(job, number, now);
     else
         signal_all(job, number,
                    arrived->reached_group ? TREE_OTHER_GROUPS : TREE_ALL);
@@ -484,6 +495,14 @@ static void report_detached(struct job *job)
         job_report_leftovers(job);
 }
 
+static void kill_after_grace(struct job *job, struct hf_time now)
+{
+    if (job->has_end_request && !job->is_gone)
+        say(job->say, "the rest of the job has not ended in time: sent "
+                      "SIGKILL; --grace allows more time");
+    job_kill(job, HF_TIME_NEVER, now);
+}
+
 void job_tick(struct job *job, struct hf_time now)
 {
     guardian_tick(&job->guardian, now);
@@ -492,7 +511,7 @@ void job_tick(struct job *job, struct hf_time now)
         continue_stopped(job);
     if (job->is_terminating && !job->is_killed &&
         hf_time_reached(job->kill_at, now))
-        job_kill(job, HF_TIME_NEVER, now);
+        kill_after_grace(job, now);
     if (job->is_killed && hf_time_reached(job->retry_at, now)) {
         job_kill(job, HF_TIME_NEVER, now);
         job_handle_changes(job, now);
