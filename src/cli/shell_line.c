@@ -16,6 +16,10 @@
 /* The commands that do not tell what a line is for. */
 #define PREPARATIONS                                                           \
     ". source cd test command exit export set umask for case esac fi done"
+/* The programs that run their arguments as a command. */
+#define WRAPPERS                                                               \
+    "chronic command env ionice nice nohup runuser sudo time timeout"
+#define SHELLS "ash bash dash ksh sh zsh"
 
 enum { NESTING_MAX = 32 };
 
@@ -97,6 +101,10 @@ bool shell_scan_next(struct shell_scan *scan)
         scan->kind = kind_of_word(scan);
         scan->has_program |= scan->kind == SHELL_PROGRAM;
     }
+    if (scan->kind == SHELL_PROGRAM)
+        scan->is_wrapped = shell_scan_is(scan, WRAPPERS);
+    else if (shell_scan_is(scan, "-v")) /* as in `command -v lockrun` */
+        scan->is_wrapped = false;
     scan->rest = at + scan->size;
     return true;
 }
@@ -119,6 +127,44 @@ static struct name base_name(const struct shell_scan *scan)
 bool shell_scan_is(const struct shell_scan *scan, const char *words)
 {
     return hf_word_index(words, " ", base_name(scan).text) >= 0;
+}
+
+bool shell_scan_runs(const struct shell_scan *scan, const char *programs)
+{
+    return (scan->kind == SHELL_PROGRAM ||
+            (scan->kind == SHELL_WORD && scan->is_wrapped)) &&
+           shell_scan_is(scan, programs);
+}
+
+static bool line_runs(const char *line, const char *programs)
+{
+    struct shell_scan scan = {.rest = line};
+
+    while (shell_scan_next(&scan)) {
+        if (shell_scan_runs(&scan, programs))
+            return true;
+    }
+    return false;
+}
+
+static bool word_is(const char *word, const char *words)
+{
+    return shell_scan_is(
+        &(struct shell_scan){.text = word, .size = strlen(word)}, words);
+}
+
+bool shell_command_runs(char *const *argv, const char *programs)
+{
+    bool is_wrapped = word_is(argv[0], WRAPPERS);
+
+    do {
+        if (word_is(argv[0], programs))
+            return true;
+        if (word_is(argv[0], SHELLS) && argv[1] && argv[2] &&
+            strcmp(argv[1], "-c") == 0)
+            return line_runs(argv[2], programs);
+    } while (is_wrapped && *++argv);
+    return false;
 }
 
 void shell_line_programs(const char *line, char *to, size_t size)

@@ -22,6 +22,7 @@ enum shell_token_kind {
 struct shell_scan {
     const char *rest;
     bool has_program; /* The current command's program has been found. */
+    bool is_wrapped;  /* That program runs its arguments, as nice does. */
     /* The current token. Its text points into the line, and has its quotes. */
     enum shell_token_kind kind;
     const char *text;
@@ -35,6 +36,15 @@ bool shell_scan_next(struct shell_scan *scan);
 /* Return whether the current token is one of `words`, which are separated by
  * blanks. A directory before the token does not count. */
 bool shell_scan_is(const struct shell_scan *scan, const char *words);
+
+/* Like shell_scan_is, but the token must also be a program, or an argument of a
+ * program such as nice that runs its arguments. */
+bool shell_scan_runs(const struct shell_scan *scan, const char *programs);
+
+/* Return whether a command plainly runs one of `programs`: directly, through a
+ * program such as nice, or in the line of a shell's -c. `argv` ends with NULL.
+ */
+bool shell_command_runs(char *const *argv, const char *programs);
 
 /*
  * Write the names of the line's programs to `to`, as in "pg_dump, gzip", as far

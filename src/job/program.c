@@ -15,9 +15,6 @@
 static const char *const front_ends[] = {
     "docker", "podman", "nerdctl", "kubectl", "systemd-run", "ssh",
     "at",     "batch",  "tmux",    "screen",  NULL};
-/* Programs that run their command as another user. */
-static const char *const user_changers[] = {"sudo", "doas", "su", "pkexec",
-                                            NULL};
 
 const char *program_next(const char *folders, const char *name,
                          char path[PATH_MAX])
@@ -260,9 +257,9 @@ bool program_runs_work_elsewhere(const char *absolute)
     return is_one_of(absolute, front_ends);
 }
 
-bool program_changes_user(const char *absolute)
+bool program_is_setsid(const char *absolute)
 {
-    return is_one_of(absolute, user_changers);
+    return is_one_of(absolute, (const char *const[]){"setsid", NULL});
 }
 
 /* Whether the argument names a regular file, such as the script of an

@@ -74,8 +74,7 @@ void program_describe(const struct program *program, char *const *argv,
 /* Whether the program is known to start its work outside of our process tree,
  * where our signals do not reach it. Examples are docker, ssh and at. */
 bool program_runs_work_elsewhere(const char *absolute);
-/* Whether the program is known to run its work as another user, as sudo does.
- */
-bool program_changes_user(const char *absolute);
+/* Whether the program is setsid(1). */
+bool program_is_setsid(const char *absolute);
 
 #endif

@@ -35,16 +35,36 @@ static void exit_at_signal(int number)
     _exit(128 + number);
 }
 
+static void fill_with_all_but_faults(sigset_t *set)
+{
+    sigfillset(set);
+    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
+        sigdelset(set, faults[i]);
+}
+
 /* The kernel discards a signal to pid 1 that is neither handled nor blocked. So
  * until signals_capture, a container's stop signal needs a handler. */
 static void handle_end_requests(void)
 {
     const struct sigaction action = {.sa_handler = exit_at_signal};
+    sigset_t handled;
 
+    fill_with_all_but_faults(&handled);
     for (int number = 1; number < NSIG; number++) {
-        if (signal_requests_end(number) && !is_ignored(number))
+        if (sigismember(&handled, number) == 1 && signal_ends(number) &&
+            !is_ignored(number))
             sigaction(number, &action, NULL);
     }
+}
+
+/* Until signals_capture, the kernel reaps the orphans that pid 1 inherits. */
+static void reap_automatically(void)
+{
+    struct sigaction action;
+
+    sigaction(SIGCHLD, NULL, &action);
+    action.sa_flags |= SA_NOCLDWAIT;
+    sigaction(SIGCHLD, &action, NULL);
 }
 
 void signals_begin(struct signals *signals)
@@ -55,8 +75,10 @@ void signals_begin(struct signals *signals)
     for (size_t i = 0; i < WRITE_SIGNAL_COUNT; i++)
         sigaddset(&blocked, write_signals[i]);
     sigprocmask(SIG_BLOCK, &blocked, &signals->given);
-    if (getpid() == 1)
+    if (getpid() == 1) {
         handle_end_requests();
+        reap_automatically();
+    }
 }
 
 void signals_restore(const struct signals *signals)
@@ -81,9 +103,7 @@ bool signals_capture(struct signals *signals)
     struct sigaction former;
     sigset_t taken;
 
-    sigfillset(&taken);
-    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
-        sigdelset(&taken, faults[i]);
+    fill_with_all_but_faults(&taken);
     sigprocmask(SIG_SETMASK, &taken, NULL);
     /* If SIGCHLD were ignored, the kernel would discard the job's exit
      * status. */

@@ -117,7 +117,9 @@ static int become_command(void *argument)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != child->parent)
         return 127;
-    if (spawn->has_own_group)
+    /* setsid(1) makes a group itself. As the leader of one, it would fork and
+     * exit at once, and its program could then be taken for a daemon. */
+    if (spawn->has_own_group && !program_is_setsid(spawn->program->absolute))
         (void)setpgid(0, 0);
     activation_set_pid(spawn->activation, getpid());
     pass_to_command(spawn->session_fd);

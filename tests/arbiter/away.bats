@@ -196,7 +196,7 @@ END
     break_store
     starts short --key t/n/short -w 1s -- touch ran.short
     short=$started
-    starts stopped --key t/n/stopped --verbose --restart -w forever -- touch ran.stopped
+    starts stopped --key t/n/stopped --verbose --on-failure='touch hooked' -w forever -- touch ran.stopped
     stopped=$started
     starts slot --key t/n/slot --verbose --slots=2 -w 10m -- touch ran.slot
     slot=$started
@@ -207,6 +207,7 @@ END
     kill "$stopped"
     ended "$stopped"
     [ "$status" = 143 ]
+    [ -e hooked ]
     mend_store
     wait "$slot"
     wait "$started"

@@ -105,6 +105,38 @@ needs_containers() { "${CONTAINER[@]}" true 2>/dev/null || skip 'no pid namespac
     [ "$status" = 143 ]
 }
 
+@test "L08: as pid 1, lockrun reaps orphans and obeys SIGHUP before it has asked for the key" {
+    needs_containers
+    "${CONTAINER[@]}" env --default-signal=HUP "${L[@]}" --jitter 24h --verbose -- sleep 300 2>err 3>&- &
+    started=$!
+    pids+=("$started")
+    within 10 grep -q 'starting in' err
+    init=$(pgrep -P "$started")
+    nsenter --pid --target "$init" sh -c 'sleep 300 &' 3>&-
+    orphan=$(pgrep -P "$init")
+    kill -9 "$orphan"
+    within 10 test ! -e "/proc/$orphan"
+    kill -HUP "$init"
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 129 ]
+}
+
+@test "SIGTERM and SIGCONT, as timeout sends them, end a script whose child is stopped" {
+    detached "${L[@]}" -- sh -c 'trap "exit 3" TERM; sh -c "echo \$\$ >child; touch up; kill -STOP \$\$"'
+    within 10 grep -q stopped "/proc/$(cat child)/status"
+    kill -TERM "$started"
+    kill -CONT "$started"
+    within 10 gone "$started"
+    ended "$started"
+    [ "$status" = 3 ]
+}
+
+@test "setsid as the command does not detach from its lock" {
+    runs setsid --wait "${L[@]}" --leftover=leave -- setsid sh -c 'exit 3'
+    [ "$status" = 3 ]
+}
+
 @test "L08: as pid 1, lockrun reaps orphans while it waits for the key" {
     needs_containers
     holds a t/n/k

@@ -390,6 +390,15 @@ END
     ! grep -q 'has ended\|killed' err
 }
 
+@test "L02: sudo is also noticed in a line and behind nice, but not as an argument" {
+    [ "$(id -u)" = 0 ] || skip 'only root can change the user'
+    ln -s /bin/true sudo
+    chown 65534:65534 . store
+    SHELL=/bin/sh as_nobody "${L[@]}" -c 'cd . && ./sudo job' 2>&1 | grep 'sudo lockrun'
+    as_nobody "${L[@]}" -- nice -n 1 ./sudo job 2>&1 | grep 'sudo lockrun'
+    [ -z "$(as_nobody "${L[@]}" -- sh -c 'true sudo' 2>&1)" ]
+}
+
 @test "L02: sudo causes a warning at the start, and one line for all that cannot be stopped" {
     [ "$(id -u)" = 0 ] || skip 'only root can make a setuid program'
     cat >sudo.c <<'END'

@@ -12,10 +12,6 @@
 #include "base/words.h"
 #include "cli/shell_line.h"
 
-/* The programs that run their arguments as a command. */
-#define WRAPPERS                                                               \
-    "chronic command env ionice nice nohup runuser sudo time timeout"
-
 struct search {
     cron_mistake_fn *report;
     void *context;
@@ -28,19 +24,11 @@ struct search {
  * none. Sets *is_piped_into if that call reads another program's output. */
 static bool find_lockrun(struct shell_scan *scan, bool *is_piped_into)
 {
-    bool is_wrapped = false;
-
     *is_piped_into = false;
     while (shell_scan_next(scan)) {
         if (scan->kind == SHELL_SEPARATOR)
             *is_piped_into = shell_scan_is(scan, "|");
-        if (scan->kind == SHELL_PROGRAM)
-            is_wrapped = shell_scan_is(scan, WRAPPERS);
-        else if (shell_scan_is(scan, "-v")) /* as in `command -v lockrun` */
-            is_wrapped = false;
-        if ((scan->kind == SHELL_PROGRAM ||
-             (scan->kind == SHELL_WORD && is_wrapped)) &&
-            shell_scan_is(scan, "lockrun"))
+        if (shell_scan_runs(scan, "lockrun"))
             return true;
     }
     return false;

@@ -53,7 +53,12 @@ void run_list_slots(struct run *run)
     slots_list_request(&run->fsm.slots, &list);
     has_failed = hf_call(run->sys, run->fsm.transport, &list, &error) ||
                  slots_filter_list(&run->fsm.slots, &list, &error);
-    run_read_clocks(run);
+    /* The call may have been long, and its failure may end the run. */
+    run_take_signal(run);
+    if (run->fsm.phase != PHASE_CHOOSING_SLOT) {
+        hf_request_clear(&list);
+        return;
+    }
     /* Check whether we run inside a job that already holds one of these slots.
      * We must not wait then: if the job in each slot waited for a further slot,
      * none of the jobs would ever end. */

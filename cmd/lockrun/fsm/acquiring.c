@@ -111,6 +111,7 @@ void fsm_open_session(struct fsm *fsm, const struct hf_session_options *given)
 
 static void handle_rules(struct fsm *fsm)
 {
+    fsm->retry_until = HF_TIME_NEVER;
     if (fsm->slots.count) {
         fsm_move(fsm, PHASE_CHOOSING_SLOT);
         return;
@@ -253,6 +254,12 @@ static bool begins_to_wait(const struct fsm *fsm)
 
 static void handle_no_event(struct fsm *fsm)
 {
+    if (hf_time_reached(fsm->retry_until, fsm->now)) {
+        struct hf_error last = fsm->error;
+
+        fsm_fail(fsm, &last);
+        return;
+    }
     if (!renew_turns(fsm))
         return;
     if (fsm->phase == PHASE_CHOOSING_SLOT &&
@@ -413,6 +420,9 @@ void fsm_step_failed(struct fsm *fsm)
         int64_t pause_ms = RETRY_MS + (int64_t)(fsm->random % RETRY_MS);
 
         fsm->resume_at = hf_time_add(fsm->now, hf_span_ms(pause_ms));
+        fsm->retry_until = hf_time_add(fsm->began_at, fsm->options->wait.span);
+        fsm->error = *hf_session_error(fsm->session);
+        fsm_emit(fsm, ACTION_CAPTURE_SIGNALS);
         fsm_emit(fsm, ACTION_REPORT_RETRY);
         fsm_move(fsm, PHASE_CONNECTING);
     } else {

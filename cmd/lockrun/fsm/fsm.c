@@ -17,6 +17,7 @@ void fsm_init(struct fsm *fsm, const struct lockrun_options *options)
         .phase = PHASE_NEW,
         .resume_at = {INT64_MIN},
         .began_at = HF_TIME_NEVER,
+        .retry_until = HF_TIME_NEVER,
         .max_run_at = HF_TIME_NEVER,
     };
 }
@@ -192,6 +193,8 @@ struct hf_time fsm_wake_at(const struct fsm *fsm)
     at = hf_session_wake_at(fsm->session);
     if (fsm_is_acquiring(fsm))
         at = hf_time_min(at, turns_wake_at(&fsm->turns));
+    if (fsm->phase == PHASE_READING_RULES)
+        at = hf_time_min(at, fsm->retry_until);
     if (fsm->phase == PHASE_CHOOSING_SLOT)
         at = hf_time_min(at, fsm->slots.poll_at);
     if (fsm->phase == PHASE_RUNNING)

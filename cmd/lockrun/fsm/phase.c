@@ -11,7 +11,7 @@ void fsm_move(struct fsm *fsm, enum phase to)
         [PHASE_NEW] = TO(CONNECTING) | TO(ENDING),
         [PHASE_CONNECTING] = TO(READING_RULES) | TO(ENDING),
         [PHASE_READING_RULES] = TO(NAMING) | TO(CHOOSING_SLOT) | TO(FAILED) |
-                                TO(CONNECTING) | TO(LEAVING),
+                                TO(CONNECTING) | TO(LEAVING) | TO(ENDING),
         [PHASE_NAMING] = TO(ASKING) | TO(CHOOSING_SLOT) | TO(ENDING),
         [PHASE_CHOOSING_SLOT] = TO(ASKING) | TO(LEAVING) | TO(ENDING),
         [PHASE_ASKING] = TO(GRANTED) | TO(REFUSED) | TO(FAILED) |

@@ -113,6 +113,11 @@ static void continue_termination(struct job *job, struct hf_time now)
 /* Handles a SIGCONT that lockrun has received. */
 static void forward_continue(struct job *job, struct hf_time now)
 {
+    /* timeout(1) sends SIGCONT after SIGTERM, so that stopped processes act on
+     * it. So it goes to all who got the SIGTERM. */
+    if (job->signalled_group == job->pid &&
+        tree_signal_group(&job->tree, SIGCONT))
+        return;
     if (!job->has_stopped_self) {
         (void)tree_signal_job(&job->tree, SIGCONT);
         return;
@@ -220,7 +225,7 @@ static void forward_signal(struct job *job, const struct arrived *arrived,
  * is unfinished, so the job has not succeeded, even if the command has. */
 static void interrupt_leftovers(struct job *job, int number, struct hf_time now)
 {
-    if (job->has_leftovers && !job->status) {
+    if (!job->status) {
         job->status = 128 + number;
         job->died_of = number;
     }

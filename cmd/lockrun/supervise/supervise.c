@@ -14,6 +14,7 @@
 
 #include "base/duration.h"
 #include "base/hex.h"
+#include "cli/shell_line.h"
 #include "cmd/lockrun/messages/mailed.h"
 #include "cmd/lockrun/process/clock_watch.h"
 #include "cmd/lockrun/process/ending_signal.h"
@@ -156,10 +157,10 @@ static void warn_of_work_elsewhere(const struct run *run)
 static void warn_of_other_user(const struct run *run)
 {
     say(&run->say,
-        "%s starts processes that lockrun may not be permitted to kill, so "
+        "sudo and its like start processes that lockrun may not be permitted "
+        "to kill, so "
         "they can outlive the lock: change the user first, as in \"sudo "
-        "lockrun ...\"",
-        run->program.name);
+        "lockrun ...\"");
 }
 
 static int start_job(struct run *run)
@@ -208,7 +209,8 @@ static int start_job(struct run *run)
     if (program_runs_work_elsewhere(run->program.absolute) &&
         !is_output_mailed())
         warn_of_work_elsewhere(run);
-    if (program_changes_user(run->program.absolute) && geteuid() != 0)
+    if (shell_command_runs(run->options->command, "doas pkexec su sudo") &&
+        geteuid() != 0)
         warn_of_other_user(run);
     if (run->options->output == OUTPUT_ON_FAILURE)
         spawn.output_fd = output_start(&run->output, &run->say);
