@@ -117,6 +117,10 @@ func periodStart(period time.Duration, at time.Time) time.Time {
 	case period == Month:
 		return firstMoment(local.Truncate(Day).AddDate(0, 0, 1-local.Day()), at.Location())
 	default:
+		// After the clocks were put back, the following period may have begun already.
+		if next := firstMoment(local.Truncate(period).Add(period), at.Location()); !next.After(at) {
+			return next
+		}
 		// Truncate counts from the zero Time, which is the beginning of a Monday.
 		return firstMoment(local.Truncate(period), at.Location())
 	}

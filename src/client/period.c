@@ -52,6 +52,16 @@ static int64_t first_moment(int64_t local)
     return at;
 }
 
+/* After the clocks were put back, the span that follows the local time may have
+ * begun already. */
+static int64_t start_of_long_span(int64_t length, int64_t at)
+{
+    int64_t local_start = round_down(at + offset_at(at), length);
+    int64_t next = first_moment(local_start + length);
+
+    return next <= at ? next : first_moment(local_start);
+}
+
 static int64_t start_of_long_period(int64_t period_ms, int64_t at)
 {
     struct tm date = local_date(at);
@@ -63,7 +73,7 @@ static int64_t start_of_long_period(int64_t period_ms, int64_t at)
     else if (period_ms == HF_PERIOD_WEEK)
         days_back = (date.tm_wday + 6) % 7;
     else
-        return first_moment(round_down(local, period_ms / 1000));
+        return start_of_long_span(period_ms / 1000, at);
     return first_moment(round_down(local, DAY) - days_back * DAY);
 }
 

@@ -302,3 +302,11 @@ cat out err
 grep 'user 4 .*is left out: .*Permission denied' err
 END
 }
+
+@test "a job with a period is told if a private /var/tmp makes it forget its runs" {
+    runs inside 'for run in 1 2; do
+        mount -t tmpfs -o mode=1777 private /var/tmp
+        setpriv --reuid 65534 --regid 65534 --clear-groups "$1" --once-per=day -- true
+    done' "$command"
+    [[ $status == 0 && $output == *'earlier runs of this period are not known; set HOLDFAST_STORE'* ]]
+}

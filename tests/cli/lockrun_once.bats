@@ -111,6 +111,13 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
 }
 
 # bats test_tags=embedded:files
+@test "a period that has begun does not end when the clocks are put back" {
+    export TZ=EST5EDT,M3.2.0,M11.1.0
+    at 2027-11-07T04:00Z 90m
+    at 2027-11-07T06:10Z 90m
+    is_skipped at 2027-11-07T06:40Z 90m
+}
+
 @test "a clock that has been corrected blocks no period that begins five minutes later" {
     for wrong in 2027-03-01T12:01Z 2027-03-01T13:00Z 2028-03-01T12:00Z 2026-03-01T12:00Z; do
         for way in -n --until-success; do

@@ -156,7 +156,9 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
     /* The answer to a duplicate names no holder. Ask for the holders only
      * inside a job, since most runs of a fleet are duplicates. */
     if (busy->out.acquire.is_duplicate)
-        return getenv("LOCK_KEY") && nested_look_up(run, outer);
+        return (getenv("LOCK_KEY") ||
+                is_ancestor((pid_t)busy->out.acquire.earlier.pid)) &&
+               nested_look_up(run, outer);
     if (busy->out.acquire.blockers.info_count == 0)
         return false;
     *outer = busy->out.acquire.blockers.infos[0];

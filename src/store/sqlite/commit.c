@@ -21,6 +21,7 @@
 #include "store/sqlite/store_lock.h"
 #include "store/sqlite/superblock.h"
 #include "store/sqlite/wake.h"
+#include "store/sqlite/answer.h"
 
 /*
  * Announce the changes of the open transaction: in the commit record, in the
@@ -146,6 +147,13 @@ void hf_sqlite_sync(struct hf_sqlite *sq)
     const int fds[] = {sq->db_file.fd, sq->journal_fd, sq->folder_fd};
     int got = 0;
 
+    if (sq->is_in_new_folder)
+        hf_db_notify(&sq->db,
+                     "%s is in a new directory, as with PrivateTmp, so earlier "
+                     "runs of this period are not known; set HOLDFAST_STORE to "
+                     "a file that lasts",
+                     sq->db.path);
+    sq->is_in_new_folder = false;
     for (size_t i = 0; !got && i < sizeof(fds) / sizeof(fds[0]); i++)
         got = sq->sys->fsync(sq->sys, fds[i]);
     sq->db.is_unknown =

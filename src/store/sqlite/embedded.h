@@ -205,6 +205,9 @@ struct hf_sqlite {
     /* Since the last recovery, a damaged or foreign database was moved aside
      * (hf_sqlite_quarantine in files.h). */
     bool has_quarantined;
+    /* The last recovery has created the database, and the jobs before it used
+     * one in another directory. Cleared when that has been reported. */
+    bool is_in_new_folder;
 
     /* when to check the watches even without a wake-up */
     struct hf_time poll_at;

@@ -579,6 +579,7 @@ static void report_recovery(struct hf_sqlite *sq, const struct plan *plan)
                          : ".mark was lost and the clock cannot be trusted",
                      (unsigned int)plan->epoch_min);
     sq->has_quarantined = false;
+    sq->is_in_new_folder = plan->has_other_folder && !plan->db_ok;
 }
 
 static void repair(struct hf_sqlite *sq, struct plan *plan)

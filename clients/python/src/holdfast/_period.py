@@ -42,7 +42,9 @@ def period_start(period: int, at: int) -> int:
         return _first_moment(midnight - (date.tm_mday - 1) * _DAY)
     if period == _WEEK:
         return _first_moment(midnight - date.tm_wday * _DAY)
-    return _first_moment(local - local % period)
+    # After the clocks were put back, the following period may have begun already.
+    following = _first_moment(local - local % period + period)
+    return following if following <= at else _first_moment(local - local % period)
 
 
 def _offset_at(at: int) -> int:
