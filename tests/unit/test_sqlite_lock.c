@@ -737,16 +737,21 @@ static void a_reader_reports_an_interrupted_commit(void **state)
 static void
 a_renewal_and_its_read_need_no_store_lock_but_miss_nothing(void **state)
 {
-    static const char *const keys[] = {"plain", "held"};
+    static const char *const keys[] = {HF_STORE_EPOCH_KEY, "held"};
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
     struct hf_store *other = lab_open(lab);
     hf_lease_id lease = lab_hold(lab, holder, "held");
 
-    (void)lab_put(lab, other, "plain", 0);
+    (void)lab_put(lab, other, HF_STORE_EPOCH_KEY, 0);
+    (void)lab_put(lab, other, "job", 0);
     for (size_t i = 0; i < 2; i++) {
         uint64_t changed = lab_changed(lab, holder, keys[i]);
 
+        /* Other keys without a lease must not disturb the cache. */
+        (void)lab_changed(lab, holder, "job");
+        assert_int_equal(lab_release(lab, other, "job"), HF_OUTCOME_COMMITTED);
+        (void)lab_put(lab, other, "job", 0);
         (void)lab_hold(lab, other, i ? "one" : "two");
         sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
         assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
