@@ -118,6 +118,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
     is_skipped at 2027-11-07T06:40Z 90m
 }
 
+# bats test_tags=embedded:files
 @test "a clock that has been corrected blocks no period that begins five minutes later" {
     for wrong in 2027-03-01T12:01Z 2027-03-01T13:00Z 2028-03-01T12:00Z 2026-03-01T12:00Z; do
         for way in -n --until-success; do
