@@ -245,6 +245,15 @@ static void resume_if_stopped(pid_t child)
         (void)kill(child, SIGCONT);
 }
 
+/* Whether the child has exited. It is left for the main loop to reap. */
+static bool has_exited(pid_t child)
+{
+    siginfo_t info = {.si_pid = 0};
+
+    return !waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT) &&
+           info.si_pid;
+}
+
 /*
  * Watches a forked child until `fd` reports that execve() has succeeded or
  * failed. If the deadline comes first, or lockrun exits, kills the child, so
@@ -270,7 +279,7 @@ static void watch_start(void *context, int fd, pid_t child)
             drain_signals(guard);
         /* execve() has succeeded or failed. From now on, the main loop reports
          * what the command does. */
-        if (ready[0].revents)
+        if (ready[0].revents || has_exited(child))
             return;
         resume_if_stopped(child);
         if (!page->was_late &&

@@ -232,7 +232,7 @@ static int spawn_with_fork(struct spawn_child *child, pid_t *pid,
      * where the child would overwrite it with 0. */
     pid_t created;
 
-    if (pipe2(ends, O_CLOEXEC))
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK))
         return errno;
     child->errno_fd = ends[1];
     *exec_errno = 0;
