@@ -14,6 +14,7 @@
  */
 #include "store/sqlite/commit.h"
 
+#include "store/sqlite/answer.h"
 #include "store/sqlite/files.h"
 #include "store/sqlite/key_cache.h"
 #include "store/sqlite/lease.h"
@@ -21,7 +22,6 @@
 #include "store/sqlite/store_lock.h"
 #include "store/sqlite/superblock.h"
 #include "store/sqlite/wake.h"
-#include "store/sqlite/answer.h"
 
 /*
  * Announce the changes of the open transaction: in the commit record, in the
