@@ -8,6 +8,7 @@
 #include <pwd.h>
 #include <stdio.h>
 
+/* cppcheck-suppress unknownMacro */
 NSS_DECLARE_MODULE_FUNCTIONS(directory)
 
 enum nss_status _nss_directory_getpwuid_r(uid_t uid, struct passwd *user,
