@@ -21,6 +21,20 @@ static bool find_sibling(const char *name, char path[PATH_MAX])
     return access(path, X_OK) == 0;
 }
 
+bool hf_own_path(char path[PATH_MAX])
+{
+    ssize_t size = readlink("/proc/self/exe", path, PATH_MAX - 1);
+    char *suffix;
+
+    if (size < 0)
+        return false;
+    path[size] = '\0';
+    suffix = strrchr(path, ' ');
+    if (suffix && strcmp(suffix, " (deleted)") == 0)
+        *suffix = '\0';
+    return true;
+}
+
 const char *hf_helper_path(const char *name, char path[PATH_MAX])
 {
     if (!find_sibling(name, path))

@@ -8,6 +8,7 @@
 #define HF_BASE_LAUNCH_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <sys/types.h>
 
 /*
@@ -25,5 +26,9 @@ void hf_exec_tool(const char *const *argv);
 
 /* Wait for a child. Returns its exit status as a shell reports it, or -1. */
 int hf_wait_child(pid_t child);
+
+/* Get the absolute path of this program, even if an upgrade has replaced the
+ * file since it was started. On failure, returns false and sets errno. */
+bool hf_own_path(char path[PATH_MAX]);
 
 #endif

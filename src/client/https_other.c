@@ -40,7 +40,7 @@ static int exec_https_helper(char **words, char path[PATH_MAX])
 {
     char name[NAME_MAX + 1];
 
-    if (!realpath("/proc/self/exe", path))
+    if (!hf_own_path(path))
         return errno;
     snprintf(name, sizeof(name), "%s-https", basename(path));
     execv(hf_helper_path(name, path), words);

@@ -245,3 +245,10 @@ END
     [[ $output == 'lockrun: cannot read /proc/sys/kernel/random/boot_id'*'ProcSubset=pid'* ]] || { echo "$output"; false; }
     [ ! -e ran ]
 }
+
+@test "a lockrun whose file an upgrade has just replaced still finds its helper for HTTPS" {
+    cp "$HF_BUILD/lockrun" lockrun
+    printf '#!/bin/sh\nexit 7\n' | install /dev/stdin lockrun-https
+    runs sh -c 'exec 8<lockrun; rm lockrun; exec /proc/self/fd/8 --store=https://localhost:1 -- true'
+    [ "$status" = 7 ]
+}

@@ -65,7 +65,7 @@ static int exec_lockrun(const struct lockctl_options *options, const char *key)
     char self[PATH_MAX] = "";
     size_t count = 3;
 
-    if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
+    if (!hf_own_path(self))
         return fail_with_errno("cannot read /proc/self/exe");
     (void)hf_proc_about((pid_t)options->pid.number, &owner);
     snprintf(note, sizeof(note), "for pid %d (%s)", (int)options->pid.number,
