@@ -32,6 +32,7 @@ fill() { dd if=/dev/zero of=small/fill bs=4k 2>/dev/null || :; }
 }
 
 @test "L07: the message about a full disk names an option with which a job can free space" {
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     fill
     runs "${L[@]}" -- rm small/fill
     [ "$status" = 69 ]
