@@ -191,13 +191,15 @@ job_ends_well() {
     [ "$(stranger /v1/enrollments -X PUT -d '{}')" = 401 ]
     job_start web1
     guess="{\"join_secret\":\"$(printf %032d 7)\",\"name\":\"x\",\"public_key\":\"$(printf %0130d 4)\"}"
-    curl -sk -Z --parallel-max 100 --parallel-immediate -d "$guess" \
+    curl -skN -Z --parallel-max 100 --parallel-immediate -d "$guess" \
         "https://localhost:$port/v1/enrollments#[1-1000000]" >flood 2>/dev/null 3>&- &
     pids+=($!)
-    renewed() { ask GET /metrics | grep -E 'total\{request="renew",code="200"\} ([3-9]|[0-9]{2,})$'; }
-    within 60 renewed
+    # On a busy machine curl needs a while to begin, so count the renewals from its first answer.
+    within 120 grep -q 'does not know this join token' flood
+    renewals() { ask GET /metrics | awk '/total.request="renew",code="200"/ { n = $2 } END { print n + 0 }'; }
+    before=$(renewals)
+    within 60 eval '(($(renewals) >= before + 3))'
     at web1 lockrun --key=t/new -- true
-    grep -q 'does not know this join token' flood
     job_ends_well
 }
 
