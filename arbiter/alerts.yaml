@@ -101,13 +101,32 @@ groups:
 
 - name: holdfast-use
   rules:
+  # Every arbiter reports every job, and the next run may fail on another host. Neither is a
+  # new alert, so those labels are dropped.
+  - alert: HoldfastJobFailed
+    expr: max without (instance, cluster, state, host, cause) (holdfast_job_failures{state!="overdue"})
+    labels: {severity: warning}
+    annotations:
+      summary: >-
+        {{ $labels.key }} has failed
+        {{- with printf "holdfast_job_failures{key=%q,host!=''}" $labels.key | query }}
+        on {{ first . | label "host" }} ({{ first . | label "cause" }}){{ end }}.
+      description: 'Failures in a row: {{ $value }}. lockctl jobs --check and the page say more.'
   - alert: HoldfastJobOverdue
-    expr: max without (instance, cluster) (holdfast_job_due_timestamp_seconds) < time()
+    expr: max without (instance, cluster, state, host, cause) (holdfast_job_failures{state="overdue"})
     for: 2m
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.key }} has not succeeded in the time of its --expect-every.'
       description: lockctl jobs --check says why.
+  - alert: HoldfastManyJobsFailed
+    expr: |
+      max without (instance) (sum without (state) (holdfast_jobs{state=~"failed|lost|overdue"})
+        > count without (key, state, host, cause) (holdfast_job_failures))
+    labels: {severity: critical}
+    annotations:
+      summary: '{{ $value }} jobs have problems, which is too many for an alert about each.'
+      description: lockctl jobs --check and the page list them all.
   - alert: HoldfastWaiverOverdue
     expr: min without (instance) (holdfast_waiver_expires_seconds) <= time()
     labels: {severity: warning}

@@ -355,6 +355,7 @@ static void run_shard(struct dispatcher *dispatcher, struct shard *shard)
     struct hf_request *request;
 
     probe_tick(shard->probe);
+    job_poll_tick(&shard->jobs, shard->service, dispatcher->context);
     trail_tick(shard->trail);
     /* Rows from the trail (the history file) go through the lock service, which
      * removes the rows that the client may not see. */

@@ -37,9 +37,10 @@ bool route_is_merged(const struct hf_request *request)
 static struct shard *by_key(struct shard_list *shards, struct shard *from,
                             const struct hf_request *request)
 {
-    bool is_prefix =
-        !request->whole && (!request->key[0] || route_is_merged(request) ||
-                            hf_request_row(request)->route == HF_ROUTE_PREFIX);
+    bool is_prefix = route_is_merged(request) ||
+                     (!request->whole &&
+                      (!request->key[0] ||
+                       hf_request_row(request)->route == HF_ROUTE_PREFIX));
 
     for (; from < shards->at + shards->count; from++) {
         const struct hf_map_config *config = &from->config;
@@ -263,12 +264,41 @@ static bool add_list(struct hf_request *sum, const struct hf_request *part)
     return true;
 }
 
+static int compare_jobs(const void *left, const void *right)
+{
+    const struct hf_job_info *a = left, *b = right;
+
+    return strcmp(a->last.key, b->last.key);
+}
+
+/* Each cluster has sent its first jobs, so the first of all those are the page.
+ */
+static bool add_jobs(struct hf_request *sum, const struct hf_request *part)
+{
+    struct hf_jobs_out *all = &sum->out.jobs;
+
+    if (!hf_request_merge(sum, part))
+        return false;
+    all->now_ms = part->out.jobs.now_ms;
+    for (int state = 0; state < HF_JOB_STATES; state++)
+        all->totals[state] += part->out.jobs.totals[state];
+    if (all->count)
+        qsort(all->items, all->count, sizeof(*all->items), compare_jobs);
+    if (all->count > HF_JOBS_PAGE) {
+        all->count = HF_JOBS_PAGE;
+        all->more = true;
+    }
+    return true;
+}
+
 static bool merge_answer(struct hf_request *sum, const struct hf_request *part,
                          size_t clusters)
 {
     sum->kind = part->kind;
     if (part->kind == HF_REQUEST_LIST)
         return add_list(sum, part);
+    if (part->kind == HF_REQUEST_JOB_LIST)
+        return add_jobs(sum, part);
     if (is_for_all(part))
         return add_freezes(sum, part, clusters);
     return hf_request_merge(sum, part);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "arbiter/node/health.h"
+#include "arbiter/node/job_metrics.h"
 
 void metrics_head(struct hf_buf *to, const char *name, const char *type,
                   const char *help)
@@ -244,56 +245,6 @@ static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
     }
 }
 
-/*
- * Print the labels of a job that runs with --expect-every, and so must succeed
- * at regular intervals. Any client may read the metrics, but a key that a lock
- * class reserves for certain clients is confidential. So print a keyed hash
- * (`alias`) in place of a reserved key.
- */
-static void print_job_labels(const struct arbiter_node *node,
-                             const char *cluster,
-                             const struct hf_expectation *job,
-                             struct hf_buf *to)
-{
-    bool is_reserved = false;
-
-    for (size_t i = 0; i < policy_classes(node->policy)->known.count; i++)
-        is_reserved |= hf_names_match(
-            policy_classes(node->policy)->list[i]->reserves, job->key);
-    if (is_reserved)
-        (void)hf_buf_printf(to, "{key=\"reserved-%016" PRIx64, job->alias);
-    else
-        (void)hf_buf_printf(to, "{key=\"%s", job->key);
-    (void)hf_buf_printf(to, "%s%s\"}", *cluster ? "\",cluster=\"" : "",
-                        cluster);
-}
-
-static void print_jobs(const struct arbiter_node *node, struct hf_buf *to,
-                       const char *name, const char *help, bool wants_due)
-{
-    metrics_head(to, name, "gauge", help);
-    for (size_t i = 0; i < node->shards.count; i++) {
-        const struct shard *shard = &node->shards.at[i];
-
-        for (size_t j = 0; j < probe_report(shard->probe)->expected.count;
-             j++) {
-            const struct hf_expectation *job =
-                &probe_report(shard->probe)->expected.items[j];
-            int64_t ms = job->due.ok_ms;
-
-            if (job->due.is_forgotten)
-                continue;
-            if (wants_due && job->due.is_overdue && job->due.age_ms < 0)
-                ms = 0;
-            else if (wants_due)
-                ms = (ms ? ms : job->due.since_ms) + job->due.every_ms;
-            (void)hf_buf_printf(to, "holdfast_%s", name);
-            print_job_labels(node, shard->config.name, job, to);
-            (void)hf_buf_printf(to, " %" PRId64 "\n", ms / 1000);
-        }
-    }
-}
-
 static void print_etcd(const struct arbiter_node *node, struct hf_buf *to)
 {
     uint64_t used[HF_CLUSTERS_MAX] = {0}, quota[HF_CLUSTERS_MAX] = {0};
@@ -345,10 +296,12 @@ enum hf_err metrics_print(const struct arbiter_node *node,
     print_requests(counters, to);
     print_times(counters, to);
     print_reports(node, to);
-    print_jobs(node, to, "job_last_success_timestamp_seconds",
-               "When a job of --expect-every last succeeded; 0: never.", false);
-    print_jobs(node, to, "job_due_timestamp_seconds",
-               "When it becomes overdue.", true);
+    metrics_head(to, "jobs", "gauge", "The number of jobs in each state.");
+    job_metrics_print_totals(&node->shards, to);
+    metrics_head(to, "job_failures", "gauge",
+                 "Failures in a row of a job that is failed, lost or overdue.");
+    job_metrics_print_problems(&node->shards,
+                               &policy_classes(node->policy)->known, to);
     print_quotas(counters, to);
 
     metrics_one(to, "policy_version", "gauge",

@@ -3,10 +3,8 @@
  * The health probe of a shard, which is one of the arbiter's stores; see
  * probe.h. Every two seconds the probe sends a series of requests, called a
  * round. Each answer triggers the next request of the round: MAP_SHOW (only on
- * etcd), EPOCH_SHOW, FREEZE_LIST, LIST and EXPECT_LIST. If the store has many
- * locks, some rounds end before LIST. EXPECT_LIST lists the jobs that run with
- * --expect-every, and so must succeed at regular intervals. If there are many
- * such jobs, some rounds end before EXPECT_LIST.
+ * etcd), EPOCH_SHOW, FREEZE_LIST and LIST. If the store has many locks, some
+ * rounds end before LIST.
  */
 #include "arbiter/shard/probe.h"
 
@@ -32,8 +30,6 @@ struct probe {
     bool was_slow; /* the last answer took SLOW_ANSWER or longer */
     struct hf_time next_at;
     uint64_t uncounted; /* rounds since holds and waiters were counted */
-    /* How many LIST requests have been answered since the last EXPECT_LIST. */
-    uint64_t unlisted;
     struct probe_report report;
 };
 
@@ -57,7 +53,6 @@ void probe_free(struct probe *probe)
     if (!probe)
         return;
     hf_request_clear(&probe->request);
-    free(probe->report.expected.items);
     free(probe);
 }
 
@@ -159,20 +154,6 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         submit_request(probe, HF_REQUEST_EPOCH_SHOW);
         return true;
     }
-    /* If the list of jobs with --expect-every cannot be read, keep the old
-     * list. The metrics then go on showing these jobs, and report them as
-     * overdue once their time has passed. With an empty list, the jobs would
-     * just disappear from the metrics. */
-    if (request->kind == HF_REQUEST_EXPECT_LIST) {
-        if (request->answer == HF_ANSWER_DONE) {
-            free(probe->report.expected.items);
-            probe->report.expected = request->out.expected;
-            probe->request.out.expected.items = NULL;
-        }
-        hf_request_clear(&probe->request);
-        probe->is_submitted = false;
-        return true;
-    }
     if (request->kind == HF_REQUEST_FREEZE_LIST &&
         request->answer == HF_ANSWER_DONE) {
         probe->report.freezes = request->out.freezes.count;
@@ -199,11 +180,6 @@ bool probe_handle_answer(struct probe *probe, const struct hf_request *request)
         probe->report.held = request->out.records.held;
         probe->report.waiting = request->out.records.waiting;
         hf_request_clear(&probe->request);
-        if (!trouble.code &&
-            probe->unlisted++ >= probe->report.expected.scanned / 500) {
-            probe->unlisted = 0;
-            submit_request(probe, HF_REQUEST_EXPECT_LIST);
-        }
         return true;
     }
     probe->report.checks = request->out.epoch.checks;

@@ -34,7 +34,6 @@ struct probe_report {
     uint64_t held;
     uint64_t waiting;
     uint64_t freezes;
-    struct hf_expectations expected;
 };
 
 struct probe;

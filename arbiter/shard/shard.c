@@ -69,6 +69,7 @@ void shard_list_close(struct shard_list *shards)
     for (size_t i = 0; i < shards->count; i++) {
         hf_service_close(shards->at[i].service);
         probe_free(shards->at[i].probe);
+        job_poll_clear(&shards->at[i].jobs);
         trail_close(shards->at[i].trail);
     }
     shards->count = 0;
@@ -96,6 +97,7 @@ struct hf_request *shard_next_answer(struct shard *shard,
     do {
         request = hf_service_next(shard->service, context->now, context->wall);
     } while (request && (probe_handle_answer(shard->probe, request) ||
+                         job_poll_handle_answer(&shard->jobs, request) ||
                          trail_handle_answer(shard->trail, request)));
     return request;
 }
@@ -103,7 +105,8 @@ struct hf_request *shard_next_answer(struct shard *shard,
 struct hf_time shard_wake_at(const struct shard *shard)
 {
     return hf_time_min(
-        hf_service_wake_at(shard->service),
+        hf_time_min(hf_service_wake_at(shard->service),
+                    job_poll_wake_at(&shard->jobs)),
         hf_time_min(probe_wake_at(shard->probe), trail_wake_at(shard->trail)));
 }
 

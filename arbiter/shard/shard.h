@@ -8,6 +8,7 @@
 #ifndef ARBITER_SHARD_SHARD_H
 #define ARBITER_SHARD_SHARD_H
 
+#include "arbiter/shard/job_poll.h"
 #include "arbiter/shard/probe.h"
 #include "arbiter/trail/trail.h"
 #include "service/service.h"
@@ -18,6 +19,7 @@ struct shard {
     struct hf_service *service;
     struct hf_map_config config;
     struct probe *probe;
+    struct job_poll jobs;
     struct trail *trail;
     char label[SHARD_LABEL_SIZE];
     /* When the store was last known to be reachable. */

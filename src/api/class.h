@@ -69,6 +69,8 @@ struct hf_class {
      * KEY/slot-1, KEY/slot-2 and so on (api/key.h). */
     int64_t slots;
     bool one_per_host; /* A host gets at most one slot of a key. */
+    /* The job's record keeps the end of a failed run's output. */
+    bool keep_output;
     /* "tier: entity": the class may lock only keys that the shard map assigns
      * to the entity tier, which is a separate group of etcd clusters
      * (api/shard_map.h). This has no effect if there is no such tier. */

@@ -164,6 +164,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("once_per_ms", out.rules.once_per_ms, I64, OPTIONAL),
     MEMBER("slots", out.rules.slots, I64, OPTIONAL),
     MEMBER("one_per_host", out.rules.one_per_host, BOOL, OPTIONAL),
+    MEMBER("keep_output", out.rules.keep_output, BOOL, OPTIONAL),
     MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
     MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),
     MEMBER("fenced", out.rules.fenced, BOOL, OPTIONAL),
@@ -320,7 +321,6 @@ static const struct hf_field expectation_fields[] = {
     DUE("tried_ms", tried_ms, I64),
     DUE("overdue", is_overdue, BOOL),
     DUE("forgotten", is_forgotten, BOOL),
-    DUE("token", token, DECIMAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field EXPECT_in[] = {
@@ -329,17 +329,77 @@ static const struct hf_field EXPECT_in[] = {
     MEMBER("refused", in.acquire.was_refused, BOOL, OPTIONAL), HF_FIELD_END};
 static const struct hf_field FORGET_in[] = {
     CLUSTER, MEMBER("dry_run", in.forget.dry_run, BOOL, OPTIONAL),
-    MEMBER("token", in.forget.token, DECIMAL, OPTIONAL), HF_FIELD_END};
-#define EXPECT_LIST_in QUOTA_LIST_in
-static const struct hf_field EXPECT_LIST_out[] = {
+    HF_FIELD_END};
+static const struct hf_field EXPECT_out[] = {
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.expected.items,
                      out.expected.count, ALWAYS, expectation_fields),
-    MEMBER("more", out.expected.more, BOOL, OPTIONAL),
-    MEMBER("unrecorded", out.expected.has_unrecorded, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
-#define EXPECT_out EXPECT_LIST_out
-#define FORGET_out EXPECT_LIST_out
+#define FORGET_out EXPECT_out
+
+#define JOB_INFO(name, member, kind)                                           \
+    HF_FIELD_AS(name, struct hf_job_info, member, kind, OPTIONAL)
+static const struct hf_field job_info_fields[] = {
+    HF_FIELD_AS("key", struct hf_job_info, last.key, TEXT, ALWAYS),
+    HF_FIELD_NAMES(struct hf_job_info, state, ALWAYS, hf_job_state_names),
+    JOB_INFO("cause", cause.text, TEXT),
+    JOB_INFO("why", why, TEXT),
+    JOB_INFO("failures_in_a_row", failures, U32),
+    JOB_INFO("has_output", has_output, BOOL),
+    JOB_INFO("cluster", cluster, TEXT),
+    JOB_INFO("every_ms", due.every_ms, I64),
+    JOB_INFO("ok_ms", due.ok_ms, I64),
+    JOB_INFO("overdue", due.is_overdue, BOOL),
+    JOB_INFO("token", last.token, DECIMAL),
+    JOB_INFO("grant", last.who.grant, HEX),
+    JOB_INFO("class", last.who.class_name, TEXT),
+    JOB_INFO("identity", last.who.identity, TEXT),
+    JOB_INFO("since_ms", last.who.since_wall_ms, I64),
+    HF_FIELD_NAMES_AS("mode", struct hf_job_info, last.who.mode, OPTIONAL,
+                      hf_mode_names),
+    WHO(struct hf_job_info, last.who.),
+    RESULT(struct hf_job_info, last.result.),
+    HF_JOB_START_FIELDS("running_", struct hf_job_info, running.),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field JOB_LIST_in[] = {
+    CLUSTER,
+    MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("whole", whole, BOOL, OPTIONAL),
+    MEMBER("search", in.jobs.search, TEXT, OPTIONAL),
+    MEMBER("host", in.jobs.host, TEXT, OPTIONAL),
+    MEMBER("states", in.jobs.states, TEXT, OPTIONAL),
+    MEMBER("after", in.jobs.after, TEXT, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field JOB_LIST_out[] = {
+    HF_FIELD_LIST_AS("jobs", struct hf_request, out.jobs.items, out.jobs.count,
+                     ALWAYS, job_info_fields),
+    MEMBER("more", out.jobs.more, BOOL, OPTIONAL),
+    MEMBER("total_failed", out.jobs.totals[HF_JOB_FAILED], U64, OPTIONAL),
+    MEMBER("total_lost", out.jobs.totals[HF_JOB_LOST], U64, OPTIONAL),
+    MEMBER("total_overdue", out.jobs.totals[HF_JOB_OVERDUE], U64, OPTIONAL),
+    MEMBER("total_running", out.jobs.totals[HF_JOB_RUNNING], U64, OPTIONAL),
+    MEMBER("total_ok", out.jobs.totals[HF_JOB_OK], U64, OPTIONAL),
+    MEMBER("total_retired", out.jobs.totals[HF_JOB_RETIRED], U64, OPTIONAL),
+    MEMBER("now_ms", out.jobs.now_ms, I64, OPTIONAL),
+    MEMBER("sealed", out.jobs.is_sealed, BOOL, OPTIONAL),
+    MEMBER("unrecorded", out.jobs.has_unrecorded, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+static const struct hf_field OUTPUT_PUT_in[] = {
+    MEMBER("token", in.output.token, DECIMAL, ALWAYS),
+    MEMBER("output", in.output.text, TEXT, ALWAYS),
+    HF_FIELD_END,
+};
+#define OUTPUT_PUT_out nothing
+#define OUTPUT_SHOW_in SHOW_in
+static const struct hf_field OUTPUT_SHOW_out[] = {
+    MEMBER("token", out.output.token, DECIMAL, OPTIONAL),
+    MEMBER("output", out.output.text, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
 
 static const struct hf_field FORCE_in[] = {
     CLUSTER,

@@ -5,6 +5,7 @@
  */
 #include "api/request.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,6 +72,36 @@ const char *const hf_ending_names[] = {
     [HF_ENDING_NOT_STARTED] = "not-started",
     NULL,
 };
+
+const char *const hf_job_state_names[] = {
+    [HF_JOB_FAILED] = "failed",
+    [HF_JOB_LOST] = "lost",
+    [HF_JOB_OVERDUE] = "overdue",
+    [HF_JOB_RUNNING] = "running",
+    [HF_JOB_OK] = "ok",
+    [HF_JOB_RETIRED] = "retired",
+    NULL,
+};
+
+struct hf_cause hf_result_cause(const struct hf_result *result)
+{
+    static const struct hf_cause causes[] = {
+        [HF_ENDING_EXIT] = {"ok"},
+        [HF_ENDING_SIGNAL] = {"killed"},
+        [HF_ENDING_MAX_RUN] = {"ran too long"},
+        [HF_ENDING_LOST] = {"lease lost"},
+        [HF_ENDING_NOT_STARTED] = {"not started"},
+    };
+    const char *signal = sigabbrev_np((int)(result->status % 128));
+    struct hf_cause cause = causes[result->ending];
+
+    if (result->ending == HF_ENDING_EXIT && result->status)
+        snprintf(cause.text, sizeof(cause.text), "exit %u",
+                 (unsigned)result->status);
+    else if (result->ending == HF_ENDING_SIGNAL && signal)
+        snprintf(cause.text, sizeof(cause.text), "SIG%s", signal);
+    return cause;
+}
 
 bool hf_result_is_valid(const struct hf_result *result)
 {
@@ -252,6 +283,18 @@ struct hf_request *hf_request_remove(struct hf_request_queue *queue,
         queue->end = at;
     request->link = NULL;
     return request;
+}
+
+struct hf_holder hf_holder_of_start(const struct hf_job_start *start)
+{
+    struct hf_holder who = {.pid = start->pid,
+                            .uid = start->uid,
+                            .since_wall_ms = start->run.started_ms};
+
+    memcpy(who.identity, start->identity, sizeof(who.identity));
+    memcpy(who.host, start->host, sizeof(who.host));
+    memcpy(who.program, start->program, sizeof(who.program));
+    return who;
 }
 
 const char *hf_holder_where(const struct hf_holder *who)

@@ -247,6 +247,9 @@ struct hf_holder {
     struct hf_job_run run;
 };
 
+/* Return the holder that a recorded start describes. */
+struct hf_holder hf_holder_of_start(const struct hf_job_start *start);
+
 /*
  * Return where the holder runs, for display. For a client on the network this
  * is its identity, such as "cert:web1", and otherwise its host name. The result
@@ -298,6 +301,18 @@ static inline bool hf_result_has_failed(const struct hf_result *result)
     return result->ending > HF_ENDING_EXIT ||
            (result->ending == HF_ENDING_EXIT && result->status);
 }
+
+/* The words for a run that has ended without reporting how. */
+#define HF_CAUSE_LOST "died or lost its lease"
+
+struct hf_cause {
+    char text[32];
+};
+/*
+ * Return the words in which people are told of a valid result, such as "ok",
+ * "exit 3", "SIGKILL" or "ran too long". They are "" if the ending is UNKNOWN.
+ */
+struct hf_cause hf_result_cause(const struct hf_result *result);
 
 /* A record of a key, as LIST, SHOW and the answer BUSY return it. */
 struct hf_hold_info {
@@ -863,39 +878,107 @@ struct hf_due {
     bool is_overdue;
     /* An operator has said that the job is no longer expected. */
     bool is_forgotten;
-    /* A FORGET request also keeps the job's last failed run from being
-     * reported. This is the fencing token of that run, or 0. */
-    uint64_t token;
 };
 struct hf_expectation {
     char key[HF_KEY_SIZE];
     /* A hash of the identity that first expected the job. */
     char by[HF_KEY_HASH_SIZE];
-    /* A keyed hash that stands for the key without revealing it. */
-    uint64_t alias;
     struct hf_due due;
 };
 
-/*
- * The answer to EXPECT_LIST, whose `key` is a prefix. For EXPECT and FORGET it
- * has the job's record as it was before the request.
- */
+/* The answer to EXPECT and FORGET: what was expected of the job before the
+ * request, as one item, or none. */
 struct hf_expectations {
     struct hf_expectation *items;
     size_t count;
-    bool more; /* the list may be incomplete */
-    /* Within the last day, a job ran without getting a record, because its
-     * identity had too many. */
-    bool has_unrecorded;
-    /* How many records were read for this list. Not on the wire. */
-    uint64_t scanned;
 };
 struct hf_forget_in {
-    uint64_t token; /* see `token` in struct hf_due */
     bool dry_run;
     /* Delete the job's record to make room for another, unless the job is
      * expected or its period still lasts. Not on the wire. */
     bool evicts;
+};
+
+/* How a job is doing, the worst first; hf_job_state_of in core/job_status.h
+ * decides. */
+enum hf_job_state {
+    HF_JOB_FAILED,
+    HF_JOB_LOST,
+    HF_JOB_OVERDUE,
+    HF_JOB_RUNNING,
+    HF_JOB_OK,
+    HF_JOB_RETIRED /* There is nothing to report; see FORGET. */
+};
+enum { HF_JOB_STATES = HF_JOB_RETIRED + 1 };
+extern const char *const hf_job_state_names[]; /* "failed", ..., NULL */
+/* The states that need a person, in the form of hf_jobs_in.states. */
+#define HF_JOB_PROBLEMS "failed,lost,overdue"
+
+static inline bool hf_job_is_problem(int state)
+{
+    return state <= HF_JOB_OVERDUE;
+}
+
+enum {
+    HF_JOBS_PAGE = 100, /* So many jobs always fit into an arbiter's answer. */
+    /* Clocks that differ by more than this cannot tell what is overdue. */
+    HF_DUE_SKEW_MS = 60000,
+    HF_OUTPUT_SIZE = 4096 + 1
+};
+
+/* One job in the answer to JOB_LIST. */
+struct hf_job_info {
+    /* The key, and the last run that has ended. If there is none, then
+     * last.who.since_wall_ms is 0. A lost run has neither token nor result. */
+    struct hf_hold_info last;
+    /* The run that is in progress; run.started_ms is 0 if there is none. */
+    struct hf_job_start running;
+    int state;             /* enum hf_job_state */
+    uint32_t failures;     /* how many runs in a row have failed or were lost */
+    struct hf_cause cause; /* how the last run ended, or "" */
+    char why[384];         /* for a problem: a sentence about it; not escaped */
+    bool has_output;       /* OUTPUT_SHOW has the output of the last run. */
+    struct hf_due due;
+    char cluster[HF_CLUSTER_NAME_SIZE];
+    /* A keyed hash that stands for the key without revealing it. Not on the
+     * wire. */
+    uint64_t alias;
+};
+
+/*
+ * The input of JOB_LIST, whose `key` is a prefix or, with `whole`, the name of
+ * a job (hf_key_matches). A filter that is "" matches all jobs.
+ */
+struct hf_jobs_in {
+    /* Any part of the key, the host or the program, in any case. */
+    char search[HF_KEY_SIZE];
+    /* The host name or the identity of the last or the current run. */
+    char host[HF_IDENTITY_SIZE];
+    /* The states to list, separated by commas; "" means all but "retired". */
+    char states[64];
+    char after[HF_KEY_SIZE]; /* the last key of the previous page */
+    /* The most jobs in the answer; 0 means HF_JOBS_PAGE. Not on the wire. */
+    uint32_t limit;
+};
+struct hf_jobs_out {
+    struct hf_job_info *items; /* ordered by key */
+    size_t count;
+    bool more; /* Another page follows. */
+    /* On a first page: how many jobs in each state pass all filters except
+     * `states`. */
+    uint64_t totals[HF_JOB_STATES];
+    int64_t now_ms; /* the service's clock, in ms since 1970 */
+    /* The cluster is sealed, so it may have lost records. */
+    bool is_sealed;
+    /* Within the last day, a job ran without getting a record, because its
+     * identity had too many. */
+    bool has_unrecorded;
+};
+
+/* The input of OUTPUT_PUT, and the answer to OUTPUT_SHOW. */
+struct hf_job_output {
+    uint64_t token;            /* of the run that has printed it */
+    char text[HF_OUTPUT_SIZE]; /* in the form of hf_escape_tail */
 };
 
 /*
@@ -1077,8 +1160,8 @@ struct hf_request {
     char cluster[HF_CLUSTER_NAME_SIZE];
     char class_name[HF_CLASS_NAME_SIZE];
     char key[HF_KEY_SIZE];
-    /* For requests with HF_ROUTE_PREFIX: `key` is one whole key, not a
-     * prefix. */
+    /* For JOB_LIST and requests with HF_ROUTE_PREFIX: `key` is one whole key,
+     * not a prefix. */
     bool whole;
     struct hf_session_ref session;
     /* A session that was opened with a secret can be used only with that
@@ -1104,6 +1187,7 @@ struct hf_request {
     union {
         /* The largest member is first, so that an initializer zeroes the whole
          * union. */
+        struct hf_job_output output;
         struct hf_acquire_in acquire;
         struct hf_open_in open;
         struct hf_close_in close;
@@ -1114,6 +1198,7 @@ struct hf_request {
         struct hf_watch_in watch;
         struct hf_trail_in trail;
         struct hf_forget_in forget;
+        struct hf_jobs_in jobs;
         struct hf_job_copies copies; /* JOB_IMPORT; in the caller's memory */
         struct hf_force_in force;
         struct hf_freeze_in freeze;
@@ -1165,6 +1250,8 @@ struct hf_request {
         struct hf_watch_out watch;
         struct hf_trail_out trail;
         struct hf_expectations expected;
+        struct hf_jobs_out jobs;
+        struct hf_job_output output;
         struct hf_job_copies copies;
         struct hf_force_out forces;
         struct hf_freeze_out freezes;

@@ -339,6 +339,12 @@ enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
 
     if (hf_begins_with(message->path, ROOT "min-holds/"))
         return refuse_minimum_hold(error);
+    if (strcmp(message->path, ROOT "expected") == 0) {
+        (void)hf_error_set(error, HF_ERR_USAGE,
+                           "this list has been replaced by " ROOT
+                           "jobs; upgrade the client");
+        return HF_WIRE_BAD;
+    }
     if (found != HF_WIRE_REQUEST)
         return found;
     row = &hf_wire_rows[kind];

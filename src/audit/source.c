@@ -576,8 +576,8 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
      * rows of the other trails would make the history look complete, although
      * this cluster's part is missing.
      */
-    if (!err && !reading->sink && !source->cluster &&
-        !source->skips_former_clusters && !source->away.code && out->began_ms)
+    if (!err && !reading->sink && !source->cluster && !source->away.code &&
+        out->began_ms)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
         err = emit_pages(reading, asked, &page, error);

@@ -36,11 +36,6 @@ struct hf_source {
     const char *cluster;   /* the cluster to read for a prefix, or NULL */
     char key[HF_KEY_SIZE]; /* a key or a prefix of keys */
     bool is_whole;         /* `key` is a complete key */
-    /*
-     * Do not read the trails of other clusters, from which the keys may have
-     * moved.
-     */
-    bool skips_former_clusters;
     int64_t now_ms;
     /*
      * The time of interest, or NULL. If it is set, the reader also produces the

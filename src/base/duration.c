@@ -196,3 +196,24 @@ struct hf_duration_text hf_duration_print(struct hf_span span)
     snprintf(out.text + used, sizeof(out.text) - used, "s");
     return out;
 }
+
+struct hf_duration_text hf_age_print(int64_t ms)
+{
+    int64_t seconds = ms / 1000;
+    int64_t minutes = seconds / 60;
+    int64_t hours = minutes / 60;
+    struct hf_duration_text age;
+
+    if (minutes == 0)
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "s", seconds);
+    else if (hours == 0)
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "m%02ds", minutes,
+                 (int)(seconds % 60));
+    else if (hours < 24)
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "h%02dm", hours,
+                 (int)(minutes % 60));
+    else
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "d%02dh", hours / 24,
+                 (int)(hours % 24));
+    return age;
+}

@@ -33,4 +33,8 @@ struct hf_duration_text {
  */
 struct hf_duration_text hf_duration_print(struct hf_span span);
 
+/* Print an age of `ms` milliseconds roughly, with at most two units: "5s",
+ * "3m07s", "2h05m", "4d01h". */
+struct hf_duration_text hf_age_print(int64_t ms);
+
 #endif

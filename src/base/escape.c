@@ -103,3 +103,28 @@ const char *hf_escape_cut(char *to, size_t room, const char *text, size_t size)
     to[used] = '\0';
     return to;
 }
+
+static struct shown show_next_of_output(const char *text, size_t size)
+{
+    if (*text == '\n' || *text == '\t' || *text == '\\')
+        return (struct shown){.text = {*text}, .size = 1, .read = 1};
+    return show_next(text, size);
+}
+
+void hf_escape_tail(char *to, size_t room, const char *text, size_t size)
+{
+    struct shown shown;
+    size_t left = 0;
+
+    for (size_t at = 0; at < size; at += shown.read) {
+        shown = show_next_of_output(text + at, size - at);
+        left += shown.size;
+    }
+    for (size_t at = 0; at < size; at += shown.read) {
+        shown = show_next_of_output(text + at, size - at);
+        if (left < room)
+            to = mempcpy(to, shown.text, shown.size);
+        left -= shown.size;
+    }
+    *to = '\0';
+}

@@ -27,4 +27,12 @@ void hf_escape_line(struct hf_buf *to, const char *format, ...)
  */
 const char *hf_escape_cut(char *to, size_t room, const char *text, size_t size);
 
+/*
+ * Write the end of a program's output to `to`, which has `room` bytes (at least
+ * 1), with a NUL: as many whole characters as fit after escaping. Newlines,
+ * tabs and backslashes stay as they are, so escaping the result again changes
+ * nothing. `to` and `text` must not overlap.
+ */
+void hf_escape_tail(char *to, size_t room, const char *text, size_t size);
+
 #endif

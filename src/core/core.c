@@ -90,7 +90,7 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.epoch.value);
         free(op->u.epoch.leases);
     }
-    hf_job_state_clear(&op->job);
+    hf_stored_job_clear(&op->job);
     hf_txn_free_extra(&op->txn);
     free(op);
 }
@@ -143,6 +143,7 @@ void hf_core_free(struct hf_core *core)
     hf_queues_clear(&core->queues);
     hf_spaces_clear(core);
     hf_memo_clear(&core->memo);
+    hf_job_index_clear(&core->jobs);
     free(core->seal.freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);
@@ -382,6 +383,17 @@ void hf_op_fail(struct hf_op *op, enum hf_err code, const char *format, ...)
     va_end(args);
     (void)hf_error_set(&error, code, "%s", text);
     hf_op_fail_with(op, &error);
+}
+
+bool hf_op_is_committed(struct hf_op *op)
+{
+    const struct hf_store_request *store = &op->txn.send.store;
+
+    if (store->outcome == HF_OUTCOME_REFUSED)
+        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the store refused the request");
+    else if (store->outcome != HF_OUTCOME_COMMITTED)
+        hf_op_fail_with(op, &store->error);
+    return store->outcome == HF_OUTCOME_COMMITTED;
 }
 
 void hf_op_end(struct hf_op *op)

@@ -79,12 +79,8 @@ enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
                            to);
 }
 
-/*
- * Of the active freezes that cover this key, return the one that ends last, or
- * NULL.
- */
-static const struct hf_freeze *find_freeze(const struct hf_core *core,
-                                           const char *key)
+const struct hf_freeze *hf_freeze_find(const struct hf_core *core,
+                                       const char *key)
 {
     const struct hf_freezes *freezes = &core->seal.freezes;
     const struct hf_freeze *found = NULL;
@@ -102,13 +98,13 @@ static const struct hf_freeze *find_freeze(const struct hf_core *core,
 
 bool hf_is_frozen(const struct hf_op *op)
 {
-    return find_freeze(op->core,
-                       op->paths.hold + strlen(HF_PATH_ROOT "hold/")) != NULL;
+    return hf_freeze_find(op->core, op->paths.hold +
+                                        strlen(HF_PATH_ROOT "hold/")) != NULL;
 }
 
 enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error)
 {
-    const struct hf_freeze *freeze = find_freeze(op->core, op->request->key);
+    const struct hf_freeze *freeze = hf_freeze_find(op->core, op->request->key);
 
     if (!freeze)
         return HF_ERR_OK;

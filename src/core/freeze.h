@@ -12,6 +12,7 @@
 
 #include "core/record.h"
 
+struct hf_core;
 struct hf_op;
 
 #define HF_PATH_FREEZES HF_PATH_ROOT "freezes"
@@ -41,6 +42,13 @@ enum hf_err hf_freezes_decode(const struct hf_record *found,
  */
 enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
                               struct hf_value *to);
+
+/*
+ * Of the active freezes that cover this key, return the one that ends last, or
+ * NULL.
+ */
+const struct hf_freeze *hf_freeze_find(const struct hf_core *core,
+                                       const char *key);
 
 /*
  * Return whether the key in op->paths is frozen, according to the list that the

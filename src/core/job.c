@@ -89,6 +89,17 @@ static void count_failure(struct hf_job *job)
         job->failures++;
 }
 
+void hf_job_lose_run(struct hf_job *job)
+{
+    if (!job->unfinished.run.started_ms)
+        return;
+    job->last =
+        (struct hf_hold_info){.who = hf_holder_of_start(&job->unfinished)};
+    job->output[0] = '\0';
+    job->unfinished = no_start;
+    count_failure(job);
+}
+
 void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
 {
     struct hf_job_start start = {
@@ -97,9 +108,8 @@ void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
     memcpy(start.identity, who->identity, sizeof(start.identity));
     memcpy(start.host, who->host, sizeof(start.host));
     memcpy(start.program, who->program, sizeof(start.program));
-    if (job->unfinished.run.started_ms &&
-        !is_same_run(&job->unfinished.run, &who->run))
-        count_failure(job);
+    if (!is_same_run(&job->unfinished.run, &who->run))
+        hf_job_lose_run(job);
     job->unfinished = start;
     if (who->run.period_ms && !is_same_run(&job->counted.run, &who->run)) {
         job->counted_before = job->counted;
@@ -131,6 +141,7 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
                            int64_t now_ms)
 {
     job->last = *run;
+    job->output[0] = '\0';
     job->has_new_outcome = true;
     if (job->due.is_forgotten && run->who.since_wall_ms > job->due.since_ms)
         job->due = (struct hf_due){0};
@@ -150,6 +161,8 @@ void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
 {
     if (is_same_run(&job->unfinished.run, &run->who.run))
         job->unfinished = no_start;
+    else if (run->token)
+        hf_job_lose_run(job);
     if (is_same_run(&job->counted.run, &run->who.run))
         end_counted_run(job, &run->result);
     if (run->result.ending)

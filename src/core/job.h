@@ -33,8 +33,9 @@ struct hf_job {
     /* The start of the last run with a period that has succeeded, or 0. */
     int64_t success_started_ms;
 
-    /* The last run that reported how it ended. Only `who`, `token`, `created`,
-     * `age_ms` (how long it held the key) and `result` are stored. */
+    /* The last run that reported how it ended, or that a later run found to be
+     * lost; a lost run has no result. Only `who`, `token`, `created`, `age_ms`
+     * (how long it held the key) and `result` are stored. */
     struct hf_hold_info last;
     /* The latest write of the record is the one that set `last`. That is how a
      * watcher tells an outcome from the other writes. */
@@ -46,6 +47,9 @@ struct hf_job {
      * said so. due.age_ms and due.is_overdue are not stored. */
     struct hf_due due;
     char expected_by[HF_KEY_HASH_SIZE];
+
+    /* The end of what `last` has printed, if it failed; see op_output.c. */
+    char output[HF_OUTPUT_SIZE];
 };
 
 /* Return whether the lock of `who` is a run whose grant is recorded. Shared
@@ -75,6 +79,9 @@ bool hf_job_is_duplicate(const struct hf_job *job,
 /* Return whether `who` has another program, user or length of period than the
  * run that counts. */
 bool hf_job_is_other(const struct hf_job *job, const struct hf_holder *who);
+
+/* Record that the unfinished run, if there is one, is lost. */
+void hf_job_lose_run(struct hf_job *job);
 
 /* Record that `who`, which must be no duplicate, is granted the key. */
 void hf_job_grant(struct hf_job *job, const struct hf_holder *who);

@@ -52,8 +52,8 @@ static const struct hf_field fields[] = {
     FIELD("ok_ms", due.ok_ms, I64),
     FIELD("tried_ms", due.tried_ms, I64),
     FIELD("forgotten", due.is_forgotten, BOOL),
-    FIELD("forgotten_token", due.token, DECIMAL),
     FIELD("expected_by", expected_by, TEXT),
+    FIELD("output", output, TEXT),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -62,6 +62,7 @@ static const struct hf_field fields[] = {
 static bool is_valid(const struct hf_job *job)
 {
     int64_t times = job->written_ms | job->last.who.since_wall_ms |
+                    job->unfinished.run.started_ms | job->due.tried_ms |
                     job->counted.run.started_ms | job->counted.run.period_ms |
                     job->due.every_ms | job->due.since_ms | job->due.ok_ms;
 
@@ -107,7 +108,7 @@ enum hf_err hf_job_decode(const struct hf_record *record, struct hf_job *job)
 
 enum hf_err hf_job_remember(struct hf_op *op, const struct hf_record *record)
 {
-    struct hf_job_state *state = &op->job;
+    struct hf_stored_job *state = &op->job;
     enum hf_err err = HF_ERR_OK;
 
     free(state->stored);
@@ -170,13 +171,17 @@ enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job)
 
     job->version = HF_RECORD_VERSION;
     job->written_ms = op->core->wall.ns / 1000000;
-    if (hf_job_encode(job, value))
-        return HF_ERR_NOMEM;
+    if (hf_job_encode(job, value)) {
+        /* A record always fits without the output, which must stop no run. */
+        job->output[0] = '\0';
+        if (hf_job_encode(job, value))
+            return HF_ERR_NOMEM;
+    }
     hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
     return HF_ERR_OK;
 }
 
-void hf_job_state_clear(struct hf_job_state *state)
+void hf_stored_job_clear(struct hf_stored_job *state)
 {
     free(state->stored);
     hf_value_clear(&state->value);

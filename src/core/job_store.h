@@ -18,7 +18,7 @@ struct hf_op;
 
 /* What an operation knows of the record at op->paths.job. Until it has read the
  * record, it assumes that there is none. */
-struct hf_job_state {
+struct hf_stored_job {
     bool is_read;
     /* The record cannot be parsed. A write replaces it. */
     bool is_damaged;
@@ -63,6 +63,6 @@ void hf_job_guard(struct hf_op *op);
 enum hf_err hf_job_put(struct hf_op *op, const char *path, struct hf_job *job);
 
 /* Free the memory of `state`. */
-void hf_job_state_clear(struct hf_job_state *state);
+void hf_stored_job_clear(struct hf_stored_job *state);
 
 #endif

@@ -22,6 +22,7 @@
 
 #include "base/timers.h"
 #include "core/core.h"
+#include "core/job_index.h"
 #include "core/job_store.h"
 #include "core/memo.h"
 #include "core/quota.h"
@@ -250,7 +251,7 @@ struct hf_op {
     bool ended;
     struct hf_txn txn;
     struct hf_paths paths; /* set by hf_op_paths or hf_op_prefixes */
-    struct hf_job_state job;
+    struct hf_stored_job job;
     union {
         struct hf_acquire acquire;
         struct hf_release release;
@@ -279,9 +280,22 @@ struct hf_op {
         struct {
             struct hf_value action;
             unsigned retries;
-            size_t capacity;          /* of the answer's list */
-            char after[HF_PATH_SIZE]; /* where the next page begins */
         } expect;
+        struct {
+            bool lists[HF_JOB_STATES]; /* the states that are listed */
+            bool has_reread_seal;
+            uint64_t revision; /* that the index must reach */
+            struct hf_time give_up_at;
+            size_t capacity;          /* of the answer's list */
+            char cursor[HF_KEY_SIZE]; /* the next key to examine */
+        } job_list;
+        struct {
+            char after[HF_KEY_SIZE]; /* the last key that was loaded */
+            size_t next;             /* the entry whose lease is checked */
+        } job_loader;
+        struct {
+            unsigned retries;
+        } output;
         struct {
             int64_t now_ms; /* for a sweep: the time by which records expire */
             char paths[HF_JOB_COPIES_MAX][HF_PATH_SIZE];
@@ -371,6 +385,7 @@ struct hf_core {
     struct hf_op *to_free;
     struct hf_seal seal;
     struct hf_memo memo;
+    struct hf_job_index jobs;
     struct {
         bool is_running;
         struct hf_time next_at;    /* No sweep starts before this time. */
@@ -480,6 +495,10 @@ void hf_op_reply(struct hf_op *op, enum hf_answer answer);
 void hf_op_fail(struct hf_op *op, enum hf_err code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void hf_op_fail_with(struct hf_op *op, const struct hf_error *error);
+
+/* Return whether the store has committed the operation's request. If not, fail
+ * the operation. */
+bool hf_op_is_committed(struct hf_op *op);
 
 /*
  * Guess from the store's cache whether a record exists at this path, or below

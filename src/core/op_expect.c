@@ -2,8 +2,8 @@
 /*
  * Tracks the jobs that must succeed regularly; see docs/internals/jobs.md.
  * EXPECT registers such a job with its period, or reports one of its runs.
- * FORGET retires the job, so that it is no longer expected. EXPECT_LIST lists
- * the jobs. What is expected is part of the record of the job (core/job.h).
+ * FORGET retires the job, so that it is no longer expected. What is expected is
+ * part of the record of the job (core/job.h).
  *
  * Some requests could hide that a job is overdue: a FORGET, a change of the
  * period, or a success from a client that is not known to run the job. Such a
@@ -16,162 +16,31 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/array.h"
 #include "core/action.h"
 #include "core/op.h"
 #include "core/policy.h"
 #include "core/seal.h"
 
-enum { START, READ, WRITE };
+enum { START, READ, CHECK_LEASE, WRITE };
 enum { READ_JOB, READ_HOLD };
-enum { READ_PAGE, READ_UNRECORDED };
 enum { RETRIES_MAX = 6 };
-/* The number of records that are decoded in one step, and the most jobs in an
- * answer. */
-enum { PAGE = 128, LISTED_MAX = 1000 };
-/*
- * The allowed clock skew. If a job's last success lies further in the future
- * than this, the job is reported as overdue.
- */
-enum { SKEW_MS = 60000 };
 
-/*
- * Describe the job for an answer, and compute whether it is overdue. A record
- * that cannot be parsed has a period of 0, and so is overdue.
- */
-static void describe(const struct hf_op *op, const char *key,
-                     const struct hf_job *job, struct hf_expectation *to)
-{
-    struct hf_due *due = &to->due;
-    char path[HF_PATH_SIZE];
-
-    *to = (struct hf_expectation){.due = job->due};
-    snprintf(to->key, sizeof(to->key), "%s", key);
-    memcpy(to->by, job->expected_by, sizeof(to->by));
-    /* The alias stands for the job's key without revealing that key. It is a
-     * keyed hash of the record's path. Session ids and grant ids contain hashes
-     * with the same secret, but an alias does not help to forge those, because
-     * their input is never a path. */
-    hf_path_of(path, "job", key);
-    to->alias =
-        hf_siphash(op->core->options.session_key_at, path, strlen(path));
-    due->age_ms =
-        op->core->wall.ns / 1000000 - (due->ok_ms ? due->ok_ms : due->since_ms);
-    due->is_overdue = !due->is_forgotten &&
-                      (due->age_ms > due->every_ms || due->age_ms < -SKEW_MS);
-}
-
-/*
- * Add a job to the answer. If the answer is full, an overdue job takes the
- * place of one that is not. Returns false if out of memory.
- */
-static bool add_to_answer(struct hf_op *op, const char *key,
-                          const struct hf_job *job)
+/* Put into the answer what is expected of the job. Returns false if out of
+ * memory. */
+static bool add_to_answer(struct hf_op *op, const struct hf_job *job)
 {
     struct hf_expectations *out = &op->request->out.expected;
-    struct hf_expectation item;
 
-    describe(op, key, job, &item);
-    if (out->count < LISTED_MAX) {
-        if (!HF_ARRAY_RESERVE(out->items, out->count, op->u.expect.capacity))
-            return false;
-        out->items[out->count++] = item;
-        return true;
-    }
-    out->more = true;
-    for (size_t i = 0; item.due.is_overdue && i < out->count; i++) {
-        if (!out->items[i].due.is_overdue) {
-            out->items[i] = item;
-            break;
-        }
-    }
+    if (!out->items)
+        out->items = malloc(sizeof(*out->items));
+    if (!out->items)
+        return false;
+    out->count = 1;
+    memcpy(out->items->key, op->request->key, sizeof(out->items->key));
+    memcpy(out->items->by, job->expected_by, sizeof(out->items->by));
+    out->items->due = hf_due_at(job->due, op->core->wall.ns / 1000000);
     return true;
 }
-
-static bool is_committed(struct hf_op *op, const struct hf_send *send)
-{
-    if (send->store.outcome == HF_OUTCOME_REFUSED)
-        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the store refused the request");
-    else if (send->store.outcome != HF_OUTCOME_COMMITTED)
-        hf_op_fail_with(op, &send->store.error);
-    return send->store.outcome == HF_OUTCOME_COMMITTED;
-}
-
-/* ---- EXPECT_LIST --------------------------------------------------------- */
-
-static void read_page(struct hf_op *op)
-{
-    if (!hf_seal_require_known(op))
-        return;
-    hf_op_prefixes(op, op->request->key);
-    hf_txn_begin(&op->txn);
-    hf_txn_range(&op->txn, HF_THEN, op->paths.job, op->u.expect.after, PAGE);
-    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_UNRECORDED);
-    hf_op_send(op, &op->txn.send);
-}
-
-/* Add the job to the list if it is expected, retired or damaged. Returns false
- * if out of memory. */
-static bool list_job(struct hf_op *op, const struct hf_record *record)
-{
-    struct hf_job job;
-    enum hf_err err = hf_job_decode(record, &job);
-
-    if (err == HF_ERR_NOMEM)
-        return false;
-    if ((!err && !job.due.every_ms && !job.due.is_forgotten) ||
-        !job.last.key[0] || !hf_policy_shows(op, job.last.key))
-        return true;
-    return add_to_answer(op, job.last.key, &job);
-}
-
-static bool has_unrecorded_runs(const struct hf_op *op)
-{
-    const struct hf_record *record = hf_txn_record(&op->txn, READ_UNRECORDED);
-    struct hf_job job;
-
-    return record &&
-           (hf_job_decode(record, &job) ||
-            job.written_ms + HF_PERIOD_DAY > op->core->wall.ns / 1000000);
-}
-
-static void list_answer(struct hf_op *op, struct hf_send *send)
-{
-    struct hf_expectations *out = &op->request->out.expected;
-    const struct hf_action_result *page;
-
-    if (!is_committed(op, send))
-        return;
-    page = hf_txn_list_of(&op->txn, READ_PAGE);
-    out->scanned += page->record_count;
-    for (size_t i = 0; i < page->record_count; i++) {
-        if (!list_job(op, &page->records[i])) {
-            hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
-            return;
-        }
-    }
-    /* The pause lets an arbiter serve other clients between the pages. */
-    if (hf_range_goes_on(page, op->u.expect.after, HF_PATH_SIZE)) {
-        hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
-        return;
-    }
-    out->has_unrecorded = has_unrecorded_runs(op);
-    /* A cluster that is sealed (waiting for an operator to raise its epoch)
-     * may have lost records, so mark the list as incomplete. */
-    out->more |= op->core->options.in_arbiter && op->core->seal.sealed;
-    hf_op_finish(op, HF_ANSWER_DONE);
-}
-
-const struct hf_op_kind hf_op_expect_list = {
-    .name = "EXPECT_LIST",
-    .size = sizeof(((struct hf_op *)0)->u.expect),
-    .start = read_page,
-    .timer = read_page,
-    .answer = list_answer,
-    .gone = hf_op_end,
-};
-
-/* ---- EXPECT and FORGET --------------------------------------------------- */
 
 static void hash_sender(const struct hf_op *op, char by[HF_KEY_HASH_SIZE])
 {
@@ -306,10 +175,39 @@ static void evict(struct hf_op *op, const struct hf_job *job)
     hf_op_send(op, &op->txn.send);
 }
 
-/* The rest of the record stays, so that the job's period is not reopened. */
-static void forget(struct hf_op *op, struct hf_job *job)
+/*
+ * Dismiss the job's failures, and expect it no more. A run that is still going
+ * on stays in the record, so that its failure is reported. So do the starts,
+ * so that the job's period is not reopened.
+ */
+static void retire(struct hf_op *op, bool is_running)
 {
+    struct hf_job job;
+
+    hf_job_get(op, &job);
+    if (!is_running)
+        hf_job_lose_run(&job);
+    job.expected_by[0] = job.output[0] = '\0';
+    job.failures = 0;
+    write_due(op, &job,
+              (struct hf_due){.since_ms = op->core->wall.ns / 1000000,
+                              .is_forgotten = true});
+}
+
+static bool is_hold_of_run(const struct hf_record *hold,
+                           const struct hf_job_run *run)
+{
+    struct hf_holder who;
+
+    return hold && !hf_record_decode_holder(hold->value, &who, NULL) &&
+           memcmp(who.run.id, run->id, sizeof(run->id)) == 0;
+}
+
+static void forget(struct hf_op *op, const struct hf_job *job)
+{
+    const struct hf_record *hold = hf_txn_record(&op->txn, READ_HOLD);
     const struct hf_request *request = op->request;
+    bool is_held = is_hold_of_run(hold, &job->unfinished.run);
 
     if (!may_forget(op)) {
         hf_op_fail(op, HF_ERR_DENIED,
@@ -318,13 +216,12 @@ static void forget(struct hf_op *op, struct hf_job *job)
                    request->caller.identity);
     } else if (request->in.forget.dry_run) {
         hf_op_finish(op, HF_ANSWER_DONE);
+    } else if (is_held && !op->core->options.in_arbiter) {
+        op->state = CHECK_LEASE;
+        (void)hf_op_lease_request(op, HF_STORE_LEASE_SHOW, hold->lease);
+        hf_op_send(op, &op->txn.send);
     } else {
-        job->expected_by[0] = '\0';
-        job->failures = 0;
-        write_due(op, job,
-                  (struct hf_due){.since_ms = op->core->wall.ns / 1000000,
-                                  .is_forgotten = true,
-                                  .token = request->in.forget.token});
+        retire(op, is_held);
     }
 }
 
@@ -375,8 +272,8 @@ static void handle_read(struct hf_op *op)
 
     hf_job_get(op, &job);
     request->out.expected.count = 0;
-    if (err || ((job.due.every_ms || op->job.is_damaged) &&
-                !add_to_answer(op, request->key, &job)))
+    if (err ||
+        ((job.due.every_ms || op->job.is_damaged) && !add_to_answer(op, &job)))
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
     else if (request->kind == HF_REQUEST_EXPECT)
         expect(op, &job);
@@ -388,7 +285,11 @@ static void handle_read(struct hf_op *op)
 
 static void answer(struct hf_op *op, struct hf_send *send)
 {
-    if (!is_committed(op, send))
+    if (op->state == CHECK_LEASE) {
+        retire(op, !hf_lease_is_dead(&send->store));
+        return;
+    }
+    if (!hf_op_is_committed(op))
         return;
     if (op->state == READ)
         handle_read(op);

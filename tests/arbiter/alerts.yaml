@@ -110,10 +110,8 @@ tests:
   interval: 1m
   input_series:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
-  - {series: 'holdfast_job_due_timestamp_seconds{key="t/gone",instance="a"}', values: 300+60x20 1500x20}
-  - {series: 'holdfast_job_due_timestamp_seconds{key="t/gone",instance="b"}', values: 300+60x20 1500x20}
-  - {series: 'holdfast_job_due_timestamp_seconds{key="t/moved",cluster="old"}', values: 0x40}
-  - {series: 'holdfast_job_due_timestamp_seconds{key="t/moved",cluster="new"}', values: 300+60x40}
+  - {series: 'holdfast_job_failures{key="t/gone",state="overdue",instance="a"}', values: _x25 0x15}
+  - {series: 'holdfast_job_failures{key="t/gone",state="overdue",instance="b"}', values: _x25 0x15}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
   - eval_time: 40m
@@ -149,3 +147,30 @@ tests:
     exp_samples:
     - {labels: '{alertname="HoldfastAuditBehind"}', value: 2}
     - {labels: '{alertname="HoldfastAuditGap"}', value: 2}
+- name: a job fails on one host and is then lost on another, and more fail than have a series
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_job_failures{key="t/k",state="failed",host="web1",cause="exit 3",instance="a"}', values: 1x20 stale}
+  - {series: 'holdfast_job_failures{key="t/k",state="failed",host="web1",cause="exit 3",instance="b"}', values: 1x20 stale}
+  - {series: 'holdfast_job_failures{key="t/k",state="lost",host="web2",instance="a"}', values: _x21 2x19}
+  - {series: 'holdfast_jobs{state="lost",instance="a"}', values: 0x20 1x9 2x9}
+  - {series: 'holdfast_jobs{state="ok",instance="a"}', values: 9x40}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: HoldfastJobFailed
+    exp_alerts:
+    - exp_labels: {key: t/k, severity: warning}
+      exp_annotations:
+        summary: t/k has failed on web1 (exit 3).
+        description: 'Failures in a row: 1. lockctl jobs --check and the page say more.'
+  promql_expr_test:
+  - eval_time: 30m
+    expr: count by (alertname) (count_over_time(ALERTS[30m]))
+    exp_samples:
+    - {labels: '{alertname="HoldfastJobFailed"}', value: 1}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastJobFailed"}', value: 1}
+    - {labels: '{alertname="HoldfastManyJobsFailed"}', value: 1}

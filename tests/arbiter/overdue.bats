@@ -31,14 +31,13 @@ has_metric() { ask GET /metrics | grep -- "$1"; }
     arbiter_start
     reports 't/nightly: overdue'
     [[ $output != *t/yearly* ]]
-    within 30 has_metric '^holdfast_job_last_success_timestamp_seconds{key="t/yearly"} [1-9]'
+    within 30 has_metric '^holdfast_jobs{state="ok"} 1'
 
-    # Give the arbiter's real metrics to promtool. The clock of promtool starts at 0, so
-    # subtract the current time from each timestamp.
+    # Give the arbiter's real metrics to promtool.
     {
         printf '%s\n' "rule_files: [$HF_SRC/arbiter/alerts.yaml]" 'tests:' '- input_series:'
-        awk -v now="$(date +%s)" '/^holdfast_job_/ {
-            printf "  - {series: \047%s\047, values: %d+0x10}\n", $1, $2 - now }' "$D/body"
+        awk '/^holdfast_job_/ {
+            printf "  - {series: \047%s\047, values: %d+0x10}\n", $1, $2 }' "$D/body"
         cat <<'END'
   interval: 1m
   promql_expr_test:
@@ -54,7 +53,7 @@ END
 
 @test "--check leaves out what an HTTP client has not said about itself" {
     arbiter_start
-    ask POST /v1/locks/a/b/c '{"ttl_ms":5000}'
+    ask POST /v1/locks/a/b/c "{\"ttl_ms\":5000,\"started_ms\":${EPOCHSECONDS}000}"
     within 30 reports 'a/b/c: its last run failed'
     [[ $output == *'): a program, started by '*' on an unknown host at 20'* ]]
     [[ $output != *pid* ]]
@@ -77,10 +76,10 @@ END
     done
     within 30 reports 'pay/run: overdue'
     [[ $(as games lockctl jobs --json) != *pay/run* ]]
-    within 30 has_metric 'job_due_timestamp_seconds{key="reserved-'
+    within 30 has_metric 'job_failures{key="reserved-'
     lacks "$D/body" pay/run
     as daemon lockctl forget pay/run
-    [[ $(as games curl -s --unix-socket "$socket" http://arbiter/v1/expected) != *pay/run* ]]
+    [[ $(as games curl -s --unix-socket "$socket" http://arbiter/v1/jobs?states=retired) != *pay/run* ]]
     lockctl forget "$own"
 }
 
@@ -120,11 +119,11 @@ END
     [ -z "$(as daemon lockrun --key t/more --expect-every 1h -- true 2>&1)" ]
 }
 
-@test "more expected jobs than fit into a list do not hide an overdue one" {
+@test "L21: more than 1,000 expected jobs do not hide an overdue one" {
     arbiter_start
     curl -sf --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
         'http://arbiter/v1/expected/t/k[1-1001]' >/dev/null
     lockrun --key t/last --expect-every 1s -- true
     within 30 reports 't/last: overdue'
-    within 30 has_metric 'job_due_timestamp_seconds{key="t/last"}'
+    within 30 has_metric 'job_failures{key="t/last",'
 }

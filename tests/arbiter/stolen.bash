@@ -82,7 +82,10 @@ requests() {
 403 POST not-started/KEY not-started/pay/secret {}
 403 PUT expected/KEY expected/pay/secret {"every_ms":1000,"succeeded":true}
 403 DELETE expected/KEY expected/pay/secret
-200 GET expected expected
+200 GET jobs jobs
+200 GET jobs jobs?search=secret
+403 GET outputs/KEY outputs/pay/secret
+403 PUT outputs/KEY outputs/pay/secret {"token":"1","output":"mine"}
 403 POST force/KEY force/t/own {"token":"1","reason":"mine"}
 403 PUT force/KEY force/t/own {"id":"00000000"}
 200 GET force force?all=true
@@ -125,7 +128,7 @@ each_request() {
     local map_status=$1 status method row path body
     gets 204 web1 /v1/not-started/pay/secret -d '{"class":"pay"}'
     https web1 /v1/expected/pay/secret -X PUT -d '{"class":"pay","every_ms":60000}'
-    ask GET /v1/expected | grep pay/secret
+    ask GET /v1/jobs | grep pay/secret
     gets 201 web1 /v1/locks/pay/secret -d '{"class":"pay","ttl_ms":600000}'
     thief 201 POST locks/t/own '{"ttl_ms":600000}' >own
     lockctl history pay/secret | grep cert:web1

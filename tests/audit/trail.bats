@@ -32,6 +32,9 @@ has_metric() { ask GET /metrics | grep -x "holdfast_trail_$1"; }
 # Waits until the trail has caught up with the store. `lockctl jobs` waits for that.
 settle() { lockctl jobs >/dev/null; }
 
+# start_job KEY: take the key for a run of a job.
+start_job() { answers 201 POST "/v1/locks/$1" "{\"ttl_ms\":600000,\"started_ms\":${EPOCHSECONDS}000}"; }
+
 # on_https NAME: start another arbiter on HTTPS, with the same CA as the others, and add it
 # to $addresses.
 on_https() {
@@ -60,14 +63,14 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     by_hand
     first_epoch
     lockrun --key=t/n/job -- true
-    take t/n/job
+    start_job t/n/job
     answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
     within 60 prints '"failures":1' lockctl jobs --json
     arbiter_stop
     ctl compact --physical "$(revision)"
     by_hand
     exits 0 '"runs":2,"failures":1' lockctl jobs --json
-    exits 0 'expired or died' lockctl jobs --failed
+    exits 0 'died or lost' lockctl jobs --failed
     exits 0 '"runs":2,"failures":1' answers 200 GET '/v1/trail?last=5'
     [ "$(grep -o '"state"' "$D/body" | wc -l)" = 2 ]
     [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]
@@ -251,33 +254,13 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
 @test "the wrong clock of an arbiter does not hide an overdue job" {
     begin
     mkdir "$D/fast" "$D/slow"
-    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=50 serve --etcd-state="$D/fast"
-    socket=$D/slow/socket LD_PRELOAD=$shim SHIM_AHEAD=-50 serve --etcd-state="$D/slow"
+    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=500 serve --etcd-state="$D/fast"
+    socket=$D/slow/socket LD_PRELOAD=$shim SHIM_AHEAD=-500 serve --etcd-state="$D/slow"
     lockrun --store="unix:$D/fast/socket" --key=t/n/a --expect-every=1h -- true
-    lockrun --key=t/n/b --expect-every=1s -- true
+    lockrun --store="unix:$D/slow/socket" --key=t/n/b --expect-every=5m -- true
     exits 1 't/n/a: may be overdue' lockctl jobs --check t/n/a
-    exits 0 't/n/a  unknown' lockctl jobs t/n/a
-    within 20 exits 1 't/n/b: may be overdue' lockctl --store="unix:$D/slow/socket" jobs --check t/n/b
-}
-
-@test "a success that a fast clock has dated stops counting in time, also while a run hangs" {
-    begin
-    mkdir "$D/fast"
-    socket=$D/fast/socket LD_PRELOAD=$shim SHIM_AHEAD=7 serve --etcd-state="$D/fast"
-    lockrun --store="unix:$D/fast/socket" --key=t/n/k --expect-every=1s -- true
-    settle
-    take t/n/k
-    sleep 5 # until the recorded success is no longer in the future
-    exits 1 'overdue' lockctl jobs --check
-}
-
-@test "a success in any slot counts for the job, and raises no doubt about the clocks" {
-    begin
-    lockrun --key=t/n/k --slots=2 --expect-every=6s -- \
-        sh -c "touch $D/first; until [ -e $D/second ]; do sleep 0.1; done" 3>&- &
-    within 60 test -e "$D/first"
-    lockrun --key=t/n/k --slots=2 --expect-every=6s -- sh -c "touch $D/second; sleep 10"
-    lockctl jobs --check
+    exits 0 't/n/a  overdue' lockctl jobs t/n/a
+    exits 1 'jobs may be overdue: the clocks' lockctl --store="unix:$D/slow/socket" jobs --check t/n/b
 }
 
 @test "a sink that is filled after a rolling restart gets confirmed times from both arbiters" {
@@ -424,8 +407,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     serve
     exits 0 'held by' lockaudit who t/n/k --at "$first"
     exits 2 'row in the history is damaged' lockaudit who t/n/k --at "$second"
-    exits 1 'runs may be missing' lockctl jobs --check
-    lockrun --key=t/n/k -- true
+    exits 0 'runs may be missing' lockctl jobs
     lockctl jobs --check
     lacks "$D/log" damaged
 }
@@ -468,12 +450,12 @@ open(sys.argv[1], "wb").write(data)' "$trail"
 @test "a release without an outcome hides no failure, and a success does" {
     begin
     exits 3 '' lockrun --key=t/n/fails -- sh -c 'exit 3'
-    take t/n/dies
+    start_job t/n/dies
     answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
-    within 60 prints 'it died' lockctl jobs --check
+    within 60 prints 'died or lost' lockctl jobs --check
     for key in t/n/fails t/n/dies; do
         cycle "$key"
-        exits 1 "$key: a run failed" lockctl jobs --check "$key"
+        exits 1 "$key: its last run failed" lockctl jobs --check "$key"
         lockrun --key="$key" -- true
         cycle "$key"
         lockctl jobs --check "$key"
@@ -483,12 +465,12 @@ open(sys.argv[1], "wb").write(data)' "$trail"
 @test "a failed start that is forgotten does not hide the crash of the run that was going on" {
     local session
     begin
-    take t/n/job
+    start_job t/n/job
     session=$(member session <"$D/body")
     lockrun --key=t/n/job -- "$D/missing" || :
     lockctl forget t/n/job
     answers 204 DELETE "/v1/sessions/$session"
-    within 20 prints 'it died' lockctl jobs --check
+    within 20 prints 'died or lost' lockctl jobs --check
     lockctl forget t/n/job
     lockctl jobs --check
 }
@@ -498,7 +480,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     exits 1 '' lockrun --key=t/n/job -- false
     exits 3 '' sh -c 'lockctl acquire t/n/job --pid=$$ >/dev/null 2>&1 && exit 3'
     within 20 prints ' released ' lockctl history t/n/job
-    exits 1 'a run failed (exit 1)' lockctl jobs --check
+    exits 1 'its last run failed (exit 1)' lockctl jobs --check
     lockctl forget t/n/job
     lockctl jobs --check
 }
@@ -514,7 +496,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     settle
     rm "$D/ahead"
     within 60 prints '"step_ms":-3' lockaudit export
-    take t/n/k
+    start_job t/n/k
     answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
     within 60 exits 1 't/n/k: its last run failed' lockctl jobs --check
 }
@@ -570,7 +552,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     cluster c
     on_https a
     first_epoch
-    take t/n/k
+    start_job t/n/k
     run lockrun --key=t/n/k -- true
     socket=$D/second on_https b
     HOLDFAST_STORE=unix:$D/second run lockrun --key=t/n/k -- true
@@ -612,7 +594,7 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
 }
 
-@test "after a gap an older success is unknown, --check says so, and jobs stay expected" {
+@test "without its trail an arbiter still knows how each job is doing" {
     cluster c
     on_etcd() { arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
         --etcd-state="$D/state" --listen="unix:$socket"; }
@@ -622,17 +604,18 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     lockrun --key=t/n/k -- true
     exits 0 't/n/k  ok' lockctl jobs t/n/k
     lockrun --key=t/n/due --expect-every=1s -- true
+    start_job t/n/dies
+    answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
     arbiter_stop
     ctl put other 1
     ctl put other 2
     ctl compact --physical "$(revision)"
     rm "$trail"*
     on_etcd
-    exits 0 't/n/k  unknown' lockctl jobs t/n/k
-    exits 1 'runs may be missing' lockctl jobs --check t/n/k
-    within 30 exits 1 'why is not known' lockctl jobs --check t/n/due
-    lockrun --key=t/n/k -- true
-    exits 0 't/n/k  ok' lockctl jobs t/n/k
+    exits 0 'runs may be missing' lockctl jobs t/n/k
+    lockctl jobs --check t/n/k
+    exits 1 'died or lost' lockctl jobs --check t/n/dies
+    within 30 exits 1 'never started since' lockctl jobs --check t/n/due
 }
 
 @test "while etcd is away, the trail answers for the past and says where it ends" {

@@ -92,7 +92,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     states_are ended released
     ended_between "$from" "$(now)"
     run lockctl history t/n/k
-    [[ ${lines[1]} == *'  ended: expired or died  '* ]]
+    [[ ${lines[1]} == *'  died or lost its lease  '* ]]
 }
 
 @test "an advance of the epoch ends a hold" {
@@ -184,7 +184,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     grep -q 'replaced by an older copy' "$D/err"
     run lockctl history
     [ "${#lines[@]}" = 3 ]
-    [[ ${lines[1]} == *' live '*held && ${lines[2]} == *three ]]
+    [[ ${lines[1]} == *' running '*held && ${lines[2]} == *three ]]
 }
 
 @test "runs that were refused are counted below the others" {

@@ -46,14 +46,20 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     kill "$started"
     within 30 says '"gave_up":1' lockctl jobs --json
     run lockctl jobs
-    [ "${#lines[@]}" = 4 ]
-    [[ ${lines[1]} == 't/c  exit 1 '*' running '* ]]
-    [[ ${lines[2]} == 't/b  ok '* && ${lines[3]} == 't/a  ok '* ]]
-    [ "$(lockctl jobs --json | values runs)" = '2 2 1' ]
-    [ "$(lockctl jobs --json | values failures)" = '1 1 0' ]
+    [ "${#lines[@]}" = 5 ]
+    [[ ${lines[1]} == 't/c  failed  exit 1 '* && ${lines[4]} == 't/c: '*'; running: '* ]]
+    [[ ${lines[2]} == 't/a  ok '* && ${lines[3]} == 't/b  ok '* ]]
+    [ "$(lockctl jobs --json | values runs)" = '2 1 2' ]
+    [ "$(lockctl jobs --json | values failures)" = '1 0 1' ]
     [ "$(lockctl jobs --since 1ms --json | values runs)" = '1 0 0' ]
     [ "$(lockctl jobs --failed --json | values status)" = 1 ]
     [ -z "$(lockctl jobs --failed t/b)" ]
+}
+
+@test "L25: a first run is running, in jobs and in history" {
+    holds a t/k
+    says 't/k  running' lockctl jobs
+    says ' running ' lockctl history
 }
 
 @test "a job whose lockrun was killed has failed" {
@@ -98,7 +104,7 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
 
 @test "a job with slots that cannot start is listed under the first slot" {
     lockrun --key t/k --slots 2 "$D/none" || [ $? = 127 ]
-    says 't/k/slot-1  not started' lockctl jobs --failed
+    says 't/k/slot-1  failed  not started' lockctl jobs --failed
 }
 
 @test "refused runs are counted, and change nothing in the store" {
@@ -113,7 +119,7 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     [[ $(cat "$D/calls") != *sync* ]]
     waits w t/k
     kill "$started"
-    [ "$(lockctl jobs --json | values refused)" = '0 4' ]
+    [ "$(lockctl jobs --json | values refused)" = '4 0' ]
     [ "$(lockctl jobs --since 1ms --json | values refused)" = '0 0' ]
     says REFUSED lockctl jobs
     says 'refused   4 in the past day' lockctl show t/k
@@ -144,7 +150,8 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     for command in ls jobs history; do
         COLUMNS=80 lockctl $command >"$D/out"
         grep -q $key "$D/out"
-        [ "$(wc -L <"$D/out")" -le 80 ]
+        # The sentence about a problem is one line, for grep.
+        [ "$(grep -v "^$key: " "$D/out" | wc -L)" -le 80 ]
     done
     since=$(lockctl ls --json | values since)
     [[ $since == *Z ]]

@@ -24,7 +24,7 @@ is_silent() {
     lockrun --key t/z --expect-every 1s -- true
     within 30 reports 't/z: overdue, no success for * (expected every 1s); it was never started'
     run lockctl jobs
-    [[ ${lines[1]} == 't/z  overdue '* && ${lines[2]} == 't/a  exit 1 '* ]]
+    [[ ${lines[1]} == 't/a  failed '*' exit 1 '* && ${lines[2]} == 't/z  overdue '* ]]
     says '"overdue":true' lockctl jobs --json
     lockrun --key t/a -- true
     # A run of the same key without --expect-every does not count as the expected job.
@@ -46,7 +46,7 @@ is_silent() {
 @test "a job whose runs are skipped behind a hung holder is overdue, and the holder is named" {
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
-    within 30 reports "k: overdue*skipped, because the lock was held by *(pid $started)"
+    within 30 reports "k: overdue*skipped, because a run is still going on; running: *(pid $started)"
 }
 
 @test "a first run that hangs is overdue" {
@@ -58,7 +58,7 @@ is_silent() {
     lockctl freeze t/ --until 1h --why 'moving house'
     run lockrun --key t/cold --expect-every 1s -- true
     lockrun --key u/gone --expect-every 1s -- "$D/none" || :
-    within 30 reports 't/cold: overdue*frozen until *moving house); it cannot run until then'
+    within 30 reports 't/cold: overdue*frozen for another *moving house)'
     within 30 reports 'u/gone: overdue*failed (not started)'
     says '"last":null' lockctl jobs --json t/
 }
@@ -72,18 +72,13 @@ is_silent() {
     run lockrun --key t/new --expect-every 1s -- true
     lockctl thaw t/
     within 30 reports 't/new: overdue'
-    [ "$(grep -c '; it was started at 20.*, but did not get the lock' <<<"$output")" = 2 ]
+    [ "$(grep -c '; it was started .* ago, but did not get the lock' <<<"$output")" = 2 ]
     lockrun --key t/cold --expect-every 1s -- true
     within 30 eval 'lockctl jobs --check t/cold | grep "never started"'
 }
 
 @test "forget does not hide that a run fails afterwards" {
-    # The recorded end of the run must be later than the forget. That end is the time of the
-    # grant plus the run time that lockrun measures, so it is too early by the time that the
-    # grant needed to reach lockrun. To make up for that, the job sleeps for as long as has
-    # passed since lockrun was called.
-    run lockrun --key t/k -- sh -c \
-        'lockctl forget t/k; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
+    run lockrun --key t/k -- sh -c 'lockctl forget t/k; exit 3'
     [ "$status" = 3 ]
     reports 't/k: its last run failed (exit 3)'
     lockctl forget t/k
@@ -91,11 +86,9 @@ is_silent() {
 }
 
 @test "of shared runs, the one that ends last counts" {
-    # `lockctl jobs` waits until the audit history has the end of the inner run. So the two
-    # runs get different end times in that history.
     run lockrun --key t/k --shared -- sh -c \
         'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/k --shared true
-        lockctl jobs; sleep 0.05; exit 4'
+        lockctl jobs; exit 4'
     [[ $status == 4 && $output == *' ok '* ]]
     reports 't/k: its last run failed (exit 4)'
 }
@@ -151,23 +144,17 @@ is_silent() {
     holds a t/k --ttl 5s
     lockctl forget t/k
     kill -9 "$started"
-    within 60 reports 't/k: its last run failed (it died or lost its lease)'
+    within 60 reports 't/k: its last run failed (died or lost its lease)'
     lockctl forget t/k
     is_silent
 }
 
 @test "a job that was skipped is said to be so after the holder has ended" {
-    began=$(date +%s%3N)
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
-    # The recorded end of the holder's run must be later than the skipped run. That end is
-    # the time of the grant plus the run time that lockrun measures, so it is too early by
-    # the time that the grant needed to reach lockrun. To make up for that, sleep for as
-    # long as has passed since the test began.
-    sleep $(($(date +%s%3N) - began + 20))e-3
     ends a "$started"
     is_embedded || { kill_arbiter; through_arbiter; }
-    within 30 reports "k: overdue*skipped, because the lock was held by *(pid $started)"
+    within 30 reports "k: overdue*did not get the lock*; last run: *(pid $started)"
 }
 
 @test "--since takes the same times in lockctl and lockaudit" {

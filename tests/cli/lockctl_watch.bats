@@ -77,7 +77,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     kill -9 "$job" 2>/dev/null || :
     within 10 gone "$job"
     within 15 lockrun --key t/n/k -- true
-    within 15 says 'ended: expired or died  t/n/k  pid' cat "$D/seen"
+    within 15 says 'died or lost its lease  t/n/k  pid' cat "$D/seen"
 }
 
 # bats test_tags=embedded:proof

@@ -251,7 +251,7 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     run lockrun --key=t/n/k -c 'exit 3'
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
-    [[ $(lockctl jobs --failed) == *'t/n/k  exit 3 '* ]]
+    [[ $(lockctl jobs --failed) == *'t/n/k  failed  exit 3 '* ]]
     reports partial report contention
     path=$(results | grep -a /t/n/k)
     ctl put "${path%/k}/old" "{\"version\":1,\"written_ms\":$(date -d '41 days ago' +%s000)}"
@@ -274,10 +274,10 @@ results() { ctl get --prefix '' --keys-only | grep -a /job/; }
     lockrun --key=t/n/k -- /none/such || [ $? = 127 ]
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
-    [[ $(lockctl jobs --store="unix:$D/second" --failed) == *'t/n/k  not started '* ]]
+    [[ $(lockctl jobs --store="unix:$D/second" --failed) == *'t/n/k  failed  not started '* ]]
 }
 
-has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
+has_series() { [ "$(ask GET /metrics | grep -o 'job_failures.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
 
 @test "expected jobs with reserved keys from one commit each get a metric series, the same at all arbiters" {
     echo 'reserves: [pay/*]' >"$D/classes/pay.yaml"
@@ -285,12 +285,12 @@ has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' |
     serve
     first_epoch
     curl -sf -Z --parallel-immediate --unix-socket "$socket" -X PUT \
-        -d '{"class":"pay","every_ms":9000}' 'http://arbiter/v1/expected/pay/k[1-20]' >/dev/null
+        -d '{"class":"pay","every_ms":1000}' 'http://arbiter/v1/expected/pay/k[1-20]' >/dev/null
     within 30 has_series 20
-    grep job_due "$D/body" >"$D/first"
+    grep job_failures "$D/body" >"$D/first"
     another two
     socket=$D/two within 30 has_series 20
-    grep job_due "$D/body" | cmp - "$D/first"
+    grep job_failures "$D/body" | cmp - "$D/first"
 }
 
 @test "if etcd is full, a key is released without recording the outcome" {

@@ -381,6 +381,6 @@ is_decided() {
     restore
     job
     within 30 exits 1 't/n/old: overdue' lockctl jobs --check
-    exits 1 'runs may be missing' lockctl jobs --check t/n/new
+    exits 1 'no job is known' lockctl jobs --check t/n/new
     exits 0 'forgot t/n/old' lockctl forget t/n/old
 }

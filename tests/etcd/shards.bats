@@ -272,7 +272,7 @@ daily() { lockrun --key="$1" --once-per=day --expect-every=25h -c "echo $1 >>$D/
 expected_in() {
     local name
     for name; do
-        ask GET "/v1/expected?cluster=$name" | grep -oE '"key":"[^"]*"|"ok_ms":[0-9]+' | paste - -
+        ask GET "/v1/jobs?cluster=$name" | grep -oE '"key":"[^"]*"|"ok_ms":[0-9]+' | paste - -
     done | sort
 }
 
@@ -420,7 +420,7 @@ daily_jobs_are_in() {
     move b
     lockrun --key=e/n/s --slots=2 --expect-every=1s -- true
     within 30 fails 1 'e/n/s/slot-1: overdue' lockctl jobs --check e/n/s
-    fails 64 'choose one with --cluster' lockctl jobs --check
+    fails 1 'e/n/k: overdue' lockctl jobs --check
     fails 1 'e/n/k: overdue' lockctl jobs --check --cluster=b
     fails 0 'forgot e/n/s/slot-1' lockctl forget e/n/s
     fails 0 'forgot e/n/k' lockctl forget e/n/k

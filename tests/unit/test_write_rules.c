@@ -145,11 +145,11 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
                     assert_int_equal(submit(kind, &attempts[j], &error), j < 4);
                 break;
             }
-            assert_true(kind == HF_REQUEST_RELEASE ||
-                        kind == HF_REQUEST_WITHDRAW ||
-                        kind == HF_REQUEST_HOST_ENROLL ||
-                        kind == HF_REQUEST_HOST_RENEW ||
-                        row->sender == HF_SENDER_OWNER);
+            assert_true(
+                kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_OUTPUT_PUT ||
+                kind == HF_REQUEST_WITHDRAW || kind == HF_REQUEST_HOST_ENROLL ||
+                kind == HF_REQUEST_HOST_RENEW ||
+                row->sender == HF_SENDER_OWNER);
             break;
         case HF_RULES_NO_CLASS:
         case HF_RULES_CLASS:

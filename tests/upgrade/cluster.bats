@@ -104,7 +104,7 @@ has_more_short_runs_than() { [ "$(short_runs)" -gt "$1" ]; }
 }
 
 @test "the history from before the upgrade is still there, and lockaudit check passes" {
-    on web1 'lockctl jobs | grep "jobs/broken  *exit 3"'
+    on web1 'lockctl history jobs/broken | grep "exit 3"'
     on web1 'lockctl history jobs/hello | grep cert:web1'
     on web1 'lockaudit check'
 }

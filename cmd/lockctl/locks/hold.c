@@ -57,17 +57,7 @@ void line_add(struct hf_buf *to, const char *name, const char *format, ...)
 
 struct phrase age_print(int64_t ms)
 {
-    int64_t seconds = ms / 1000;
-    int64_t minutes = seconds / 60;
-    int64_t hours = minutes / 60;
-
-    if (minutes == 0)
-        return phrase_of("%" PRId64 "s", seconds);
-    if (hours == 0)
-        return phrase_of("%" PRId64 "m%02ds", minutes, (int)(seconds % 60));
-    if (hours < 24)
-        return phrase_of("%" PRId64 "h%02dm", hours, (int)(minutes % 60));
-    return phrase_of("%" PRId64 "d%02dh", hours / 24, (int)(hours % 24));
+    return phrase_of("%s", hf_age_print(ms).text);
 }
 
 struct hf_utc_text time_print(int64_t wall_ms)
@@ -144,7 +134,7 @@ const char *hold_event_text(enum hf_event_kind kind)
         [HF_EVENT_LEFT] = "gave up waiting",
         [HF_EVENT_WAIT_ENDED] = "waiter expired or died",
         [HF_EVENT_HANDED_OVER] = "handed over",
-        [HF_EVENT_ENDED] = "ended: expired or died",
+        [HF_EVENT_ENDED] = HF_CAUSE_LOST,
         [HF_EVENT_OUTDATED] = "ended by a new epoch",
         [HF_EVENT_FORCE_ASKED] = "force-release asked",
         [HF_EVENT_NOT_STARTED] = "not started",

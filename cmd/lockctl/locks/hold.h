@@ -82,8 +82,8 @@ void hold_force_json(struct hf_json *json,
  * asked for a force-release.
  */
 struct phrase hold_force_text(const struct hf_force_summary *force);
-/* Returns the readable name of a kind of event, such as "released" or "ended:
- * expired or died". */
+/* Returns the readable name of a kind of event, such as "released" or "gave up
+ * waiting". */
 const char *hold_event_text(enum hf_event_kind kind);
 
 /* Formats a time for people, as local time with its offset (RFC 3339). Returns

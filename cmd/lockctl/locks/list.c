@@ -99,8 +99,12 @@ static void add_line(struct table *table, const struct list_line *line)
     bool is_free = info->kind == HF_WAITER;
 
     table_add(table, info->key);
-    table_add(table,
-              hold_state_name(is_free ? HOLD_FREE : hold_state_of(info)));
+    if (is_free)
+        table_add(table, hold_state_name(HOLD_FREE));
+    else if (info->revoked)
+        table_add(table, "revoked");
+    else
+        table_add(table, hold_state_name(hold_state_of(info)));
     if (is_free) {
         for (size_t i = 0; i < 9; i++)
             table_add(table, "");

@@ -33,10 +33,12 @@ enum {
 
 /*
  * The header that the child sends first. It is followed by `count` runs, which
- * are records of type struct history_run.
+ * are records of type struct history_run, and by `job_count` of type struct
+ * hf_job_info.
  */
 struct head {
     uint32_t count;
+    uint32_t job_count;
     uint32_t more;
     char error[HF_ERROR_TEXT_MAX]; /* "" if the store was read */
 };
@@ -88,13 +90,17 @@ static _Noreturn void send_store(const struct lockctl *root, uid_t uid,
         reader(&ctl, &history, &error))
         memcpy(head.error, error.text, strnlen(error.text, sizeof(head.error)));
     else
-        head.count = (uint32_t)history.runs.count;
+        head = (struct head){.count = (uint32_t)history.runs.count,
+                             .job_count = (uint32_t)history.jobs.count};
     head.more = history.more;
     /* Each of these writes is short enough to be atomic. */
     (void)!write(STDOUT_FILENO, &head, sizeof(head));
     for (size_t i = 0; i < head.count; i++)
         (void)!write(STDOUT_FILENO, &history.runs.list[i],
                      sizeof(*history.runs.list));
+    for (size_t i = 0; i < head.job_count; i++)
+        (void)!write(STDOUT_FILENO, &history.jobs.list[i].info,
+                     sizeof(struct hf_job_info));
     _exit(0);
 }
 
@@ -138,58 +144,78 @@ static bool sanitize_bool(const bool *any)
            strnlen(from->member, sizeof(to->member) - 1))
 
 /*
- * Copies a run that the child has sent. The child is not trusted and `from` may
- * contain any bytes, so each member is sanitized separately. Returns false if
- * the run is invalid.
+ * Copies a record that the child has sent. The child is not trusted and `from`
+ * may contain any bytes, so each member is sanitized separately. Returns false
+ * if the record is invalid. The next two functions work in the same way.
  */
+static bool copy_info(const struct hf_hold_info *from, uid_t uid,
+                      struct hf_hold_info *to)
+{
+    *to = (struct hf_hold_info){
+        .kind = from->kind,
+        .token = from->token & INT64_MAX,
+        .created = from->created,
+        .age_ms = sanitize_ms(from->age_ms),
+        .lease_known = sanitize_bool(&from->lease_known),
+        .lease_ttl_ms = sanitize_ms(from->lease_ttl_ms),
+        .lease_remaining_ms = sanitize_ms(from->lease_remaining_ms),
+        .proof = from->proof,
+        .phase = from->phase,
+        .left = {sanitize_ms(from->left.wall_ms), from->left.status},
+        .result = from->result,
+        .refused = from->refused,
+        /* Use the uid of the store's owner, whatever uid the record claims. */
+        .who.uid = uid,
+        .who.pid = from->who.pid,
+        .who.epoch = from->who.epoch,
+        .who.mode = from->who.mode,
+        .who.since_wall_ms = sanitize_ms(from->who.since_wall_ms),
+    };
+    memcpy(to->who.grant, from->who.grant, HF_GRANT_ID_SIZE);
+    COPY_TEXT(key);
+    COPY_TEXT(who.session);
+    COPY_TEXT(who.class_name);
+    COPY_TEXT(who.host);
+    COPY_TEXT(who.program);
+    COPY_TEXT(who.note);
+    return (unsigned)from->kind < HF_HOLD_KINDS &&
+           is_named((unsigned)from->who.mode, hf_mode_names) &&
+           hf_result_is_valid(&from->result) && !hf_key_check(to->key, NULL);
+}
+
 static bool copy_run(const struct history_run *from, uid_t uid,
                      struct history_run *to)
 {
-    const struct hf_hold_info *info = &from->info;
-
     *to = (struct history_run){
         .owner = uid,
         .has_ended = sanitize_bool(&from->has_ended),
         .is_end_unknown = sanitize_bool(&from->is_end_unknown),
         .end = from->end,
         .ended_ms = sanitize_ms(from->ended_ms),
-        .is_expectation = sanitize_bool(&from->is_expectation),
-        .due = {sanitize_ms(from->due.every_ms),
-                sanitize_ms(from->due.since_ms), sanitize_ms(from->due.ok_ms),
-                sanitize_ms(from->due.age_ms), sanitize_ms(from->due.tried_ms),
-                sanitize_bool(&from->due.is_overdue),
-                sanitize_bool(&from->due.is_forgotten), from->due.token},
-        .info.kind = info->kind,
-        .info.token = info->token & INT64_MAX,
-        .info.created = info->created,
-        .info.age_ms = sanitize_ms(info->age_ms),
-        .info.lease_known = sanitize_bool(&info->lease_known),
-        .info.lease_ttl_ms = sanitize_ms(info->lease_ttl_ms),
-        .info.lease_remaining_ms = sanitize_ms(info->lease_remaining_ms),
-        .info.proof = info->proof,
-        .info.phase = info->phase,
-        .info.left = {sanitize_ms(info->left.wall_ms), info->left.status},
-        .info.result = info->result,
-        .info.refused = info->refused,
-        /* Use the uid of the store's owner, whatever uid the record claims. */
-        .info.who.uid = uid,
-        .info.who.pid = info->who.pid,
-        .info.who.epoch = info->who.epoch,
-        .info.who.mode = info->who.mode,
-        .info.who.since_wall_ms = sanitize_ms(info->who.since_wall_ms),
     };
-    memcpy(to->info.who.grant, info->who.grant, HF_GRANT_ID_SIZE);
-    COPY_TEXT(info.key);
-    COPY_TEXT(info.who.session);
-    COPY_TEXT(info.who.class_name);
-    COPY_TEXT(info.who.host);
-    COPY_TEXT(info.who.program);
-    COPY_TEXT(info.who.note);
-    return (unsigned)info->kind < HF_HOLD_KINDS &&
-           is_named(to->end, hf_event_names) &&
-           is_named((unsigned)info->who.mode, hf_mode_names) &&
-           hf_result_is_valid(&info->result) &&
-           !hf_key_check(to->info.key, NULL);
+    return is_named(to->end, hf_event_names) &&
+           copy_info(&from->info, uid, &to->info);
+}
+
+static bool copy_job(const struct hf_job_info *from, uid_t uid,
+                     struct hf_job_info *to)
+{
+    *to = (struct hf_job_info){
+        .state = from->state,
+        .failures = from->failures,
+        .running.run.started_ms = sanitize_ms(from->running.run.started_ms),
+        .running.pid = from->running.pid,
+        .running.uid = uid,
+        .due.every_ms = sanitize_ms(from->due.every_ms),
+        .due.ok_ms = sanitize_ms(from->due.ok_ms),
+        .due.is_overdue = sanitize_bool(&from->due.is_overdue),
+    };
+    COPY_TEXT(running.host);
+    COPY_TEXT(running.program);
+    COPY_TEXT(cause.text);
+    COPY_TEXT(why);
+    return is_named((unsigned)to->state, hf_job_state_names) &&
+           copy_info(&from->last, uid, &to->last);
 }
 
 /* Receives the child's runs and adds them to `history`. Returns NULL, or the
@@ -207,7 +233,7 @@ static const char *receive_runs(struct hf_sys *sys, int fd, uid_t uid,
     head->error[sizeof(head->error) - 1] = '\0';
     if (head->error[0])
         return head->error;
-    if (head->count > RUNS_MAX)
+    if (head->count > RUNS_MAX || head->job_count > RUNS_MAX)
         return "it has too many records";
     history->more = history->more || head->more;
     for (size_t i = 0; i < head->count; i++) {
@@ -215,6 +241,14 @@ static const char *receive_runs(struct hf_sys *sys, int fd, uid_t uid,
             !copy_run(&sent, uid, &run))
             return "its records are incomplete or not valid";
         history_add(history, &run);
+    }
+    for (size_t i = 0; i < head->job_count; i++) {
+        struct hf_job_info sent_job, job;
+
+        if (!receive(sys, fd, until, &sent_job, sizeof(sent_job)) ||
+            !copy_job(&sent_job, uid, &job))
+            return "its jobs are incomplete or not valid";
+        history_add_job(history, &job, uid);
     }
     return NULL;
 }
@@ -225,6 +259,7 @@ static void read_store_of_user(struct lockctl *ctl, uid_t uid,
     const char *why = "cannot create a process";
     char text[HF_ERROR_TEXT_MAX];
     size_t before = history->runs.count;
+    size_t jobs_before = history->jobs.count;
     struct head head;
     int ends[2];
 
@@ -249,6 +284,7 @@ static void read_store_of_user(struct lockctl *ctl, uid_t uid,
     if (!why)
         return;
     history->runs.count = before;
+    history->jobs.count = jobs_before;
     history->lacks_store = true;
     hf_escape_cut(text, sizeof(text), why, strlen(why));
     if (!ctl->is_quiet)

@@ -32,6 +32,17 @@ void history_add(struct history *history, const struct history_run *run)
         history->failed = true;
 }
 
+void history_add_job(struct history *history, const struct hf_job_info *info,
+                     uint32_t owner)
+{
+    struct history_jobs *to = &history->jobs;
+
+    if (HF_ARRAY_RESERVE(to->list, to->count, to->capacity))
+        to->list[to->count++] = (struct history_job){*info, owner};
+    else
+        history->failed = true;
+}
+
 /*
  * Sets the run's result. The time of the run's end may be unknown, because etcd
  * does not record when a change was made. If so, and the result is known, we
@@ -150,7 +161,6 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     run.info.lease_known = !run.has_ended;
     if (run.has_ended)
         run.end = end_of(span);
-    (void)hf_token_make(span->epoch, span->revision, &run.ended_at);
     if (run.has_ended && !run.is_end_unknown) {
         run.ended_ms = span->until_ms;
         run.latest_ms = span->latest_ms;
@@ -176,8 +186,6 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                                .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
                                .cluster = ctl->options.cluster,
                                .is_whole = history->is_whole,
-                               .skips_former_clusters =
-                                   history->skips_former_clusters,
                                .from_ms = history->from_ms,
                                .last = history->wants_sums};
     enum hf_err err;
@@ -197,11 +205,16 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
     history->sum_count = source.job_count;
     history->first_ms = source.is_unused ? 0 : source.began_ms;
     history->gap_ms = source.is_current ? source.gap_ms : INT64_MAX;
-    history->gap_token = source.is_current ? source.gap_token : UINT64_MAX;
     history->from_ms = source.from_ms;
     history->has_gaps |= source.missing_ms || !source.is_current;
     hf_spans_clear(&spans);
     return err;
+}
+
+enum hf_err history_read_past(struct lockctl *ctl, struct history *history,
+                              struct hf_error *error)
+{
+    return read_past(ctl, history, NULL, error);
 }
 
 void history_note_gaps(const struct history *history)
@@ -228,9 +241,6 @@ static void add_current(struct history *history,
         run.has_ended = true;
         run.end = info->token ? HF_EVENT_RELEASED : HF_EVENT_NOT_STARTED;
         run.queued_ms = HISTORY_FORGOTTEN;
-        (void)hf_token_make(info->token ? hf_token_epoch(info->token)
-                                        : info->who.epoch,
-                            info->created, &run.ended_at);
         set_result(&run, info->result);
     }
     for (size_t i = 0; i < history->runs.count; i++) {
@@ -336,13 +346,12 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
                               .in.list.all = true};
     enum hf_err err;
 
-    history->asked_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
     /*
      * If the store is down, an arbiter can still answer from its trail alone.
-     * That is not enough for `lockctl jobs` (wants_sums), because the trail
-     * cannot tell which jobs are overdue.
+     * That is not enough for `lockctl show` (wants_sums), which is about the
+     * present.
      */
     if (err && history->wants_sums)
         return err;
@@ -378,6 +387,7 @@ enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
 void history_clear(struct history *history)
 {
     free(history->runs.list);
+    free(history->jobs.list);
     free(history->sums);
     memset(history, 0, sizeof(*history));
 }
@@ -411,28 +421,22 @@ static const char *history_state(const struct history_run *run, bool is_json)
         return is_json ? hf_event_names[run->end] : hold_event_text(run->end);
     if (run->info.kind == HF_WAITER && hold_is_valid(state))
         return "waiting";
+    if (!is_json && state != HOLD_LEFT)
+        return hold_is_valid(state) ? "running" : HF_CAUSE_LOST;
     return hold_state_name(state);
 }
 
 struct phrase history_outcome(const struct history_run *run)
 {
-    static const char *const words[] = {
-        [HF_ENDING_EXIT] = "ok",
-        [HF_ENDING_SIGNAL] = "killed",
-        [HF_ENDING_MAX_RUN] = "ran too long",
-        [HF_ENDING_LOST] = "lease lost",
-        [HF_ENDING_NOT_STARTED] = "not started",
-    };
-    const struct hf_result *result = &run->info.result;
-    const char *name = sigabbrev_np((int)(result->status % 128));
+    struct hf_cause cause = hf_result_cause(&run->info.result);
 
-    if (run->force.approved_by[0] || !result->ending)
-        return phrase_of("%s", history_state(run, false));
-    if (result->ending == HF_ENDING_EXIT && result->status)
-        return phrase_of("exit %" PRIu32, result->status);
-    if (result->ending == HF_ENDING_SIGNAL && name)
-        return phrase_of("SIG%s", name);
-    return phrase_of("%s", words[result->ending]);
+    /* The record of a job does not know of a force-release. So begin with the
+     * words that `lockctl jobs` has for this run. */
+    if (run->force.approved_by[0] && run->has_ended)
+        return phrase_of("%s (%s)", cause.text[0] ? cause.text : HF_CAUSE_LOST,
+                         history_state(run, false));
+    return phrase_of("%s",
+                     cause.text[0] ? cause.text : history_state(run, false));
 }
 
 static struct phrase span_print(int64_t ms)

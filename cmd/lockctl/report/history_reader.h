@@ -45,19 +45,9 @@ struct history_run {
      * is used, so that the runs stay in the order of their tokens.
      */
     int64_t order_ms;
-    /* The store's revision at which the run ended, encoded like a fencing token
-     * so that the two can be compared; or 0. */
-    uint64_t ended_at;
     /* When the holder began to wait, in ms since 1970; 0 if it is not known to
      * have waited. */
     int64_t queued_ms;
-    /*
-     * If set, this entry is not a run. It is the record that says how often a
-     * job should succeed (lockrun --expect-every), and only the key, `owner`
-     * and `due` are meaningful.
-     */
-    bool is_expectation;
-    struct hf_due due;
     /* The uid of the user from whose store the run was read (other_users.h), or
      * 0 for our own store. */
     uint32_t owner;
@@ -69,14 +59,23 @@ struct history_runs {
     size_t capacity;
 };
 
+/* A job, with the uid of the user from whose store it was read, or 0. */
+struct history_job {
+    struct hf_job_info info;
+    uint32_t owner;
+};
+
+struct history_jobs {
+    struct history_job *list;
+    size_t count;
+    size_t capacity;
+};
+
 struct history {
     /* The caller sets the members `key` through `wants_sums`. `key` is one key
      * if `is_whole` is set, and otherwise a prefix. */
     const char *key;
     bool is_whole;
-    /* Ignore the etcd clusters that served the keys before `lockctl cluster
-     * move` assigned them elsewhere. */
-    bool skips_former_clusters;
     /* With `is_whole`, also include the runs of the keys KEY/slot-N, which
      * lockrun --slots uses. */
     bool with_slots;
@@ -92,17 +91,11 @@ struct history {
     struct hf_job_sum *sums;
     size_t sum_count;
     struct history_runs runs;
-    int64_t first_ms; /* when the history begins, or 0 if it is empty */
+    struct history_jobs jobs; /* only `lockctl jobs` fills this */
+    int64_t first_ms;         /* when the history begins, or 0 if it is empty */
     /* Runs before this time may be missing because of a gap. */
     int64_t gap_ms;
-    /*
-     * The same limit as `gap_ms`, but as a revision of the store, encoded like
-     * a fencing token. Unlike `gap_ms`, it does not depend on any clock.
-     */
-    uint64_t gap_token;
-    int64_t asked_ms;    /* when the reading began, by our own clock */
-    bool lacks_store;    /* The store of another user could not be read. */
-    bool has_unrecorded; /* see struct hf_expectations */
+    bool lacks_store; /* The store of another user could not be read. */
     /* The history has a gap since `from_ms`, or does not reach the present. */
     bool has_gaps;
     bool more;   /* There were too many keys to read the last run of each. */
@@ -121,11 +114,18 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
  * (other_users.h). */
 enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
                              struct hf_error *error);
+/* Like history_read, but it reads only the list of changes or the trail, and
+ * does not sort the runs. */
+enum hf_err history_read_past(struct lockctl *ctl, struct history *history,
+                              struct hf_error *error);
 /* Prints a note on standard error if runs may be missing because of gaps. */
 void history_note_gaps(const struct history *history);
 /* Appends a copy of `run` to history->runs, or sets history->failed if memory
  * runs out. */
 void history_add(struct history *history, const struct history_run *run);
+/* Like history_add, for history->jobs. */
+void history_add_job(struct history *history, const struct hf_job_info *info,
+                     uint32_t owner);
 /* Frees the history and sets it to all zero. */
 void history_clear(struct history *history);
 

@@ -288,12 +288,14 @@ static void check_job(const char *key, const struct truth *truth,
                      "%s had %lld runs and %lld failures, not %lld and %lld",
                      key, truth->runs, truth->failures, number_in(job, "runs"),
                      number_in(job, "failures"));
-    if (last_token_in(job) < job_record->token && !is_running)
+    /* A run that was lost has no token in the job's record. */
+    if (last_token_in(job) < job_record->token && !is_running &&
+        (!json_is_object(last) || last_token_in(job)))
         verdict_fail("jobs",
                      "the last run of %s, token %u:%" PRIu64 ", is left out",
                      key, hf_token_epoch(job_record->token),
                      hf_token_revision(job_record->token));
-    if (last_token_in(job) == job_record->token &&
+    if (job_record->token && last_token_in(job) == job_record->token &&
         json_object_get(last, "status") &&
         number_in(last, "status") != job_record->result.status)
         verdict_fail("jobs", "the last run of %s did not exit with %lld", key,
@@ -332,7 +334,8 @@ static void ask_jobs(struct tool_place place, struct job_record about)
 
     if (job_in(&before) && !before.says_incomplete)
         check_job(about.key, &truth, job_in(&before));
-    else if (!fleet.plan.fault_count && !task_is_killed() && truth.runs)
+    else if (!fleet.plan.fault_count && !task_is_killed() && truth.runs &&
+             !about.is_shared)
         verdict_fail("ignorant", "the runs of %s are not known", about.key);
     if (job_in(&before) && must_raise_alarm(&truth, job_in(&before)))
         check = tools_jobs(place, about.key, true);

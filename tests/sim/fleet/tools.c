@@ -9,7 +9,6 @@
 #include "client/arbiters.h"
 #include "client/call.h"
 #include "cmd/lockctl/call.h"
-#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/main.h"
 #include "cmd/lockctl/operand.h"
@@ -153,8 +152,9 @@ void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json)
 
 void lockctl_note(const char *format, ...)
 {
-    has_said_incomplete |=
-        strstr(format, "may be missing") || strstr(format, "may be incomplete");
+    has_said_incomplete |= strstr(format, "may be missing") ||
+                           strstr(format, "past runs") ||
+                           strstr(format, "may be incomplete");
 }
 
 int lockctl_fail(const struct hf_error *error)
@@ -189,14 +189,6 @@ void others_read(struct lockctl *ctl, others_read_fn *reader,
     (void)ctl;
     (void)reader;
     (void)history;
-}
-
-bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
-{
-    (void)ctl;
-    (void)key;
-    (void)to;
-    return false;
 }
 
 /* ---- the commands -------------------------------------------------------- */

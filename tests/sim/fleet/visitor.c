@@ -90,12 +90,12 @@ static void draw_question(struct hf_sim_random *random,
                           struct hf_request *request)
 {
     static const enum hf_request_kind kinds[] = {
-        HF_REQUEST_LIST,        HF_REQUEST_LIST,        HF_REQUEST_SHOW,
-        HF_REQUEST_WATCH,       HF_REQUEST_TRAIL,       HF_REQUEST_TRAIL,
-        HF_REQUEST_CLASS_LIST,  HF_REQUEST_RISK,        HF_REQUEST_EXPECT,
-        HF_REQUEST_EXPECT_LIST, HF_REQUEST_FORGET,      HF_REQUEST_NOT_STARTED,
-        HF_REQUEST_FORCE_LIST,  HF_REQUEST_FREEZE_LIST, HF_REQUEST_QUOTA_LIST,
-        HF_REQUEST_EPOCH_SHOW,  HF_REQUEST_MAP_SHOW};
+        HF_REQUEST_LIST,       HF_REQUEST_LIST,        HF_REQUEST_SHOW,
+        HF_REQUEST_WATCH,      HF_REQUEST_TRAIL,       HF_REQUEST_TRAIL,
+        HF_REQUEST_CLASS_LIST, HF_REQUEST_RISK,        HF_REQUEST_EXPECT,
+        HF_REQUEST_JOB_LIST,   HF_REQUEST_FORGET,      HF_REQUEST_NOT_STARTED,
+        HF_REQUEST_FORCE_LIST, HF_REQUEST_FREEZE_LIST, HF_REQUEST_QUOTA_LIST,
+        HF_REQUEST_EPOCH_SHOW, HF_REQUEST_MAP_SHOW};
 
     *request = (struct hf_request){.kind = PICK(random, kinds)};
     if (hf_request_row(request)->route == HF_ROUTE_KEY)

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Prints the metrics about jobs; see job_metrics.h. */
+#include "arbiter/node/job_metrics.h"
+
+#include <inttypes.h>
+
+/* End the labels of a sample with its cluster, and print its value. */
+static void end_sample(const struct shard *shard, uint64_t value,
+                       struct hf_buf *to)
+{
+    if (shard->config.name[0])
+        (void)hf_buf_printf(to, ",cluster=\"%s\"", shard->config.name);
+    (void)hf_buf_printf(to, "} %" PRIu64 "\n", value);
+}
+
+void job_metrics_print_totals(const struct shard_list *shards,
+                              struct hf_buf *to)
+{
+    for (size_t i = 0; i < shards->count; i++) {
+        const struct hf_jobs_out *jobs = &shards->at[i].jobs.problems;
+
+        for (int state = 0; jobs->now_ms && state < HF_JOB_RETIRED; state++) {
+            (void)hf_buf_printf(to, "holdfast_jobs{state=\"%s\"",
+                                hf_job_state_names[state]);
+            end_sample(&shards->at[i], jobs->totals[state], to);
+        }
+    }
+}
+
+static bool is_reserved(const struct hf_core_classes *classes, const char *key)
+{
+    for (size_t i = 0; i < classes->count; i++) {
+        if (hf_names_match(classes->list[i]->reserves, key))
+            return true;
+    }
+    return false;
+}
+
+/* A client chooses its host name, and one bad label would fail the scrape. */
+static void print_host(const char *host, struct hf_buf *to)
+{
+    for (; *host; host++) {
+        bool is_plain =
+            *host >= ' ' && *host <= '~' && *host != '"' && *host != '\\';
+
+        (void)hf_buf_add(to, is_plain ? host : "?", 1);
+    }
+}
+
+/* Any client may read the metrics, but a reserved key is confidential. So such
+ * a job has only its state, and an alias in place of its key. */
+static void print_labels(const struct hf_core_classes *classes,
+                         const struct hf_job_info *job, struct hf_buf *to)
+{
+    const char *state = hf_job_state_names[job->state];
+
+    if (is_reserved(classes, job->last.key)) {
+        (void)hf_buf_printf(to, "key=\"reserved-%016" PRIx64 "\",state=\"%s\"",
+                            job->alias, state);
+        return;
+    }
+    (void)hf_buf_printf(to, "key=\"%s\",state=\"%s\",cause=\"%s\",host=\"",
+                        job->last.key, state,
+                        job->failures ? job->cause.text : "");
+    print_host(hf_holder_where(&job->last.who), to);
+    (void)hf_buf_add_str(to, "\"");
+}
+
+void job_metrics_print_problems(const struct shard_list *shards,
+                                const struct hf_core_classes *classes,
+                                struct hf_buf *to)
+{
+    for (size_t i = 0; i < shards->count; i++) {
+        const struct hf_jobs_out *jobs = &shards->at[i].jobs.problems;
+
+        for (size_t j = 0; j < jobs->count; j++) {
+            (void)hf_buf_add_str(to, "holdfast_job_failures{");
+            print_labels(classes, &jobs->items[j], to);
+            end_sample(&shards->at[i], jobs->items[j].failures, to);
+        }
+    }
+}

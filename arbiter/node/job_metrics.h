@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Prints the samples of the metrics about jobs. `to` records a failure. */
+#ifndef ARBITER_NODE_JOB_METRICS_H
+#define ARBITER_NODE_JOB_METRICS_H
+
+#include "arbiter/dispatch/dispatch.h"
+
+/* Print holdfast_jobs, for each shard whose jobs have been read. */
+void job_metrics_print_totals(const struct shard_list *shards,
+                              struct hf_buf *to);
+
+/* Print holdfast_job_failures. It hides the keys that `classes` reserve. */
+void job_metrics_print_problems(const struct shard_list *shards,
+                                const struct hf_core_classes *classes,
+                                struct hf_buf *to);
+
+#endif
