@@ -74,7 +74,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
     begins --once-per=day -- ./job
     appears began
     kill -9 "$started"
-    within 30 exits 1 'it died' lockctl jobs --check
+    within 30 exits 1 'died or lost' lockctl jobs --check
     is_skipped "${L[@]}" --once-per=day -- ./job
     "$with_clock" +1m "${L[@]}" --once-per=day --until-success -w 60 -- ./job
     have_run job job

@@ -147,6 +147,30 @@ name_persons() {
 }
 mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
 
+@test "guide: without mail, a failure and its output reach a chat and the arbiter" {
+    command -v jq >/dev/null || skip 'no jq'
+    two_persons
+    python3 -u -c 'import http.server, json
+class Chat(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        print(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["text"])
+        self.send_response(204)
+        self.end_headers()
+server = http.server.HTTPServer(("127.0.0.1", 0), Chat)
+print(server.server_port)
+server.handle_request()' >chat 3>&- &
+    pids+=($!)
+    within 30 test -s chat
+    recipe docs/cron.md 'jq -n' | sed "s,https://chat.example.org,http://127.0.0.1:$(<chat)," >post-failure
+    chmod +x post-failure
+    recipe docs/cron.md 'on_failure:' | sed "s,/usr/local/bin,$D," >host.yaml
+    recipe docs/cron.md 'keep_output' | mails 0 '*keep_output*'
+    program job.sh 'echo "no \"space\" left"; exit 3'
+    mails 3 'no "space" left' <<<"HOLDFAST_CONFIG=$D/host.yaml lockrun --class=batch -- ./job.sh"
+    [[ $(<chat) == *"job.sh failed on $HOSTNAME: exited with 3"*'no "space" left' ]]
+    mails 1 '*  | no "space" left' <<<'lockctl jobs --check'
+}
+
 @test "guide: two people can force a lock of each built-in class, and a refusal says how to set that up" {
     two_persons
     echo 'persons: {alice: [unix:daemon]}' >>etc/holdfast/arbiter.yaml

@@ -32,6 +32,7 @@ void run_finish(struct run *run)
     int number;
 
     watch_stop(&run->watch);
+    report_output(run, outcome->status);
     if (run->fsm.transport)
         close_store(run);
     if (run->fsm.protection != PROTECTION_NO_JOB)

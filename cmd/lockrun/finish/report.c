@@ -14,10 +14,18 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
+#include "client/call.h"
 #include "cmd/lockrun/holder/naming.h"
 #include "cmd/lockrun/run/run.h"
 
-enum { TEXT_SIZE = 1024, ENTRY_SIZE = 4096 };
+/* An entry fits into the 8 KB that syslog daemons accept. */
+enum {
+    REASON_SIZE = 1024,
+    TEXT_SIZE = REASON_SIZE + 16 + HF_OUTPUT_SIZE,
+    ENTRY_SIZE = TEXT_SIZE + 1024
+};
+/* A collector that is stuck on a disk must not keep the hook from starting. */
+enum { TAIL_WAIT_MS = 5000 };
 
 /*
  * Sends one datagram to the log socket at `path`. We do not use syslog(3),
@@ -41,6 +49,18 @@ static void send_entry(const struct run *run, const char *path,
         close(fd);
 }
 
+/* Appends the output to the text of a log entry, with "|" between its lines. */
+static void add_output(char text[TEXT_SIZE], const char *tail)
+{
+    char *end = text + strlen(text);
+
+    if (!*tail)
+        return;
+    snprintf(end, (size_t)(text + TEXT_SIZE - end), "; output: %s", tail);
+    while ((end = strchr(end, '\n')))
+        *end = end[1] ? '|' : '\0';
+}
+
 static void write_log(const struct run *run, bool is_refused, int status)
 {
     const char *event = is_refused ? "busy" : "failure";
@@ -56,7 +76,8 @@ static void write_log(const struct run *run, bool is_refused, int status)
                  run->reason);
     /* Escape the text, so that a newline in a holder's note cannot start
      * another field of the journal entry. */
-    hf_escape_cut(text, sizeof(text), entry, strlen(entry));
+    hf_escape_cut(text, REASON_SIZE, entry, strlen(entry));
+    add_output(text, run->output.tail);
     if (run->options->log.index == LOG_TO_SYSLOG) {
         snprintf(entry, sizeof(entry), "<%d>lockrun[%d]: %s",
                  LOG_USER | priority, (int)getpid(), text);
@@ -89,26 +110,49 @@ static void explain_status(struct run *run, int status)
                  status, hf_duration_print(ran).text);
 }
 
-/*
- * Tells the collector (the process that has stored the job's output for
- * --output-on-failure) whether to print that output, and waits until the
- * collector is done or a signal arrives. Returns whether the job has printed
- * anything.
- */
-static bool finish_output(struct run *run, bool has_failed)
+static void send_output(struct run *run)
 {
-    bool has_printed;
-    struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLIN},
+    struct hf_request request = {.kind = HF_REQUEST_OUTPUT_PUT,
+                                 .in.output.token = run->fsm.outcome.job_token};
+    struct hf_error error;
+
+    memcpy(request.key, run->fsm.key, sizeof(request.key));
+    memcpy(request.in.output.text, run->output.tail, HF_OUTPUT_SIZE);
+    if (hf_call(run->sys, run->fsm.transport, &request, &error))
+        say(&run->say, "%s: the output is not recorded: %s", run_name(run),
+            error.text);
+    hf_request_clear(&request);
+}
+
+void report_output(struct run *run, int status)
+{
+    if (!run->output.pid)
+        return;
+    output_decide(&run->output, status != 0);
+    if (status == 0)
+        return;
+    output_read_tail(&run->output, TAIL_WAIT_MS);
+    if (run->fsm.rules.keep_output && run->is_released && run->output.tail[0])
+        send_output(run);
+}
+
+/*
+ * Waits until the collector (the process that has stored the job's output for
+ * --output-on-failure) is done, or a signal arrives. Returns whether a failed
+ * job has printed anything.
+ */
+static bool finish_output(struct run *run)
+{
+    struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLRDHUP},
                              {.fd = run->signals.fd, .events = POLLIN}};
 
-    output_decide(&run->output, has_failed);
     while (!ready[0].revents && !run->fsm.outcome.late_signal) {
         (void)poll(ready, 2, -1);
         run_take_signal(run);
     }
-    has_printed = !output_was_empty(&run->output);
+    output_read_tail(&run->output, 0);
     close(run->output.fd);
-    return has_printed;
+    return run->output.tail[0];
 }
 
 /* Prints a line about a job that failed without any output. Cron sends a mail
@@ -144,7 +188,7 @@ void report_end(struct run *run, int status)
         write_log(run, is_refused, status);
     if (has_failed)
         hooks_failure(&run->hooks, run->reason, status, run->fsm.outcome.cause,
-                      run->fsm.outcome.job_token);
-    if (run->output.pid && !finish_output(run, has_failed) && is_silent)
+                      run->fsm.outcome.job_token, run->output.tail);
+    if (run->output.pid && !finish_output(run) && is_silent)
         report_silent_failure(run);
 }

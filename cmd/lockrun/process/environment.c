@@ -25,7 +25,7 @@ static const char *const names[] = {
     "LOCK_STATUS",      "LOCK_PID",          "LOCK_HOLDER_PID",
     "LOCK_HOLDER_UID",  "LOCK_HOLDER_HOST",  "LOCK_HOLDER_PROGRAM",
     "LOCK_HOLDER_NOTE", "LOCK_HOLDER_SINCE", "LOCK_CAUSE",
-    "LOCK_JOB_TOKEN",
+    "LOCK_JOB_TOKEN",   "LOCK_OUTPUT",
 };
 enum {
     NAME_COUNT = sizeof(names) / sizeof(names[0]),
@@ -98,6 +98,8 @@ static void add_event(struct hf_buf *text,
         add_text(text, "LOCK_CAUSE", event->cause);
     if (event->job_token)
         add_number(text, "LOCK_JOB_TOKEN", event->job_token);
+    if (event->output)
+        add_text(text, "LOCK_OUTPUT", event->output);
     if (event->lockrun)
         add_number(text, "LOCK_PID", event->lockrun);
     if (event->holder)

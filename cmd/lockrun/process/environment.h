@@ -28,6 +28,8 @@ struct environment_event {
     const char *cause;
     /* For a failure: the token that the job had, or 0 if it got no key. */
     uint64_t job_token;
+    /* For a failure: the end of the job's output, or "". Otherwise NULL. */
+    const char *output;
     uint32_t lockrun; /* lockrun's pid, or 0 to leave LOCK_PID unset */
     const struct hf_hold_info *holder; /* the holder of the key, or NULL */
     const char *since; /* when the holder got the key, in RFC 3339 format */

@@ -83,7 +83,7 @@ pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
 }
 
 void hooks_failure(struct hooks *hooks, const char *reason, int status,
-                   const char *cause, uint64_t job_token)
+                   const char *cause, uint64_t job_token, const char *output)
 {
     struct environment_words words = {.token = 0};
     struct environment_event event = {
@@ -91,6 +91,7 @@ void hooks_failure(struct hooks *hooks, const char *reason, int status,
         .status = status,
         .cause = cause ? cause : "command",
         .job_token = job_token,
+        .output = output,
     };
 
     if (!hooks->options->on_failure)

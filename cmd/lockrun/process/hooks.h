@@ -43,7 +43,7 @@ pid_t hooks_doubt(struct hooks *hooks, struct environment_words *words,
 /* Starts --on-failure, after the run has failed and the key is no longer
  * held. The hook finds `cause` in LOCK_CAUSE, or "command" if it is NULL. */
 void hooks_failure(struct hooks *hooks, const char *reason, int status,
-                   const char *cause, uint64_t job_token);
+                   const char *cause, uint64_t job_token, const char *output);
 
 /* Whether a hook is still running. */
 bool hooks_are_running(const struct hooks *hooks);

@@ -16,10 +16,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/escape.h"
 #include "job/clone_child.h"
 #include "job/descriptors.h"
 
@@ -38,7 +40,9 @@ struct collector {
     /* The number of bytes written to the file so far, including those that were
      * overwritten later. */
     uint64_t size;
-    bool is_empty; /* the job has printed nothing so far */
+    /* The last bytes of the output. They are also kept without a file. */
+    char tail[HF_OUTPUT_SIZE - 1];
+    size_t tail_size;
 };
 
 /*
@@ -91,6 +95,16 @@ static void print_kept(const struct collector *from)
     }
 }
 
+static void add_to_tail(struct collector *to, const char *piece, size_t size)
+{
+    size_t added = MIN(size, sizeof(to->tail));
+    size_t kept = MIN(to->tail_size, sizeof(to->tail) - added);
+
+    memmove(to->tail, to->tail + to->tail_size - kept, kept);
+    memcpy(to->tail + kept, piece + size - added, added);
+    to->tail_size = kept + added;
+}
+
 /* Copies one piece from the pipe to the file. Returns the number of bytes read,
  * or 0 if all writers have closed the pipe. */
 static int copy_piece(struct collector *to)
@@ -102,7 +116,7 @@ static int copy_piece(struct collector *to)
 
     if (size <= 0)
         return 0;
-    to->is_empty = false;
+    add_to_tail(to, piece, (size_t)size);
     if (to->file >= 0 &&
         pwrite(to->file, piece, (size_t)size, offset_of(to->size)) != size) {
         print(full, sizeof(full) - 1);
@@ -145,7 +159,7 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     const int kept[] = {STDERR_FILENO, pipe_fd, lockrun_fd};
     struct pollfd ready[] = {{.fd = pipe_fd, .events = POLLIN},
                              {.fd = lockrun_fd, .events = POLLIN}};
-    struct collector collector = {.pipe = pipe_fd, .is_empty = true};
+    struct collector collector = {.pipe = pipe_fd};
     /* If lockrun dies before it has told us whether the job failed, the output
      * is printed. */
     char prints = true;
@@ -167,9 +181,11 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     (void)ioctl(pipe_fd, FIONREAD, &left);
     for (int got = 1; left > 0 && got > 0; left -= got)
         got = copy_piece(&collector);
-    if (prints)
+    if (prints) {
+        (void)send(lockrun_fd, collector.tail, collector.tail_size,
+                   MSG_NOSIGNAL);
         print_kept(&collector);
-    (void)send(lockrun_fd, &collector.is_empty, 1, MSG_NOSIGNAL);
+    }
     /* Keep reading and discard the data, so that processes that were left
      * running do not die of SIGPIPE. */
     descriptors_close_all_but(&pipe_fd, 1);
@@ -185,7 +201,7 @@ int output_start(struct output *output, const struct say *say_)
     pid_t pid = -1;
 
     if (!pipe2(ends, O_CLOEXEC) &&
-        !socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
+        !socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
         pid = clone_child_fork();
     if (pid == 0)
         collect(ends[0], pair[0]);
@@ -213,12 +229,14 @@ void output_decide(const struct output *output, bool prints)
     (void)send(output->fd, &word, 1, MSG_NOSIGNAL);
 }
 
-bool output_was_empty(const struct output *output)
+void output_read_tail(struct output *output, int wait_ms)
 {
-    /* If the collector was killed, it does not answer and the output is lost,
-     * which counts as empty. */
-    char is_empty = true;
+    struct pollfd ready = {.fd = output->fd, .events = POLLIN};
+    char bytes[HF_OUTPUT_SIZE];
+    ssize_t size;
 
-    (void)recv(output->fd, &is_empty, 1, MSG_DONTWAIT);
-    return is_empty;
+    (void)poll(&ready, 1, wait_ms);
+    size = recv(output->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+    if (size > 0)
+        hf_escape_tail(output->tail, sizeof(output->tail), bytes, (size_t)size);
 }

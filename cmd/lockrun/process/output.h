@@ -13,13 +13,18 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "api/request.h"
 #include "cmd/lockrun/messages/say.h"
 
 struct output {
     pid_t pid; /* of the collector, or 0 if there is none */
-    /* A socket that becomes readable when the collector has finished printing.
-     * The caller closes it. */
+    /* A socket that the collector closes when it has finished printing. The
+     * caller closes our end. */
     int fd;
+    /* After output_read_tail: the end of the output, as hf_escape_tail writes
+     * it. It is "" if the job has printed nothing, or the collector was killed.
+     */
+    char tail[HF_OUTPUT_SIZE];
 };
 
 /*
@@ -31,8 +36,8 @@ int output_start(struct output *output, const struct say *say);
 /* Tells the collector that the job has ended, and whether to print or discard
  * the output. Does not wait. */
 void output_decide(const struct output *output, bool prints);
-/* Whether the job has printed nothing at all. Call this when output->fd is
- * readable. Also returns true if the collector was killed. */
-bool output_was_empty(const struct output *output);
+/* Sets output->tail, if the collector sends it within `wait_ms`. It does so
+ * after output_decide has told it to print, and before it prints. */
+void output_read_tail(struct output *output, int wait_ms);
 
 #endif

@@ -41,6 +41,7 @@ struct run {
     struct job job;
     int clock_fd; /* from clock_watch_open, or -1 */
     struct output output;
+    bool is_released; /* The store has recorded how the job ended. */
     struct hooks hooks;
     /* Why the run was refused or failed; "" if the exit status is all that we
      * know. */

@@ -475,6 +475,7 @@ void run_report_release(struct run *run)
             hf_session_error(run->fsm.session)->text);
         return;
     }
+    run->is_released = true;
     say_step(&run->say, "released the key");
     run_event(run, EVENT_RELEASED);
 }
