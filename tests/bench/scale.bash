@@ -51,6 +51,23 @@ timekeepers() {
         grep -o '"keeper":"[0-9]*"' | sort -u
 }
 
+# timed LABEL TEXT COMMAND...: run COMMAND 21 times, and print the median and the longest
+# time. Each run must print TEXT.
+timed() {
+    local began
+    for _ in {1..21}; do
+        began=$(now_ms)
+        "${@:3}" >"$D/answer" 2>&1 || :
+        echo $(($(now_ms) - began))
+        grep -q "$2" "$D/answer" || { cat "$D/answer" >&2; return 1; }
+    done >"$D/times"
+    echo "| $1, ms: median, highest | $(sort -n "$D/times" | sed -n '11p; 21p' | paste -sd ' ') |"
+}
+renewals() {
+    figures all
+    echo "| renewals $1, ms: p50, p99; sessions lost | $renew50 $renew99; $lost |"
+}
+
 # failover SESSIONS TTL: kill one of two arbiters under SESSIONS sessions, which must all
 # survive. The clients of another SESSIONS/10 sessions die with the arbiter, and their keys
 # must become free.
