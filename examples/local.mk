@@ -29,6 +29,7 @@ nobase_dist_doc_DATA = \
 	examples/kubernetes/cronjob.yaml \
 	examples/kubernetes/deployment.yaml \
 	examples/kubernetes/settings.yaml \
+	examples/nginx.conf \
 	examples/pg-nightly.sql \
 	examples/plain.crontab \
 	examples/systemd/backup.service.d/lockrun.conf \

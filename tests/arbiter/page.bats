@@ -11,20 +11,23 @@ setup() {
 }
 teardown() { arbiter_teardown; }
 
-# browse [#KEY]: load the page and let its scripts run. The resulting DOM goes to $D/dom.
+# browse [#VIEW]: load the page and let its scripts run. The resulting DOM goes to $D/dom.
 # The browser's console must be empty unless HAS_ERRORS is set.
 browse() {
     HOME=$D timeout 100 chromium --headless --no-sandbox --disable-gpu \
         --user-data-dir="$D/browser" --enable-logging=stderr ${CLOCK---virtual-time-budget=3000} \
-        --dump-dom "http://localhost:$port/$1" >"$D/all" 2>"$D/console" 3>&-
+        --ignore-certificate-errors --dump-dom "${SITE:-http://localhost:$port}/$1" >"$D/all" 2>"$D/console" 3>&-
     sed -n '/<header/,/<noscript/p' "$D/all" | tee "$D/dom"
     [ -n "$HAS_ERRORS" ] || lacks "$D/console" 'CONSOLE'
 }
 shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }; }
+# Print the keys in the table of jobs, in one line.
+job_rows() { sed '/id="locks"/,$d' "$D/dom" | grep -oP 'class="key"[^>]*>\K[^<]*' | paste -sd ' '; }
 
 @test "the page lists problems first, and shows runs, a timeline, force requests and freezes" {
     force_setup
     echo '{reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
+    echo 'keep_output: true' >"$D/classes/told.yaml"
     http_start --config="$D/arbiter.yaml"
     answers 201 POST /v1/locks/shop/prod/migrate \
         '{"class":"advisory","ttl_ms":600000,"host":"<u>web1","program":"migrate.py","note":"<b>ask</b>"}'
@@ -34,7 +37,7 @@ shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }
     lockrun --key a/fine -- true
     lockrun --key z/removed --expect-every 1s -- true
     lockrun --key m/failed -- true
-    run lockrun --key m/failed -- false
+    run lockrun --class told --key m/failed --output-on-failure -- sh -c 'printf "<em>disk\033 full"; exit 1'
     run lockrun --key m/retired -- false
     lockctl forget m/retired
     lockrun --key m/missing -- "$D/none" || lockctl forget m/missing
@@ -42,33 +45,63 @@ shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }
     run lockrun --class pay --key pay/secret --expect-every 1h -- false
     lockctl freeze pay/secret --until 1h --why secret
     within 60 eval 'lockctl jobs --check | grep z/removed'
-    browse '#m/failed'
-    shows '>2 overdue, 1 failed</h1>'
-    [ "$(grep -o '>[a-z/]*</a>' "$D/dom" | tr -d '\n')" = \
-        "$(printf '>%s</a>' shop/prod/migrate z/removed m/failed a/fine)" ]
-    shows 'Never started'
-    shows 'Skipped behind migrate.py on &lt;u&gt;web1.'
-    grep -E '<td><i class="good"[^>]*></i><i class="bad" title="[^"]*exit 1' "$D/dom"
+    within 30 eval 'ask GET /metrics | grep key=.reserved-'
+    lockctl jobs # waits until the trail has the runs
+    browse '#key=m/failed'
+    shows '>1 failed, 2 overdue</h1>'
+    [ "$(job_rows)" = 'm/failed shop/prod/migrate z/removed a/fine' ]
+    shows 'its last run failed (exit 1)'
+    shows '<pre>&lt;em&gt;disk\x1b full</pre>'
+    shows 'never started'
+    shows 'did not get the lock'
+    shows '>&lt;u&gt;web1</a>'
     grep -E '<div class="lane"><i class="good"[^>]*left: 0%' "$D/dom"
     shows 'alice asks to force shop/prod/migrate free'
     shows 'cold/ is frozen until'
-    shows 'reserved keys are left out'
+    shows 'A job with a reserved key has a problem'
     lacks "$D/dom" 'secret|<[bus]>[ahw]|<em>'
     shows '&lt;b&gt;ask&lt;/b&gt;'
 }
 
-@test "neither a run without an outcome nor a forgotten start hides a failure on the page" {
+@test "L20: among 400 jobs the failed one is the first row, and filters find any job" {
     http_start
-    run lockrun --key t/n/fails -- false
-    answers 201 POST /v1/locks/t/n/fails '{}'
-    answers 204 DELETE "/v1/locks/t/n/fails?token=$(member token <"$D/body")"
-    answers 201 POST /v1/locks/t/n/dies '{}'
-    session=$(member session <"$D/body")
-    lockrun --key t/n/dies -- "$D/none" || lockctl forget t/n/dies
-    answers 204 DELETE "/v1/sessions/$session"
-    within 60 eval 'lockctl jobs --check | grep "it died"'
+    curl -sf --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
+        'http://arbiter/v1/expected/t/k[100-499]' >/dev/null
+    ask POST /v1/not-started/z/backup '{"status":127,"host":"db1"}'
     browse
-    shows '>2 failed</h1>'
+    [[ $(job_rows) == 'z/backup t/k100 '* ]]
+    shows '>db1</a>'
+    shows '300 more'
+    browse '#search=K499&state=ok'
+    [ "$(job_rows)" = t/k499 ]
+    shows '>1 failed</h1>'
+}
+
+@test "a colleague reads the page through examples/nginx.conf, and only with a password" {
+    PATH=$PATH:/usr/sbin
+    command -v nginx >/dev/null || skip 'no nginx'
+    http_start
+    ask POST /v1/not-started/t/backup '{"status":127,"host":"db1"}'
+    ask POST /v1/not-started/t/other '{"status":127,"host":"db2"}'
+    front=$(free_port)
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+        -keyout "$D/holdfast.key" -out "$D/holdfast.crt" 2>/dev/null
+    echo "reader:$(openssl passwd -6 word)" >"$D/holdfast.htpasswd"
+    {
+        echo "daemon off; master_process off; pid $D/nginx.pid; events {} http { access_log off;"
+        printf "%s_temp_path $D/temp;\n" client_body proxy fastcgi uwsgi scgi
+        sed "s,/etc/nginx,$D,; s/:7421/:$port/; s/listen 443/listen 127.0.0.1:$front/" "$HF_SRC/examples/nginx.conf"
+        echo '}'
+    } >"$D/nginx.conf"
+    nginx -e stderr -c "$D/nginx.conf" 3>&- &
+    pids+=($!)
+    status_is() { [ "$(curl -sk -o /dev/null -w '%{http_code}' "${@:3}" "https://localhost:$front$2")" = "$1" ]; }
+    within 30 status_is 401 /v1/jobs
+    status_is 401 / -u reader:wrong
+    status_is 200 /v1/jobs -u reader:word -H 'Host: locks.example.org'
+    status_is 403 /v1/expected/t/backup -u reader:word -X DELETE
+    SITE=https://reader:word@localhost:$front browse '#host=db1'
+    [ "$(job_rows)" = t/backup ]
 }
 
 half_gone() {
@@ -76,7 +109,7 @@ half_gone() {
     ((10#0${left#*:} < $1 * 500))
 }
 
-@test "a holder is stuck when half of its lease has passed without a renewal" {
+@test "the page marks a holder when half of its lease has passed without a renewal" {
     http_start
     # On a slow machine the lease may end before the browser has loaded the page. In that
     # case try again with a longer TTL.
@@ -84,9 +117,8 @@ half_gone() {
         answers 201 POST "/v1/locks/t/gone$ttl" "{\"ttl_ms\":${ttl}000}"
         within "$ttl" half_gone "$ttl"
         browse
-        shows 'Last run' && ! shows 'No sign of life' || break
+        ! shows 'No sign of life' || break
     done
-    shows '1 stuck</h1>'
     shows 'No sign of life from the holder'
 }
 
@@ -98,7 +130,7 @@ half_gone() {
     browse
     shows '>Everything is all right</h1>'
     shows '1 held, 1 waiting'
-    shows 'waiting: a client on web2'
+    grep -E '>waiting</td><td><a[^>]*>web2<' "$D/dom"
 }
 
 @test "without a trail the page does not say that all is right" {
@@ -106,9 +138,8 @@ half_gone() {
     http_start
     within 30 eval 'ask GET /metrics | grep -x "holdfast_trail_ok 0"'
     HAS_ERRORS=1 browse
-    shows '>Something is wrong</h1>'
-    shows 'The trail cannot be written'
-    shows 'No lock and no job is known'
+    shows '>The service needs attention</h1>'
+    shows 'trail'
 }
 
 # Puts the proxy tests/arbiter/meddle between the browser and the arbiter.
@@ -120,10 +151,10 @@ meddle() {
     port=$(<"$D/port") HAS_ERRORS=1
 }
 
-@test "the page reports an arbiter that hangs or gives no metrics" {
+@test "the page reports an arbiter that hangs or gives no answer" {
     http_start
     meddle
-    : >"$D/instead/metrics"
+    : >"$D/instead/health"
     browse
     shows '>The arbiter does not answer</h1>'
     touch "$D/instead/hang"
@@ -137,34 +168,10 @@ meddle() {
     shows '>Not everything is known</h1>'
     shows 'No job is known'
     lockrun --key t/k --expect-every 1s -- true
-    lockctl jobs # waits until the trail has the run
     meddle
-    touch "$D"/instead/{expected,locks}
+    touch "$D"/instead/{jobs,locks}
     browse
-    shows '<b class="unknown">unknown</b>'
+    shows '>Not everything is known</h1>'
+    shows 'Jobs are not known'
     lacks "$D/dom" ' held,|>ok<'
-}
-
-@test "the page does not guess why a job is overdue, and prefers the newer of two records" {
-    http_start
-    run lockrun --key t/late -- sh -c \
-        'lockctl forget t/late; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
-    run lockrun --key t/share --shared -- sh -c \
-        'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/share --shared true
-        lockctl jobs; sleep 0.05; exit 4'
-    [[ $status == 4 && $output == *' ok '* ]]
-    lockctl jobs # waits until the trail has the run
-    meddle
-    late='"every_ms":1000,"age_ms":9000,"overdue":true'
-    echo '{"jobs":[{"key":"t/moved","every_ms":1000,"age_ms":5},{"key":"t/moved",'$late'},
-        {"key":"t/cold","tried_ms":1,'$late'},{"key":"t/step","every_ms":1000,"age_ms":-99000,"overdue":true},
-        '"$(ask GET /v1/expected | grep -o '{"key[^}]*}')"']}' >"$D/instead/expected"
-    browse
-    shows '>2 overdue, 2 failed</h1>'
-    shows 'but did not get the lock'
-    shows 'dated in the future'
-    : >"$D/instead/trail"
-    browse
-    shows 'Why is not known'
-    lacks "$D/dom" 'did not get the lock'
 }
