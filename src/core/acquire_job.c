@@ -125,9 +125,13 @@ static void get_job(const struct hf_op *op, struct hf_job *job)
         hf_time_since(op->u.acquire.until, op->core->now).ns / 1000000;
 
     hf_job_get(op, job);
-    if (asked->run.period_ms)
-        hf_job_drop_future_starts(
-            job, MAX(asked->clock_ms + waited_ms, op->core->wall.ns / 1000000));
+    if (!asked->run.period_ms)
+        return;
+    hf_job_drop_future_starts(
+        job, MAX(asked->clock_ms + waited_ms, op->core->wall.ns / 1000000));
+    if (op->core->options.traits.local)
+        hf_job_correct_starts(job,
+                              (op->core->wall.ns - op->core->now.ns) / 1000000);
 }
 
 bool hf_acquire_job_refuses(const struct hf_op *op)

@@ -25,6 +25,19 @@ void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms)
         job->success_started_ms = 0;
 }
 
+void hf_job_correct_starts(struct hf_job *job, int64_t offset_ms)
+{
+    int64_t step_ms = job->clock_offset_ms - offset_ms;
+    int64_t *started_ms = &job->counted.run.started_ms;
+
+    if (!job->clock_offset_ms || step_ms <= HF_CLOCK_TOLERANCE_MS ||
+        *started_ms <= step_ms)
+        return;
+    *started_ms -= step_ms;
+    job->success_started_ms = MIN(job->success_started_ms, *started_ms);
+    job->clock_offset_ms = offset_ms;
+}
+
 /*
  * Return whether `run` repeats the run that its owner had in the same period. A
  * run of a later period does not tell us who had this one.
@@ -114,6 +127,10 @@ void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
     if (who->run.period_ms && !is_same_run(&job->counted.run, &who->run)) {
         job->counted_before = job->counted;
         job->counted = start;
+        job->clock_offset_ms =
+            who->since_steady_ms
+                ? MAX(who->since_wall_ms - who->since_steady_ms, 0)
+                : 0;
     }
 }
 

@@ -32,6 +32,9 @@ struct hf_job {
     struct hf_job_start counted_before;
     /* The start of the last run with a period that has succeeded, or 0. */
     int64_t success_started_ms;
+    /* Without an arbiter: the wall clock minus the steady clock when the last
+     * run with a period was granted; see hf_job_correct_starts. Otherwise 0. */
+    int64_t clock_offset_ms;
 
     /* The last run that reported how it ended, or that a later run found to be
      * lost; a lost run has no result. Only `who`, `token`, `created`, `age_ms`
@@ -71,6 +74,15 @@ static inline bool hf_job_needs_sync(const struct hf_job_run *run)
  * clock has recorded them, and they would block the job until their time.
  */
 void hf_job_drop_future_starts(struct hf_job *job, int64_t now_ms);
+
+/*
+ * Move the latest start back by as much as the wall clock has been set back
+ * since, if that is more than HF_CLOCK_TOLERANCE_MS. Otherwise a run that a
+ * fast clock has dated tomorrow would count for tomorrow. `offset_ms` is the
+ * wall clock minus the steady clock now. A reboot only raises it, so a start is
+ * never moved too far.
+ */
+void hf_job_correct_starts(struct hf_job *job, int64_t offset_ms);
 
 /* Return whether `run` must be skipped, because its period has had its run. */
 bool hf_job_is_duplicate(const struct hf_job *job,

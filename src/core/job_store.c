@@ -23,6 +23,7 @@ static const struct hf_field fields[] = {
     START("counted_", counted),
     START("before_", counted_before),
     FIELD("success_started_ms", success_started_ms, I64),
+    FIELD("clock_offset_ms", clock_offset_ms, I64),
 
     FIELD("token", last.token, DECIMAL),
     FIELD("revision", last.created, U64),
@@ -61,7 +62,8 @@ static const struct hf_field fields[] = {
  * cannot overflow. */
 static bool is_valid(const struct hf_job *job)
 {
-    int64_t times = job->written_ms | job->last.who.since_wall_ms |
+    int64_t times = job->written_ms | job->clock_offset_ms |
+                    job->last.who.since_wall_ms |
                     job->unfinished.run.started_ms | job->due.tried_ms |
                     job->counted.run.started_ms | job->counted.run.period_ms |
                     job->due.every_ms | job->due.since_ms | job->due.ok_ms;
