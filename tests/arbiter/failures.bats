@@ -119,7 +119,7 @@ END
     other /v1/outputs/pay/k | grep '"status":403'
     [[ $(other '/v1/jobs?search=pay') != *@(total|pay)* ]]
     token=$(lockrun --class told --key t/n/k -- sh -c 'echo $LOCK_TOKEN; exit 1') || :
-    other /v1/outputs/t/n/k -X PUT -d "{\"token\":\"$token\",\"output\":\"forged\"}" | grep '"status":412'
+    other /v1/outputs/t/n/k -X PUT -d "{\"token\":\"$token\",\"output\":\"forged\"}" | grep '"code":"not.held"'
     answers 412 PUT /v1/outputs/t/n/k "{\"token\":\"$((token - 1))\",\"output\":\"old\"}"
     ask PUT /v1/outputs/t/n/k "{\"token\":\"$token\",\"output\":\"\\u001b[2J\"}"
     ask GET /v1/outputs/t/n/k | grep -F '"output":"\\x1b[2J"'

@@ -19,6 +19,9 @@ EXTRA_DIST += tests/bench/enroll
 EXTRA_DIST += tests/bench/audit
 # Queries of a long audit history, and listing very many locks: `./dev bench history`.
 EXTRA_DIST += tests/bench/history
+
+# Finding the problems among very many jobs: `./dev bench jobs`.
+EXTRA_DIST += tests/bench/jobs
 EXTRA_PROGRAMS += tests/bench/fill_trail
 tests_bench_fill_trail_LDADD = src/audit/libhf_audit.a $(HF_CORE_LIBS) $(SQLITE_LIBS)
 if HAVE_ETCD

@@ -106,7 +106,7 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
 import os, socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 s.bind(sys.argv[1])
-for line in "t/k true", "t/k false", "t/held --skip true":
+for line in "t/k true", "t/k --output-on-failure -c 'echo a; echo PRIORITY=0; false' 2>printed", "t/held --skip true":
     os.system(f"lockrun {sys.argv[2]} --key {line}")
 s.sendto(b"", sys.argv[1])
 while entry := s.recv(9999):
@@ -115,7 +115,7 @@ END
     run unshare -m sh -ec 'mount -t tmpfs x /run; mkdir -p /run/systemd/journal
         python3 listen.py /run/systemd/journal/socket ""; lockrun false'
     [ "${#lines[@]}" = 13 ]
-    [[ ${lines[0]} == 'MESSAGE=t/k failed: exited with 1 after '* ]]
+    [[ ${lines[0]} == 'MESSAGE=t/k failed: exited with 1 after '*'; output: a|PRIORITY=0' ]]
     [ "${lines[*]:1:5}" = 'PRIORITY=3 SYSLOG_IDENTIFIER=lockrun LOCK_KEY=t/k LOCK_EVENT=failure LOCK_STATUS=1' ]
     [[ ${lines[6]} == 'MESSAGE=t/held is held '*'nothing was run' ]]
     [[ $status = 1 && ${lines[12]} == 'lockrun: --log: cannot write to '* ]]

@@ -85,12 +85,12 @@ release_hold
 END
 }
 
-@test "a job of an old store is still listed, and is expected again from its next run" {
+@test "a job of an old store keeps its history, and is expected again from its next run" {
     with_0_9_0 <<'END'
 stored-files load "$samples/embedded/files"
 set_clock "$samples/embedded/time"
 lockctl jobs --json >before
-grep shop/db/backup before
+lockctl history | grep shop/db/backup
 exits 1 grep expect_every_ms before
 lockrun --key=shop/db/backup --expect-every=25h -w 60 -- true
 lockctl jobs --json | grep expect_every_ms
