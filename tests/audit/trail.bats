@@ -613,6 +613,8 @@ open(sys.argv[1], "wb").write(data)' "$trail"
     rm "$trail"*
     on_etcd
     exits 0 'runs may be missing' lockctl jobs t/n/k
+    # Only a progress notification tells of this revision, and the first watch was compacted.
+    ctl put other 3
     lockctl jobs --check t/n/k
     exits 1 'died or lost' lockctl jobs --check t/n/dies
     within 30 exits 1 'never started since' lockctl jobs --check t/n/due

@@ -193,7 +193,9 @@ static void feed_open(struct hf_etcd *etcd, struct hf_feed *feed)
     hf_etcd_free(&memory);
 }
 
-static void feed_cancel(struct hf_etcd *etcd, struct hf_feed *feed)
+/* A watch must also be cancelled after etcd has reported it as compacted. Until
+ * then etcd sends no progress notification on the whole stream. */
+static void cancel_watch(struct hf_etcd *etcd, const struct hf_feed *feed)
 {
     Hf__WatchRequest message;
     Hf__WatchCancel cancel;
@@ -206,6 +208,11 @@ static void feed_cancel(struct hf_etcd *etcd, struct hf_feed *feed)
         message.cancel = &cancel;
         send_message(etcd, &message);
     }
+}
+
+static void feed_cancel(struct hf_etcd *etcd, struct hf_feed *feed)
+{
+    cancel_watch(etcd, feed);
     feed_stop(etcd, feed);
 }
 
@@ -538,13 +545,13 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
         /* The watch began up to LOOK_BACK revisions earlier than any request
          * needs, and etcd has compacted only revisions in that extra range. So
          * reopen the watch just after the compacted revisions. */
+        cancel_watch(etcd, feed);
         hf_table_clear(&feed->puts);
         feed->ready_up_to = compacted;
         hf_feed_rewind(etcd, feed);
         feed_open(etcd, feed);
     } else if (answer->compact_revision > 0) {
         feed_refuse(etcd, feed, compacted);
-        feed_stop(etcd, feed);
         feed_close(etcd, feed);
     } else if (answer->canceled) {
         feed_stop(etcd, feed); /* hf_etcd_watch_tick reopens it */
