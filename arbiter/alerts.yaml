@@ -111,7 +111,7 @@ groups:
         {{ $labels.key }} has failed
         {{- with printf "holdfast_job_failures{key=%q,host!=''}" $labels.key | query }}
         on {{ first . | label "host" }} ({{ first . | label "cause" }}){{ end }}.
-      description: 'Failures in a row: {{ $value }}. lockctl jobs --check and the page say more.'
+      description: 'Failures in a row: {{ $value }}. See lockctl jobs; lockctl forget retires a job.'
   - alert: HoldfastJobOverdue
     expr: max without (instance, cluster, state, host, cause) (holdfast_job_failures{state="overdue"})
     for: 2m

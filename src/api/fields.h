@@ -94,6 +94,7 @@ extern const struct hf_field hf_policy_head_fields[];
         HF_FIELD_AS(prefix "until_success", type, at until_success, BOOL,      \
                     OPTIONAL),                                                 \
         HF_FIELD_AS(prefix "may_repeat", type, at may_repeat, BOOL, OPTIONAL), \
+        HF_FIELD_AS(prefix "service", type, at is_service, BOOL, OPTIONAL),    \
         HF_FIELD_AS(prefix "expected", type, at is_expected, BOOL, OPTIONAL)
 #define HF_JOB_START_FIELDS(prefix, type, at)                                  \
     HF_FIELD_AS(prefix "started_ms", type, at run.started_ms, I64, OPTIONAL),  \

@@ -199,6 +199,8 @@ struct hf_job_run {
     bool may_repeat;
     /* A success of this run keeps the job from being overdue; see EXPECT. */
     bool is_expected;
+    /* The run need not end to succeed; see HF_SERVICE_HEALTHY_MS. */
+    bool is_service;
     /* Set by the service if `may_repeat` is: a keyed hash of the client's
      * identity and owner id (client/owner_id.h). 0 matches no owner. */
     uint64_t owner;

@@ -110,6 +110,7 @@ void hf_job_lose_run(struct hf_job *job)
         (struct hf_hold_info){.who = hf_holder_of_start(&job->unfinished)};
     job->output[0] = '\0';
     job->unfinished = no_start;
+    job->healthy_ms = 0;
     count_failure(job);
 }
 
@@ -124,6 +125,8 @@ void hf_job_grant(struct hf_job *job, const struct hf_holder *who)
     if (!is_same_run(&job->unfinished.run, &who->run))
         hf_job_lose_run(job);
     job->unfinished = start;
+    job->healthy_ms =
+        who->run.is_service ? who->since_wall_ms + HF_SERVICE_HEALTHY_MS : 0;
     if (who->run.period_ms && !is_same_run(&job->counted.run, &who->run)) {
         job->counted_before = job->counted;
         job->counted = start;
@@ -173,11 +176,19 @@ static void record_outcome(struct hf_job *job, const struct hf_hold_info *run,
     }
 }
 
+static void finish_run(struct hf_job *job, int64_t now_ms)
+{
+    if (job->healthy_ms && job->healthy_ms <= now_ms)
+        job->failures = 0;
+    job->healthy_ms = 0;
+    job->unfinished = no_start;
+}
+
 void hf_job_end(struct hf_job *job, const struct hf_hold_info *run,
                 int64_t now_ms)
 {
     if (is_same_run(&job->unfinished.run, &run->who.run))
-        job->unfinished = no_start;
+        finish_run(job, now_ms);
     else if (run->token)
         hf_job_lose_run(job);
     if (is_same_run(&job->counted.run, &run->who.run))
@@ -200,6 +211,6 @@ bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms)
 
 bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms)
 {
-    return hf_job_may_evict(job, now_ms) &&
+    return hf_job_may_evict(job, now_ms) && !job->healthy_ms &&
            job->written_ms + HF_JOB_KEPT_MS < now_ms;
 }

@@ -13,6 +13,9 @@
 
 /* How long the record of a job that is not expected stays without a run. */
 #define HF_JOB_KEPT_MS (40 * HF_PERIOD_DAY)
+/* A service never exits with success. So its failures are over once it has held
+ * the key for this long. */
+#define HF_SERVICE_HEALTHY_MS HF_PERIOD_MINUTE
 
 /*
  * The record of a job. A job without a record is all zeros. The times of runs
@@ -25,6 +28,8 @@ struct hf_job {
     /* The last exclusive run that was granted, until it is released. If the key
      * has no hold, this run is lost. */
     struct hf_job_start unfinished;
+    /* If that run is a service, when it counts as healthy. Otherwise 0. */
+    int64_t healthy_ms;
     /* The last run with a period. Its id is cleared when it is released. */
     struct hf_job_start counted;
     /* What `counted` was before, for as long as that run may yet report that it
@@ -113,8 +118,8 @@ int64_t hf_job_period_end_ms(const struct hf_job_run *run);
  * not expected, and its period is over. */
 bool hf_job_may_evict(const struct hf_job *job, int64_t now_ms);
 
-/* Return whether the record may be evicted, and is older than
- * HF_JOB_KEPT_MS. */
+/* Return whether the record may be evicted, is older than HF_JOB_KEPT_MS, and
+ * is not that of a service which may still be running. */
 bool hf_job_has_expired(const struct hf_job *job, int64_t now_ms);
 
 #endif

@@ -12,6 +12,7 @@ struct hf_job_facts hf_job_facts_of(const struct hf_job *job)
 {
     return (struct hf_job_facts){
         .due = job->due,
+        .healthy_ms = job->healthy_ms,
         .is_damaged = !job->version,
         .is_unfinished = job->unfinished.run.started_ms != 0,
         .has_outcome = job->last.result.ending != HF_ENDING_UNKNOWN,
@@ -27,6 +28,11 @@ struct hf_due hf_due_at(struct hf_due due, int64_t now_ms)
     return due;
 }
 
+static bool is_healthy_service(const struct hf_job_facts *facts, int64_t now_ms)
+{
+    return facts->healthy_ms && facts->healthy_ms <= now_ms;
+}
+
 enum hf_job_state hf_job_state_of(const struct hf_job_facts *facts,
                                   bool is_held, int64_t now_ms)
 {
@@ -34,7 +40,7 @@ enum hf_job_state hf_job_state_of(const struct hf_job_facts *facts,
         return HF_JOB_FAILED;
     if (facts->is_unfinished && !is_held)
         return HF_JOB_LOST;
-    if (facts->has_failures)
+    if (facts->has_failures && !is_healthy_service(facts, now_ms))
         return facts->has_outcome ? HF_JOB_FAILED : HF_JOB_LOST;
     if (hf_due_at(facts->due, now_ms).is_overdue)
         return HF_JOB_OVERDUE;
@@ -116,6 +122,8 @@ void hf_job_describe(const struct hf_job *job, bool is_held,
     /* The record does not say that a run is lost until the next run begins. */
     if (!is_held)
         hf_job_lose_run(&now);
+    else if (is_healthy_service(&facts, now_ms))
+        now.failures = 0;
     *to = (struct hf_job_info){
         .last = now.last,
         .running = now.unfinished,

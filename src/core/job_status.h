@@ -13,7 +13,8 @@
  * arbiter has it in memory for every job. */
 struct hf_job_facts {
     struct hf_due due;
-    bool is_damaged; /* The record cannot be parsed. */
+    int64_t healthy_ms; /* as in struct hf_job */
+    bool is_damaged;    /* The record cannot be parsed. */
     bool
         is_unfinished; /* A run was granted the key, and has not released it. */
     bool has_outcome;  /* The last run has reported how it ended. */
@@ -29,7 +30,8 @@ struct hf_due hf_due_at(struct hf_due due, int64_t now_ms);
 /*
  * Return the state of a job. `is_held` says whether its unfinished run still
  * has the key. A failure comes before everything else, so that neither time nor
- * the start of another run ends its alert.
+ * the start of another run ends its alert, unless that run is a healthy
+ * service.
  */
 enum hf_job_state hf_job_state_of(const struct hf_job_facts *facts,
                                   bool is_held, int64_t now_ms);

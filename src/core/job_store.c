@@ -20,6 +20,7 @@ static const struct hf_field fields[] = {
     FIELD("written_ms", written_ms, I64),
 
     START("unfinished_", unfinished),
+    FIELD("healthy_ms", healthy_ms, I64),
     START("counted_", counted),
     START("before_", counted_before),
     FIELD("success_started_ms", success_started_ms, I64),

@@ -163,7 +163,7 @@ tests:
     - exp_labels: {key: t/k, severity: warning}
       exp_annotations:
         summary: t/k has failed on web1 (exit 3).
-        description: 'Failures in a row: 1. lockctl jobs --check and the page say more.'
+        description: 'Failures in a row: 1. See lockctl jobs; lockctl forget retires a job.'
   promql_expr_test:
   - eval_time: 30m
     expr: count by (alertname) (count_over_time(ALERTS[30m]))

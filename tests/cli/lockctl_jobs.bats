@@ -62,6 +62,15 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     says ' running ' lockctl history
 }
 
+# bats test_tags=embedded:files
+@test "a failure does not fade with age, but that of a service ends when it runs well again" {
+    for key in t/job t/service; do run lockrun --key $key -- false; done
+    holds a t/job
+    holds b t/service -w forever
+    run "$HF_SRC/tests/lib/with-clock" "@$(date -d '30 days' +%FT%TZ)" lockctl jobs
+    [[ ${lines[1]} == 't/job      failed '* && ${lines[2]} == 't/service  running '* ]]
+}
+
 @test "a job whose lockrun was killed has failed" {
     lockrun --key k -- true
     holds a k --ttl 5s

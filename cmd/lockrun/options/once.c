@@ -66,6 +66,10 @@ void once_set_period(const struct lockrun_options *options,
     run->period_start_ms =
         run->period_ms ? hf_period_start(run->period_ms, run->started_ms) : 0;
     run->until_success = run->period_ms && options->is_until_success;
+    /* A standby waits for as long as the service runs on another host. */
+    run->is_service =
+        options->restarts ||
+        (!run->period_ms && options->wait.span.ns == HF_SPAN_FOREVER.ns);
 }
 
 struct hf_hold_info once_earlier_run(const struct hf_acquire_out *answer,
@@ -73,15 +77,10 @@ struct hf_hold_info once_earlier_run(const struct hf_acquire_out *answer,
 {
     const struct hf_job_start *earlier = &answer->earlier;
     struct hf_hold_info info = {
-        .who = {.pid = earlier->pid,
-                .uid = earlier->uid,
-                .since_wall_ms = earlier->run.started_ms},
+        .who = hf_holder_of_start(earlier),
         .age_ms = hf_sum_ns(now.ns / 1000000, -earlier->run.started_ms),
     };
 
-    memcpy(info.who.identity, earlier->identity, sizeof(info.who.identity));
-    memcpy(info.who.host, earlier->host, sizeof(info.who.host));
-    memcpy(info.who.program, earlier->program, sizeof(info.who.program));
     return info;
 }
 
