@@ -95,7 +95,7 @@ static bool wait_for_child(struct hf_span most)
  * execve() can take a long time, and the lease is not renewed meanwhile. If
  * execve() has not completed by the deadline, we kill the new process, so that
  * the command does not run without a lease. We cannot leave this to the
- * guardian, which may be stopped or suspended in vfork(2).
+ * guardian, which may be stopped.
  *
  * This function consumes SIGCHLD. No state change is lost by that, because the
  * caller checks all children afterwards.
@@ -107,7 +107,6 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
     struct pids refused = {.list = NULL};
     struct hf_time kill_at = {page->kill_at};
     struct hf_time late_at = hf_time_add(kill_at, LATE);
-    bool has_timed_out = false;
 
     for (;;) {
         /*
@@ -133,15 +132,8 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
         }
         if (wait_for_child(left))
             continue;
-        /*
-         * The wait timed out. The guardian may be stopped, so resume it. From
-         * the second timeout on, also resume the job: the guardian hangs in
-         * vfork(2) if its child was stopped before execve().
-         */
+        /* The wait timed out. The guardian may be stopped, so resume it. */
         (void)kill(guardian->pid, SIGCONT);
-        if (has_timed_out)
-            tree_resume(tree);
-        has_timed_out = true;
     }
     guardian->was_late = guardian->was_late || page->was_late;
     pids_clear(&refused);

@@ -50,7 +50,7 @@ bool program_is_folder(const char *path, struct hf_error *error);
  * Builds the next candidate path: the first usable directory of the
  * colon-separated list `folders`, with `name` appended. Returns a pointer to
  * that directory's entry in `folders`, or NULL if there is none. Safe to call
- * in a child after vfork().
+ * in a child after fork().
  */
 const char *program_next(const char *folders, const char *name,
                          char path[PATH_MAX]);

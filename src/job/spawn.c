@@ -14,10 +14,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* The size of the child's stack. The child calls only a few functions, but
- * builds paths on its stack. */
-enum { STACK_BYTES = 8192 + 2 * PATH_MAX };
-
 struct spawn_child {
     const struct spawn *spawn;
     const struct spawn_watch *watch;
@@ -25,12 +21,8 @@ struct spawn_child {
     /* The arguments with which /bin/sh runs the command as a script. The child
      * puts the path of the script into element 1. */
     char **shell_argv;
-    /* The child writes the errno of a failed execve() to this pipe; -1 if the
-     * child shares our memory. */
+    /* The child writes the errno of a failed execve() to this pipe. */
     int errno_fd;
-    /* The child also stores the errno here, which the parent sees if they share
-     * memory. */
-    volatile int exec_errno;
 };
 
 /* Whether execvp(3) tries the next directory after this error. */
@@ -101,9 +93,8 @@ static void pass_to_command(int fd)
 
 /* Runs in the child: prepares its descriptors and signals, and executes the
  * command. Returns only on failure, with the child's exit status. */
-static int become_command(void *argument)
+static int become_command(const struct spawn_child *child)
 {
-    struct spawn_child *child = argument;
     const struct spawn *spawn = child->spawn;
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     int errnum;
@@ -134,80 +125,14 @@ static int become_command(void *argument)
         sigaction(SIGCHLD, &ignore, NULL);
     sigprocmask(SIG_SETMASK, &spawn->signals->given, NULL);
     errnum = exec_first_that_works(child);
-    child->exec_errno = errnum;
-    if (child->errno_fd >= 0)
-        (void)!write(child->errno_fd, &errnum, sizeof(errnum));
+    (void)!write(child->errno_fd, &errnum, sizeof(errnum));
     return 127;
 }
-
-#if defined(__x86_64__) && defined(SYS_clone3)
-#define HAS_CLONE3 1
-/*
- * Calls clone3(2) with a separate stack, on which the child calls `run` and
- * then exits with its result. This needs assembly: the C library has no wrapper
- * for clone3(2), and a C function cannot return in a child that has a different
- * stack.
- */
-static long clone3_run(struct clone_args *args, int (*run)(void *),
-                       void *argument)
-{
-    register int (*function)(void *) __asm__("r12") = run;
-    register void *saved_argument __asm__("r13") = argument;
-    long result;
-
-    __asm__ volatile("syscall\n\t"
-                     "test %%rax, %%rax\n\t"
-                     "jnz 1f\n\t"
-                     "xor %%ebp, %%ebp\n\t"
-                     "mov %%r13, %%rdi\n\t"
-                     "call *%%r12\n\t"
-                     "mov %%eax, %%edi\n\t"
-                     "mov %[end], %%eax\n\t"
-                     "syscall\n\t"
-                     "hlt\n"
-                     "1:"
-                     : "=a"(result)
-                     : "0"((long)SYS_clone3), "D"(args), "S"(sizeof(*args)),
-                       "r"(function),
-                       "r"(saved_argument), [end] "i"(SYS_exit_group)
-                     : "rcx", "r11", "memory", "cc");
-    return result;
-}
-
-/* Starts the command in the cgroup. Until execve() the child uses our memory,
- * and we are suspended. */
-static int spawn_with_vfork(struct spawn_child *child, pid_t *pid,
-                            int *exec_errno)
-{
-    /* The child's stack is on the heap, so that compilers and sanitizers do not
-     * mistake the child's writes for writes to our own stack. */
-    char *stack = malloc(STACK_BYTES);
-    struct clone_args args = {
-        .flags = CLONE_VM | CLONE_VFORK | CLONE_INTO_CGROUP,
-        .exit_signal = SIGCHLD,
-        .stack = (uintptr_t)stack,
-        .stack_size = STACK_BYTES,
-        .cgroup = (uint64_t)child->spawn->cgroup_fd,
-    };
-    long created;
-
-    if (!stack)
-        return ENOMEM;
-    created = clone3_run(&args, become_command, child);
-    free(stack);
-    if (created < 0)
-        return (int)-created;
-    *pid = (pid_t)created;
-    *exec_errno = child->exec_errno;
-    return 0;
-}
-#endif
 
 /* Works like fork(2), but creates the child in the cgroup `cgroup_fd` unless
  * that is -1. */
 static pid_t fork_into_cgroup(int cgroup_fd)
 {
-#ifdef SYS_clone3
     struct clone_args args = {
         .flags = CLONE_INTO_CGROUP,
         .exit_signal = SIGCHLD,
@@ -216,15 +141,10 @@ static pid_t fork_into_cgroup(int cgroup_fd)
 
     if (cgroup_fd >= 0)
         return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
-#endif
-    if (cgroup_fd < 0)
-        return fork();
-    errno = ENOSYS;
-    return -1;
+    return fork();
 }
 
-static int spawn_with_fork(struct spawn_child *child, pid_t *pid,
-                           int *exec_errno)
+static int create_child(struct spawn_child *child, pid_t *pid, int *exec_errno)
 {
     int errnum = 0;
     int ends[2];
@@ -251,15 +171,6 @@ static int spawn_with_fork(struct spawn_child *child, pid_t *pid,
     return errnum;
 }
 
-static int create_child(struct spawn_child *child, pid_t *pid, int *exec_errno)
-{
-#ifdef HAS_CLONE3
-    if (child->spawn->cgroup_fd >= 0)
-        return spawn_with_vfork(child, pid, exec_errno);
-#endif
-    return spawn_with_fork(child, pid, exec_errno);
-}
-
 int spawn_command(const struct spawn *spawn, const struct spawn_watch *watch,
                   pid_t *pid, int *exec_errno)
 {
@@ -271,7 +182,8 @@ int spawn_command(const struct spawn *spawn, const struct spawn_watch *watch,
 
     /*
      * Build the arguments for /bin/sh in the parent. The child must not
-     * allocate memory, because it may share our heap.
+     * allocate memory, because clone3(2) does not reset the locks of malloc(3)
+     * as fork(2) does.
      */
     while (spawn->argv[count])
         count++;

@@ -2,15 +2,8 @@
 /*
  * Starts the command. Only the guardian (guardian_watch.c) calls this module.
  *
- * With a cgroup, on x86-64, the child is created in the cgroup and shares the
- * guardian's memory until execve(), which is faster than fork(2). The guardian
- * is suspended during that time, so it cannot kill a child whose execve() hangs
- * until the lease expires. That is acceptable because others can kill the child
- * through its cgroup: lockrun and, with a local store, the next holder of the
- * key.
- *
- * Without a cgroup the guardian must be able to kill the child itself, so it
- * uses fork(2).
+ * The child does not share the guardian's memory, as it would after vfork(2).
+ * So the guardian keeps running, and can kill a child whose execve() hangs.
  */
 #ifndef HF_JOB_SPAWN_H
 #define HF_JOB_SPAWN_H
@@ -59,10 +52,9 @@ struct spawn_watch {
      * fails with ETIME. */
     bool (*may_start)(void *context);
     /*
-     * Called in the parent right after it has forked the child, but not if the
-     * child shares the parent's memory (see above). It must return when `fd` is
-     * readable or hung up, which happens when the child's execve() has failed
-     * or succeeded.
+     * Called in the parent right after it has forked the child. It must return
+     * when `fd` is readable or hung up, which happens when the child's execve()
+     * has failed or succeeded.
      */
     void (*watch)(void *context, int fd, pid_t child);
     void *context;
