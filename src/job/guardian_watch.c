@@ -18,11 +18,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/pidfd.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/pidfd.h"
 #include "base/proc.h"
 #include "client/local.h"
 #include "job/descriptors.h"
@@ -114,7 +114,7 @@ static void notify_lockrun(struct guard *guard)
 {
     guard->has_report = false;
     if (guard->lockrun_fd >= 0)
-        (void)pidfd_send_signal(guard->lockrun_fd, SIGCHLD, NULL, 0);
+        (void)hf_pidfd_signal(guard->lockrun_fd, SIGCHLD);
 }
 
 static void report_change(struct guard *guard, const struct tree_change *change)
@@ -214,7 +214,7 @@ static int record_job_started(const struct guard *guard)
  */
 static int watch_lockrun(struct guard *guard)
 {
-    guard->lockrun_fd = pidfd_open(guard->lockrun, 0);
+    guard->lockrun_fd = hf_pidfd_open(guard->lockrun);
     return guard->lockrun_fd < 0 ? errno : 0;
 }
 

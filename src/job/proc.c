@@ -11,10 +11,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/pidfd.h"
 #include "base/proc.h"
 
 /* Reads /proc/PID/status, which contains the signal masks of the process. */
@@ -119,7 +119,7 @@ bool proc_is_zombie(pid_t pid)
     if (hf_proc_about(pid, &about))
         return about.is_over;
     /* /proc may hide the process. Its pidfd is readable once it has exited. */
-    process.fd = pidfd_open(pid, 0);
+    process.fd = hf_pidfd_open(pid);
     if (process.fd < 0)
         return false;
     has_exited = poll(&process, 1, 0) > 0;

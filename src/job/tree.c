@@ -5,11 +5,11 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/pidfd.h"
 #include "base/proc.h"
 #include "job/proc.h"
 
@@ -63,7 +63,7 @@ void tree_exclude(struct tree *tree, pid_t pid)
 void tree_set_job(struct tree *tree, pid_t job)
 {
     tree->job = job;
-    tree->job_fd = pidfd_open(job, 0);
+    tree->job_fd = hf_pidfd_open(job);
 }
 
 void tree_forget_job(struct tree *tree)
@@ -297,8 +297,8 @@ static enum membership membership_of(struct tree *tree, pid_t pid)
 
 bool tree_signal_job(struct tree *tree, int number)
 {
-    return tree->job_fd < 0 ||
-           !pidfd_send_signal(tree->job_fd, number, NULL, 0) || errno != EPERM;
+    return tree->job_fd < 0 || !hf_pidfd_signal(tree->job_fd, number) ||
+           errno != EPERM;
 }
 
 bool tree_signal_group(struct tree *tree, int number)
@@ -306,8 +306,7 @@ bool tree_signal_group(struct tree *tree, int number)
     /* Signal 0 confirms that the command still exists, and so that its pid does
      * not name somebody else's group by now. */
     return tree->job_fd >= 0 && getpgid(tree->job) == tree->job &&
-           !pidfd_send_signal(tree->job_fd, 0, NULL, 0) &&
-           !kill(-tree->job, number);
+           !hf_pidfd_signal(tree->job_fd, 0) && !kill(-tree->job, number);
 }
 
 /* A process, and a pidfd that refers to it. */
@@ -318,7 +317,7 @@ struct target {
 
 static void send_signal(struct target target, int number, struct pids *refused)
 {
-    if (pidfd_send_signal(target.fd, number, NULL, 0) && errno == EPERM)
+    if (hf_pidfd_signal(target.fd, number) && errno == EPERM)
         pids_add(refused, target.pid);
 }
 
@@ -359,7 +358,7 @@ void tree_signal_each(struct tree *tree, const struct pids *pids, int number,
                 pids_add(refused, target.pid);
             continue;
         }
-        target.fd = pidfd_open(target.pid, 0);
+        target.fd = hf_pidfd_open(target.pid);
         if (target.fd < 0)
             continue;
         membership = membership_of(tree, target.pid);

@@ -155,7 +155,7 @@ tests_unit_test_lockrun_tree_SOURCES = tests/unit/test_lockrun_tree.c \
 	src/job/cgroup.c src/job/pids.c src/job/tree.c
 tests_unit_test_lockrun_tree_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_tree_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=pidfd_open,--wrap=pidfd_send_signal
+	-Wl,--wrap=hf_pidfd_open,--wrap=hf_pidfd_signal
 tests_unit_test_lockrun_words_SOURCES = tests/unit/test_lockrun_words.c \
 	cmd/lockrun/process/environment.c src/job/socket_activation.c src/job/pids.c \
 	src/job/program.c

@@ -18,9 +18,8 @@
 #include "job/proc.h"
 #include "tests/lib/cmocka_all.h"
 
-int __wrap_pidfd_open(pid_t pid, unsigned int flags);
-int __wrap_pidfd_send_signal(int fd, int number, siginfo_t *info,
-                             unsigned int flags);
+int __wrap_hf_pidfd_open(pid_t pid);
+int __wrap_hf_pidfd_signal(int fd, int number);
 
 static pid_t listed; /* The pid that the simulated /proc lists as our child. */
 static pid_t parent; /* The parent that the process `listed` really has now. */
@@ -43,20 +42,16 @@ static int hidden_left;    /* `hidden_count` from the second search on */
 /*
  * The pidfd calls are replaced, because valgrind does not support pidfd_open.
  */
-int __wrap_pidfd_open(pid_t pid, unsigned int flags)
+int __wrap_hf_pidfd_open(pid_t pid)
 {
     assert_true(pid == listed || pid > HIDDEN_BASE);
-    assert_int_equal(flags, 0);
     is_pinned = true;
     return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-int __wrap_pidfd_send_signal(int fd, int number, siginfo_t *info,
-                             unsigned int flags)
+int __wrap_hf_pidfd_signal(int fd, int number)
 {
-    (void)info;
     assert_true(fd >= 0 && is_pinned);
-    assert_int_equal(flags, 0);
     if (listed)
         return kill(listed, number);
     hidden_signals++;

@@ -15,11 +15,11 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/launch.h"
+#include "base/pidfd.h"
 #include "base/proc.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire_keeper.h"
@@ -153,14 +153,14 @@ static void watch_keeper(int from_keeper, pid_t keeper)
 {
     struct pollfd ready[] = {
         {.fd = from_keeper, .events = POLLIN},
-        {.fd = pidfd_open(keeper, 0), .events = POLLIN},
+        {.fd = hf_pidfd_open(keeper), .events = POLLIN},
     };
     char byte;
 
     while (poll(ready, 2, -1) < 0)
         continue;
     if (poll(ready, 1, 0) <= 0 || read(from_keeper, &byte, 1) <= 0)
-        (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGKILL, NULL, 0);
+        (void)hf_pidfd_signal(KEEPER_OWNER_FD, SIGKILL);
 }
 
 static int run_watcher(const struct lockctl_options *options, const char *key,
@@ -224,7 +224,7 @@ static int acquire_for(struct lockctl *ctl, const char *key, int owner)
     pid_t watcher;
     int ends[2];
 
-    if (pidfd_send_signal(owner, 0, NULL, 0))
+    if (hf_pidfd_signal(owner, 0))
         return fail_with_errno("cannot send signals to the process of --pid");
     if (pipe2(ends, O_CLOEXEC))
         return fail_with_errno("cannot make a pipe");
@@ -266,7 +266,7 @@ int lockctl_acquire(struct lockctl *ctl)
     }
     if (operand_key(ctl, ctl->opts.operands[0], key, &error))
         return lockctl_fail(&error);
-    owner = pidfd_open((pid_t)ctl->options.pid.number, 0);
+    owner = hf_pidfd_open((pid_t)ctl->options.pid.number);
     if (owner < 0)
         return fail_with_errno("cannot watch the process of --pid");
     status = acquire_for(ctl, key, owner);

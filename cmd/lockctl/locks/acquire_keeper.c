@@ -12,12 +12,12 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/pidfd.h"
 #include "cmd/lockctl/cluster/child.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
@@ -79,7 +79,7 @@ static void wait_for_owner(int signals)
         if (read(signals, &arrived, sizeof(arrived)) <= 0)
             continue;
         if (arrived.ssi_signo == SIGTERM)
-            (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGTERM, NULL, 0);
+            (void)hf_pidfd_signal(KEEPER_OWNER_FD, SIGTERM);
         /*
          * Only a SIGUSR1 from sigqueue(3) is from `lockctl release`. A SIGUSR1
          * from kill(2) is ignored, because it may have been sent to all
@@ -96,7 +96,7 @@ int lockctl_keeper(struct lockctl *ctl)
     sigset_t set;
     int signals;
 
-    if (pidfd_send_signal(KEEPER_OWNER_FD, 0, NULL, 0) && errno != ESRCH)
+    if (hf_pidfd_signal(KEEPER_OWNER_FD, 0) && errno != ESRCH)
         return lockctl_failf(HF_ERR_USAGE,
                              "only lockctl acquire starts a keeper");
     sigfillset(&set);
@@ -142,7 +142,7 @@ pid_t keeper_find(const struct hf_hold_info *hold)
 enum hf_err keeper_end(pid_t keeper, const struct hf_hold_info *hold,
                        struct hf_error *error)
 {
-    struct pollfd lockrun = {.fd = pidfd_open((pid_t)hold->who.pid, 0),
+    struct pollfd lockrun = {.fd = hf_pidfd_open((pid_t)hold->who.pid),
                              .events = POLLIN};
     const union sigval nothing = {.sival_ptr = NULL};
     enum hf_err err = HF_ERR_OK;

@@ -5,9 +5,9 @@
  */
 #include <errno.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <unistd.h>
 
+#include "base/pidfd.h"
 #include "base/proc.h"
 #include "cmd/lockrun/process/job.h"
 
@@ -95,7 +95,7 @@ static int explain_exec_error(const struct spawn *spawn, int errnum,
  * pidfd to notice lockrun's exit. */
 static bool lacks_pidfd(struct hf_error *error)
 {
-    int fd = pidfd_open(getpid(), 0);
+    int fd = hf_pidfd_open(getpid());
 
     if (fd >= 0) {
         close(fd);
