@@ -134,5 +134,5 @@ AM_DISTCHECK_CONFIGURE_FLAGS = CHECK_SUITES='$(DISTCHECK_SUITES)'
 
 clean-local:
 	-test -d arbiter || rm -f arbiter
-	-rm -rf obj asan ubsan valgrind analyzer tarball portable arbiter-asan arbiter-tsan libfuzzer
+	-rm -rf obj asan ubsan valgrind analyzer tarball portable-* arbiter-asan arbiter-tsan libfuzzer
 	-rm -rf tests/log tests/gate/planted tests/gate/out

@@ -23,9 +23,9 @@ AC_ARG_ENABLE([werror],
     [], [enable_werror=no])
 AC_ARG_ENABLE([portable],
     [AS_HELP_STRING([--enable-portable],
-                    [build static tools that run on any Linux; they lack https,
-                     the fences for PostgreSQL and S3, archives and line
-                     editing, and there is no arbiter and no libholdfast])],
+                    [build static tools that run on any Linux, without the arbiter,
+                     libholdfast and line editing; debian/portable/build-programs
+                     provides the libraries for this])],
     [], [enable_portable=no])
 AC_ARG_WITH([arbiter],
     [AS_HELP_STRING([--without-arbiter],
@@ -118,6 +118,8 @@ AC_SUBST([HF_LDFLAGS])
 # VARIABLE. The error names Debian's PACKAGE, and the SWITCH that avoids the library.
 AC_DEFUN([HF_LIBRARY], [
     hf_remedy="on Debian: apt-get install $5[]m4_ifval([$6], [; or configure $6])"
+    AS_IF([test "$enable_portable" != no],
+          [hf_remedy="debian/portable/build-programs provides the static libraries"])
     AC_CHECK_HEADER([$3], [], [AC_MSG_ERROR([$3 is missing ($hf_remedy)])])
     AC_MSG_CHECKING([for $4 in $2])
     hf_saved=$LIBS
@@ -129,10 +131,25 @@ AC_DEFUN([HF_LIBRARY], [
     $1="$$1 $2"
     AC_SUBST([$1])])
 
-# The portable tools are static programs with address space randomisation (static-pie). SQLite
-# calls dlopen(3), which does not work reliably in a static program: --wrap redirects
-# these calls to cmd/lockrun/noload.c. --fatal-warnings finds calls of NSS functions
-# such as getpwuid, which a static program must not use either.
+# HF_VERSION(WHAT, HEADER, CONDITION)
+# Checks a preprocessor CONDITION on the macros of HEADER. WHAT names the oldest version that
+# meets it.
+AC_DEFUN([HF_VERSION], [
+    AC_MSG_CHECKING([for $1 or later])
+    AC_PREPROC_IFELSE([AC_LANG_SOURCE([[#include <$2>
+#if !($3)
+#error too old
+#endif]])], [AC_MSG_RESULT([yes])],
+        [AC_MSG_RESULT([no])
+         AC_MSG_ERROR([Holdfast needs $1 or later; install that, or use the portable programs (docs/install.md)])])])
+
+HF_VERSION([glibc 2.34], [features.h], [__GLIBC_PREREQ(2, 34)])
+HF_VERSION([the headers of Linux 5.10], [linux/version.h],
+           [LINUX_VERSION_CODE >= KERNEL_VERSION(5, 10, 0)])
+
+# The portable tools are static programs with address space randomisation (static-pie). They must
+# load no code, so --wrap redirects the calls of dlopen(3) to src/portable/noload.c. The linker
+# warns that getaddrinfo and getpwuid_r load code too, but the same file prevents that.
 hf_static=
 HF_TOOL_LDFLAGS=$HF_LDFLAGS
 AS_IF([test "$enable_portable" != no], [
@@ -142,7 +159,7 @@ AS_IF([test "$enable_portable" != no], [
     # A static-pie program relocates itself each time it starts. With packed relocations,
     # that takes almost no time.
     HF_TRY_LDFLAG([hf_static], [-Wl,-z,pack-relative-relocs])
-    HF_TOOL_LDFLAGS="$hf_static $HF_HARDEN_LDFLAGS -Wl,--fatal-warnings"
+    HF_TOOL_LDFLAGS="$hf_static $HF_HARDEN_LDFLAGS"
     for hf_name in dlopen dlsym dlclose dlerror; do
         HF_TOOL_LDFLAGS="$HF_TOOL_LDFLAGS -Wl,--wrap=$hf_name"
     done])
@@ -150,32 +167,34 @@ AC_SUBST([HF_TOOL_LDFLAGS])
 AM_CONDITIONAL([PORTABLE], [test "$enable_portable" != no])
 
 HF_LIBRARY([SQLITE_LIBS], [-lsqlite3 -lm], [sqlite3.h], [sqlite3_open_v2], [libsqlite3-dev])
+HF_VERSION([SQLite 3.34], [sqlite3.h], [SQLITE_VERSION_NUMBER >= 3034000])
 HF_LIBRARY([JANSSON_LIBS], [-ljansson], [jansson.h], [json_object], [libjansson-dev])
+HF_VERSION([jansson 2.13], [jansson.h], [JANSSON_VERSION_HEX >= 0x020d00])
 HF_LIBRARY([YAML_LIBS], [-lyaml], [yaml.h], [yaml_parser_initialize], [libyaml-dev])
+
+HF_LIBRARY([OPENSSL_LIBS], [-lssl -lcrypto], [openssl/ssl.h], [SSL_new], [libssl-dev])
+HF_VERSION([OpenSSL 3.0], [openssl/opensslv.h], [OPENSSL_VERSION_MAJOR >= 3])
+# The programs that link libcurl also need OpenSSL, for signatures and certificates.
+# That adds no library at run time, because libcurl has loaded OpenSSL anyway.
+HF_LIBRARY([CURL_LIBS], [-lcurl $OPENSSL_LIBS], [curl/curl.h], [curl_easy_perform],
+           [libcurl4-openssl-dev])
+HF_VERSION([libcurl 7.87], [curl/curlver.h], [CURL_AT_LEAST_VERSION(7, 87, 0)])
+# The archives of lockaudit need libzstd, in addition to libcurl and OpenSSL.
+HF_LIBRARY([ZSTD_LIBS], [-lzstd], [zstd.h], [ZSTD_getFrameContentSize], [libzstd-dev])
 
 PQ_CPPFLAGS=
 AS_IF([test "$enable_portable" = no], [
-    HF_LIBRARY([OPENSSL_LIBS], [-lssl -lcrypto], [openssl/ssl.h], [SSL_get1_peer_certificate],
-               [libssl-dev, version 3 or later])
-    HF_LIBRARY([CURL_LIBS], [-lcurl], [curl/curl.h], [curl_easy_perform],
-               [libcurl4-openssl-dev])
-    # The programs that link libcurl also need OpenSSL, for signatures and certificates.
-    # That adds no library at run time, because libcurl has loaded OpenSSL anyway.
-    CURL_LIBS="$CURL_LIBS $OPENSSL_LIBS"
-    # The archives of lockaudit need libzstd, in addition to libcurl and OpenSSL.
-    HF_LIBRARY([ZSTD_LIBS], [-lzstd], [zstd.h], [ZSTD_getFrameContentSize], [libzstd-dev])
-
+    hf_pq=-lpq
     # Debian has the headers of libpq in a directory of their own, which pg_config reports.
     hf_folder=`(pg_config --includedir) 2>/dev/null`
     AS_IF([test -n "$hf_folder" && test "$hf_folder" != /usr/include],
-          [PQ_CPPFLAGS="-I$hf_folder"])
-    hf_outer=$CPPFLAGS
-    CPPFLAGS="$CPPFLAGS $PQ_CPPFLAGS"
-    HF_LIBRARY([PQ_LIBS], [-lpq], [libpq-fe.h], [PQconnectStartParams], [libpq-dev])
-    CPPFLAGS=$hf_outer])
+          [PQ_CPPFLAGS="-I$hf_folder"])],
+    [hf_pq="-lpq -lpgcommon_shlib -lpgport_shlib $OPENSSL_LIBS -lm"])
+hf_outer=$CPPFLAGS
+CPPFLAGS="$CPPFLAGS $PQ_CPPFLAGS"
+HF_LIBRARY([PQ_LIBS], [$hf_pq], [libpq-fe.h], [PQconnectStartParams], [libpq-dev])
+CPPFLAGS=$hf_outer
 AC_SUBST([PQ_CPPFLAGS])
-AM_CONDITIONAL([HAVE_CURL], [test "$enable_portable" = no])
-AM_CONDITIONAL([HAVE_PQ], [test "$enable_portable" = no])
 
 AS_IF([test "$with_arbiter" != no], [
     # To talk to etcd, the arbiter needs libnghttp2 for HTTP/2, and protobuf-c to encode and

@@ -40,14 +40,9 @@ HF_BELOW_CLIENT_LIBS = src/http/libhf_http.a \
 # For a tool that also reaches arbiters over HTTPS, with libcurl.
 HF_HTTPS_LIBS = src/client/libhf_client.a src/client/libhf_https.a \
 	src/client/libhf_client.a $(HF_BELOW_CLIENT_LIBS) $(CURL_LIBS)
-if HAVE_CURL
-HF_CLIENT_LIBS = $(HF_HTTPS_LIBS)
-else
-HF_CLIENT_LIBS = $(HF_LOCAL_LIBS)
-endif
 HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
 if PORTABLE
-HF_EXTERN_LIBS += obj/cmd/lockrun/noload.o
+HF_EXTERN_LIBS += obj/src/portable/noload.o
 endif
 
 EXTRA_DIST += tests/run tests/runner tests/SCHEDULE tests/TIMES \
@@ -87,6 +82,7 @@ include tests/hosts/local.mk
 include tests/upgrade/local.mk
 include tests/recovery/local.mk
 include tests/release/local.mk
+include tests/portable/local.mk
 include tests/pods/local.mk
 include tests/sanitizers/local.mk
 

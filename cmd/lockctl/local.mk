@@ -9,4 +9,4 @@ endif
 lockctl_LDFLAGS = $(HF_TOOL_LDFLAGS)
 lockctl_LDADD = $(call objects,cmd/lockctl/*.c cmd/lockctl/*/*.c,line_edit.c line_none.c) \
 	src/audit/libhf_audit.a src/blob/libhf_blob.a \
-	$(HF_CLIENT_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
+	$(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)

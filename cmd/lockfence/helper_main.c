@@ -10,18 +10,8 @@
 #define RUN_MAIN(function)                                                     \
     hf_error_set(run->error, HF_ERR_USAGE,                                     \
                  "run lockfence instead: this helper lacks the command")
-#define LEFT_OUT(part)                                                         \
-    hf_error_set(run->error, HF_ERR_UNAVAILABLE,                               \
-                 "the portable build lacks %s; install the package holdfast",  \
-                 part)
-
-#ifdef LOCKFENCE_HAS_PG
 #define RUN_PG(function) function(run)
-#else
-#define RUN_PG(function) LEFT_OUT("the PostgreSQL fence")
-#endif
 
-#ifdef LOCKFENCE_HAS_S3
 /*
  * The S3 commands ignore SIGPIPE, so that libcurl can report an error if the
  * store closes the connection during a write. The other commands must not
@@ -29,9 +19,6 @@
  */
 static const struct sigaction ignore = {.sa_handler = SIG_IGN};
 #define RUN_S3(function) (sigaction(SIGPIPE, &ignore, NULL), function(run))
-#else
-#define RUN_S3(function) LEFT_OUT("the S3 fence")
-#endif
 
 static enum hf_err run_command(enum lockfence_command command,
                                const struct lockfence_run *run)

@@ -7,13 +7,16 @@ obj_libhf_fsm_a_DEPENDENCIES = $(obj_libhf_fsm_a_LIBADD)
 
 bin_PROGRAMS += lockrun
 lockrun_shared = $(filter-out obj/cmd/lockrun/fsm/%,\
-	$(call objects,cmd/lockrun/*.c cmd/lockrun/*/*.c,noload.c)) \
+	$(call objects,cmd/lockrun/*.c cmd/lockrun/*/*.c)) \
 	obj/libhf_fsm.a src/job/libhf_job.a
 lockrun_SOURCES =
 lockrun_LDFLAGS = $(HF_TOOL_LDFLAGS)
-lockrun_LDADD = $(lockrun_shared) $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 
-if HAVE_CURL
+# The portable lockrun is a single file, and has no shared libraries that would slow its start.
+if PORTABLE
+lockrun_LDADD = $(lockrun_shared) $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS)
+else
+lockrun_LDADD = $(lockrun_shared) $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 helper_PROGRAMS += lockrun-https
 lockrun_https_SOURCES =
 lockrun_https_LDADD = $(lockrun_shared) $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS)

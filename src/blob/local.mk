@@ -1,8 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 noinst_LIBRARIES += src/blob/libhf_blob.a
 src_blob_libhf_blob_a_SOURCES =
-if HAVE_CURL
-src_blob_libhf_blob_a_LIBADD = $(call objects,src/blob/*.c,bucket_none.c)
-else
-src_blob_libhf_blob_a_LIBADD = $(call objects,src/blob/*.c,bucket.c s3*.c)
-endif
+src_blob_libhf_blob_a_LIBADD = $(call objects,src/blob/*.c)

@@ -2,9 +2,3 @@
 noinst_LIBRARIES += src/cli/libhf_cli.a
 src_cli_libhf_cli_a_SOURCES =
 src_cli_libhf_cli_a_LIBADD = $(call objects,src/cli/*.c)
-
-if PORTABLE
-PORTABLE_FLAG = -DHF_PORTABLE
-endif
-obj/src/cli/user.o: private AM_CPPFLAGS += $(PORTABLE_FLAG)
-obj/src/cli/user.o: config.status

@@ -9,36 +9,14 @@
 /* Room for the strings of one user. A larger entry counts as missing. */
 enum { ENTRY_SIZE = 16384 };
 
-/* Returns `entry`, whose strings are then in `strings`, or NULL if the user is
- * not found. */
-static struct passwd *find_user(uid_t uid, struct passwd *entry,
-                                char strings[ENTRY_SIZE])
-{
-    struct passwd *found = NULL;
-
-#ifdef HF_PORTABLE
-    FILE *users = fopen("/etc/passwd", "re");
-
-    if (!users)
-        return NULL;
-    while (fgetpwent_r(users, entry, strings, ENTRY_SIZE, &found) == 0) {
-        if (found->pw_uid == uid)
-            break;
-    }
-    (void)fclose(users);
-#else
-    (void)getpwuid_r(uid, entry, strings, ENTRY_SIZE, &found);
-#endif
-    return found;
-}
-
 struct hf_user_name hf_user_name(uint32_t uid)
 {
     char strings[ENTRY_SIZE];
     struct passwd entry;
-    const struct passwd *user = find_user(uid, &entry, strings);
+    struct passwd *user = NULL;
     struct hf_user_name name;
 
+    (void)getpwuid_r(uid, &entry, strings, sizeof(strings), &user);
     if (user && user->pw_name[0])
         snprintf(name.text, sizeof(name.text), "%s", user->pw_name);
     else

@@ -67,7 +67,7 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
             "store \"%.200s\" needs the helper %s, which is missing: install "
-            "the whole package, or build Holdfast with libcurl",
+            "the whole package",
             store, path);
     return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                               "cannot start %s", path);

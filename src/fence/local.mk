@@ -8,7 +8,6 @@ src_fence_libhf_fence_a_LIBADD = $(call objects,src/fence/*.c,pg*.c s3*.c)
 # The SQL is installed as a file, and compiled into lockfence-helper as a string.
 dist_pkgdata_DATA = src/fence/pg_guard.sql
 CLEANFILES += generated/pg_sql.c
-if HAVE_PQ
 noinst_LIBRARIES += src/fence/libhf_pg.a
 src_fence_libhf_pg_a_SOURCES =
 src_fence_libhf_pg_a_LIBADD = $(call objects,src/fence/pg*.c)
@@ -20,10 +19,7 @@ generated/pg_sql.c: src/fence/pg_guard.sql
 	    echo '#include "fence/pg.h"'; echo 'const char hf_pg_guard_sql[] ='; \
 	    sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/"/' -e 's/$$/\\n"/' \
 	        $(top_srcdir)/src/fence/pg_guard.sql; echo ';'; } >$@
-endif
 
-if HAVE_CURL
 noinst_LIBRARIES += src/fence/libhf_s3.a
 src_fence_libhf_s3_a_SOURCES =
 src_fence_libhf_s3_a_LIBADD = $(call objects,src/fence/s3*.c)
-endif

@@ -2,9 +2,39 @@
 /* Sets the common options of libcurl handles; see curl.h. */
 #include "http/curl.h"
 
-#if !CURL_AT_LEAST_VERSION(7, 87, 0)
-#error "Holdfast needs libcurl 7.87 or later, or ./configure --enable-portable"
-#endif
+#include <unistd.h>
+
+/* Return the path of the file with the CAs that this system trusts, or NULL if
+ * there is none. */
+static const char *find_system_cas(void)
+{
+    static const char *const paths[] = {
+        "/etc/ssl/certs/ca-certificates.crt", /* Debian, Ubuntu, Alpine, Arch */
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* RHEL, Fedora */
+        "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+        NULL,
+    };
+    const char *const *path = paths;
+
+    while (*path && access(*path, F_OK) != 0)
+        path++;
+    return *path;
+}
+
+/* Tell libcurl where the system's CAs are, unless a path was compiled into it.
+ * The portable build has none, because the path differs between systems. */
+static CURLcode use_system_cas(CURL *easy)
+{
+    char *built_in = NULL;
+    const char *path;
+    CURLcode result = curl_easy_getinfo(easy, CURLINFO_CAINFO, &built_in);
+
+    if (result || built_in)
+        return result;
+    path = find_system_cas();
+    result = curl_easy_setopt(easy, CURLOPT_CAINFO, path);
+    return result ? result : curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, path);
+}
 
 static size_t append_bytes(char *from, size_t size, size_t count, void *to)
 {
@@ -33,6 +63,7 @@ bool hf_curl_set_up(CURL *easy, const struct hf_curl_options *options)
      * reads the CA file again. */
     bad |= curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     (void)curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+    bad |= use_system_cas(easy);
     if (options->ca_file && *options->ca_file)
         bad |= curl_easy_setopt(easy, CURLOPT_CAINFO, options->ca_file);
     if (options->answer) {

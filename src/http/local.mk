@@ -1,7 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 noinst_LIBRARIES += src/http/libhf_http.a
 src_http_libhf_http_a_SOURCES =
-src_http_libhf_http_a_LIBADD = $(call objects,src/http/*.c,curl.c)
-if HAVE_CURL
-src_http_libhf_http_a_SOURCES += src/http/curl.c
-endif
+src_http_libhf_http_a_LIBADD = $(call objects,src/http/*.c)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The shared library libholdfast. It is declared as a program, because automake cannot
 # build a shared library without libtool.
-if HAVE_CURL
+if !PORTABLE
 include_HEADERS = src/lib/holdfast.h
 sharedexecdir = $(libdir)
 sharedexec_PROGRAMS = libholdfast.so.0

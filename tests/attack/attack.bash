@@ -9,9 +9,10 @@ attack_setup() {
     command -v strace >/dev/null || skip 'needs strace'
     # Use the static lockrun. strace counts the calls of each process from 1, so in a dynamic
     # one the first calls of the guardian could not fail: those of the loader would fail first.
-    [ -x "$HF_BUILD/portable/lockrun" ] || { echo 'run tests/attack/build first'; return 1; }
+    local static=$HF_BUILD/portable-$HOSTTYPE/lockrun
+    [ -x "$static" ] || { echo 'run tests/portable/build first'; return 1; }
     lockrun_setup
-    install -D "$HF_BUILD/portable/lockrun" "$D/bin/lockrun"
+    install -D "$static" "$D/bin/lockrun"
     PATH=$D/bin:$PATH
     strace -o "$D/trace" true 2>/dev/null || skip 'strace may trace nothing here'
     follow= waits= must_succeed= left_out= is_seen= by=()

@@ -197,7 +197,6 @@ END
 
 @test "S3 secrets appear neither in messages nor in process arguments" {
     command -v strace >/dev/null || skip 'needs strace'
-    [ -x "$HF_BUILD/lockrun-https" ] || skip 'built without S3'
     export AWS_ACCESS_KEY_ID=known AWS_SECRET_ACCESS_KEY=sEcReT1 AWS_SESSION_TOKEN=sEcReT2 \
         AWS_ENDPOINT_URL=http://127.0.0.1:9
     status=0

@@ -6,7 +6,6 @@ story_setup() {
     lockctl_setup
     cd "$D"
     unset HOLDFAST_AUDIT
-    [ -x "$HF_BUILD/lockrun-https" ] || skip 'configured --enable-portable'
 }
 
 # story [LINE...]: write a history in the archive format of lockaudit, with one change for

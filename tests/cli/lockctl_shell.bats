@@ -96,6 +96,7 @@ needs_editor() {
     shows '"waiters":[]'
 }
 
+# bats test_tags=dynamic:editor
 @test "commands, options, keys and classes are completed" {
     needs_editor
     printf 'ttl: {default: 30s}\n' >"$D/classes/nightly.yaml"
@@ -116,6 +117,7 @@ needs_editor() {
     shows "lockctl> class ls --classes $D/classes"
 }
 
+# bats test_tags=dynamic:editor
 @test "if several keys match, they are listed" {
     needs_editor
     holds a t/n/key-one
@@ -128,6 +130,7 @@ needs_editor() {
     shows 'key-two'
 }
 
+# bats test_tags=dynamic:editor
 @test "only the owner can read the history" {
     needs_editor
     prompt
@@ -143,6 +146,7 @@ needs_editor() {
     shows 'lockctl> epoch show'
 }
 
+# bats test_tags=dynamic:editor
 @test "the history is kept in XDG_STATE_HOME" {
     needs_editor
     mkdir "$D/state"
@@ -161,6 +165,7 @@ needs_editor() {
     [ -z "$(ls -A "$D/home")" ]
 }
 
+# bats test_tags=dynamic:editor
 @test "a history that others can read is made private, and a symlink is not followed" {
     needs_editor
     mkdir -p "${history%/*}"
@@ -185,6 +190,7 @@ needs_editor() {
     [ "$(cat "$D/elsewhere")" = mine ]
 }
 
+# bats test_tags=dynamic:editor
 @test "the length of the history is limited" {
     needs_editor
     mkdir -p "${history%/*}"

@@ -2,8 +2,6 @@
 # The suite "drivers" tests real PostgreSQL drivers with a database that checks fencing
 # tokens.
 EXTRA_DIST += tests/drivers
-if HAVE_PQ
 RELEASE_SUITES += drivers
 suite_drivers = tests/drivers/release
 needs_drivers = lockfence
-endif

@@ -266,7 +266,6 @@ restore_and_wake() {
 }
 
 @test "S3 keeps snapshots and epochs; the drill opens a snapshot with users and holds" {
-    need_s3
     s3_clean
     begin
     stub fail-put=1:503

@@ -23,7 +23,6 @@ teardown() {
 }
 
 @test "the S3 job publishes, also a second time; an outdated run does not" {
-    need_s3
     local first
     stub
     mkdir "$D/.aws"

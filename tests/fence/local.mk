@@ -11,10 +11,8 @@ RELEASE_SUITES += recipes
 suite_recipes = tests/fence/release
 needs_recipes = lockfence
 
-if HAVE_PQ
 check_PROGRAMS += tests/fence/pg_writers
 needs_fence += tests/fence/pg_writers
 tests_fence_pg_writers_CPPFLAGS = $(AM_CPPFLAGS) $(PQ_CPPFLAGS)
 tests_fence_pg_writers_SOURCES = tests/fence/pg_writers.c
 tests_fence_pg_writers_LDADD = $(PQ_LIBS)
-endif

@@ -3,11 +3,6 @@
 # store, and s3_server.py, which can simulate faults. Load this file after lib.bash.
 . "$HF_SRC/tests/lib/port.bash"
 
-# has_s3 succeeds if the S3 fence was built, and need_s3 skips the test otherwise.
-# setup_file must use has_s3, because it cannot skip tests.
-has_s3() { [ -x "$HF_BUILD/lockrun-https" ]; }
-need_s3() { has_s3 || skip 'configured --enable-portable'; }
-
 # Removes this machine's settings for AWS and for proxies from the environment.
 s3_clean() {
     unset "${!AWS_@}"
@@ -24,10 +19,10 @@ need_peers() {
 }
 
 # In setup_file: start a SeaweedFS for all tests of the file, with the buckets "fence" and
-# "www", if it is installed (need_s3 and need_peers skip the tests otherwise).
+# "www", if it is installed (need_peers skips the tests otherwise).
 weed_start() {
     local try base
-    has_s3 && peers=$("$HF_SRC/tests/peers/build" --where) || return 0
+    peers=$("$HF_SRC/tests/peers/build" --where) || return 0
     s3_clean
     weed_folder=$(mktemp -d)
     export AWS_ACCESS_KEY_ID=fencekey AWS_SECRET_ACCESS_KEY=fencesecret

@@ -9,7 +9,6 @@ load lib
 . "$HF_SRC/tests/fence/s3.bash"
 
 setup() {
-    need_s3
     s3_clean
     D=$(mktemp -d)
     cd "$D"

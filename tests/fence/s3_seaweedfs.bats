@@ -12,7 +12,6 @@ setup_file() { weed_start; }
 teardown_file() { weed_stop; }
 
 setup() {
-    need_s3
     need_peers
     D=$(mktemp -d)
     cd "$D"

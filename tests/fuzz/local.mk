@@ -5,7 +5,6 @@
 EXTRA_DIST += tests/fuzz/run tests/fuzz/guided tests/fuzz/corpus \
 	$(wildcard $(top_srcdir)/tests/fuzz/*.[ch])
 if HAVE_ETCD
-if HAVE_CURL
 SUITES += fuzz
 suite_fuzz = tests/fuzz/run
 
@@ -33,5 +32,4 @@ tests/fuzz/fuzz_s3: src/blob/libhf_blob.a obj/src/fence/s3_object.o obj/src/fenc
 tests/fuzz/fuzz_settings: $(filter-out %/main.o,$(ARBITER_OBJS))
 obj/tests/fuzz/fuzz_grpc.o: private AM_CPPFLAGS += $(ETCD_INCLUDES)
 obj/tests/fuzz/fuzz_grpc.o: src/store/etcd/etcd.pb-c.h
-endif
 endif

@@ -38,7 +38,7 @@ copy_dev() {
     for suite in hosts sim format sanitizers gate etcd; do grep -w $suite ran; done
     run grep -wE 'lint|quality|mutants|gate_mutants|etcd_versions|keycloak|recipes' ran
     [ "$status" = 1 ]
-    run grep -E 'maven|valgrind|cppcheck|keycloak|kubernetes' asked servers
+    run grep -E 'maven|valgrind|cppcheck|keycloak|kubernetes|qemu|rpm|aarch64' asked servers
     [ "$status" = 1 ]
     [ "$(grep etcd servers)" = 'tests/peers/etcd/build 3.6 3.7' ]
 }

@@ -42,38 +42,3 @@ inside() {
     echo "$output"
     [ "$output" = var/lib/holdfast ]
 }
-
-@test "the static tools work in a root without any library" {
-    [ "$(id -u)" = 0 ] || skip 'not root'
-    cd "$BATS_TEST_TMPDIR"
-    mkdir -p opt proc run dev var/lib
-    tar -C opt --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
-    alone() { unshare --pid --fork --root=. --mount-proc "$@"; }
-    alone /opt/bin/lockrun --key=a -- /opt/bin/lockfence held
-    # This token does not hold the key.
-    run alone /opt/bin/lockctl held local/default/a --token=28148004499616268
-    echo "$status $output"
-    [ "$status" = 1 ]
-    alone /opt/bin/lockctl jobs | grep 'local/default/a  *ok'
-    alone /opt/bin/lockaudit --version
-}
-
-# The static tools are built in the same directory as the Debian packages, after configure
-# has run again with /usr/local as the prefix instead of /usr.
-@test "configuring another prefix leaves no old path in the programs" {
-    cd "$BATS_TEST_TMPDIR"
-    tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
-    for tool in lockrun lockctl lockfence; do
-        [ "$(grep -ao '/usr[a-z/]*/libexec/holdfast' bin/$tool | sort -u)" = \
-            /usr/local/libexec/holdfast ]
-    done
-}
-
-@test "a fence that the portable build lacks is reported" {
-    cd "$BATS_TEST_TMPDIR"
-    tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
-    run bin/lockfence pg status
-    [[ $status = 69 && $output == *'portable build lacks the PostgreSQL fence'* ]]
-    run bin/lockfence s3 status s3://b/k
-    [[ $status = 69 && $output == *'portable build lacks the S3 fence'* ]]
-}

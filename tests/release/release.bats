@@ -69,7 +69,8 @@ install_by_readme() {
     HF_PEERS=${HF_PEERS:-$HF_SRC/build/peers} ./dev release 'release key'
     version=$(dpkg-parsechangelog -S Version)
     cd "$release"
-    for file in holdfast-"$version"{.tar.gz,-linux-*.tar.gz,-image-*.tar} \
+    for file in holdfast-"$version"{.tar.gz,-image-*.tar,-1.{x86_64,aarch64}.rpm} \
+        holdfast-"$version"-linux-{x86_64,aarch64}.{tar.gz,libraries} \
         holdfast_lock-"$version"-*.whl \
         {holdfast,holdfast-arbiter,holdfast-etcd,libholdfast0,libholdfast-dev}_*.deb; do
         grep -F "  $file" SHA256SUMS

@@ -245,14 +245,12 @@ endif
 include tests/unit/owner.mk
 include tests/unit/sqlite.mk
 
-if HAVE_CURL
 suite_s3 = \
 	tests/unit/test_s3_config \
 	tests/unit/test_s3_url \
 	tests/unit/test_s3_sign
 suite_unit += $(suite_s3)
 check_PROGRAMS += $(suite_s3)
-endif
 HF_S3_LIBS = src/blob/libhf_blob.a src/http/libhf_http.a $(HF_FENCE_LIBS) \
 	$(CURL_LIBS)
 tests_unit_test_s3_config_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
