@@ -108,6 +108,8 @@ def cycles(clients, grants):
 def spawn(tool, n):
     environment = {"PATH": os.environ["PATH"]}
     words = ["lockrun", f"--key=bench/jobs/{n}", "--"]
+    if "portable" in tool:
+        words[0] = f"{os.environ['HF_BUILD']}/portable-{os.uname().machine}/lockrun"
     if tool == "flock":
         words = ["flock", f"{args.folder}/flock.{n}"]
     elif tool == "etcdctl lock":
@@ -222,11 +224,14 @@ beside_mutex("jobs/s of 64 clients", "cycles")
 
 wall = interleaved(lambda tool: statistics.median(ms(run_jobs, tool, 1) for _ in range(few)),
                    ["flock", "sqlite, Unix socket", "sqlite, mTLS",
-                    "etcd, Unix socket", "etcd, mTLS", "etcdctl lock", "etcdctl lock, mTLS"])
+                    "etcd, Unix socket", "etcd, mTLS", "etcd, portable, mTLS",
+                    "etcdctl lock", "etcdctl lock, mTLS"])
 row("ms for lockrun, Unix socket, beside etcdctl lock without TLS",
     wall["etcd, Unix socket"], wall["etcdctl lock"], most=0.2)
 row("ms for lockrun beside etcdctl lock, both with mTLS",
     wall["etcd, mTLS"], wall["etcdctl lock, mTLS"], most=1)
+row("ms for the portable lockrun beside etcdctl lock, both with mTLS",
+    wall["etcd, portable, mTLS"], wall["etcdctl lock, mTLS"], most=0.7)
 row(f"jobs/s of {args.size:,} wrappers at once, beside etcdctl lock",
     *interleaved(lambda tool: 1000 * args.size / ms(run_jobs, tool, args.size),
                  ["etcd, Unix socket", "etcdctl lock"]).values(), least=5)
