@@ -130,7 +130,7 @@ at() { "$with_clock" "@$1" "${L[@]}" --once-per="$2" "${@:3}" -- ./job; }
     done
 }
 
-# bats test_tags=embedded:files
+# bats test_tags=embedded:files,dynamic:clock
 @test "a run that a fast clock has dated tomorrow does not count for tomorrow" {
     # At the second run the recorded start is less than five minutes ahead. Only the steady
     # clock shows that the first run was before midnight.
