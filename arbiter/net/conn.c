@@ -9,6 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "arbiter/net/ready.h"
+
 /* ---- lists -------------------------------------------------------------- */
 
 static void leave_state(struct hf_conn *conn)
@@ -77,28 +79,12 @@ void hf_conn_update_state(struct hf_conn *conn, struct hf_time now)
         move_to_state(conn, state, now);
 }
 
-static enum hf_conn_rank rank_of(const struct hf_conn *conn)
+void hf_conn_uncount_newcomer(struct hf_conn *conn)
 {
-    if (conn->has_asked || conn->is_lost)
-        return HF_RANK_KNOWN;
-    if (conn->server->newcomers[conn->peer.source] < HF_CROWD)
-        return HF_RANK_NEW;
-    return HF_RANK_CROWD;
-}
-
-void hf_conn_set_ready(struct hf_conn *conn)
-{
-    struct hf_conn_list *list = &conn->server->ready[rank_of(conn)];
-
-    if (conn->is_ready)
+    if (conn->has_asked)
         return;
-    conn->is_ready = true;
-    conn->next_ready = NULL;
-    if (list->last)
-        list->last->next_ready = conn;
-    else
-        list->first = conn;
-    list->last = conn;
+    conn->server->newcomers[conn->peer.source]--;
+    conn->server->all_newcomers--;
 }
 
 /* ---- opening and closing ------------------------------------------------- */
@@ -141,7 +127,7 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
 
 void hf_conn_free(struct hf_conn *conn)
 {
-    hf_assert(conn->is_lost && !conn->is_ready);
+    hf_assert(conn->is_lost && !conn->queue);
     hf_tls_conn_free(conn->tls);
     hf_http_reader_clear(&conn->reader);
     hf_buf_clear(&conn->out);
@@ -161,14 +147,16 @@ void hf_conn_close(struct hf_conn *conn)
     (void)close(conn->fd);
     conn->is_lost = true;
     conn->server->count.connections--;
-    if (!conn->has_asked)
-        conn->server->newcomers[conn->peer.source]--;
+    hf_conn_uncount_newcomer(conn);
     conn->server->unsent -= hf_conn_unsent(conn);
     (void)hf_table_remove(&conn->server->waited, conn->exchange.connection);
     if (conn->counter)
         --*conn->counter;
     /* There is room for a new connection now, so end any pause in accepting. */
     conn->server->resume_at = (struct hf_time){0};
+    /* Its memory must not wait for the handshakes that are queued before it. */
+    if (!conn->has_asked)
+        hf_conn_clear_ready(conn);
     hf_conn_set_ready(conn);
 }
 

@@ -16,8 +16,9 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
 /* Free a connection. It must have been closed with hf_conn_close, and must not
  * be in a `ready` queue any more. */
 void hf_conn_free(struct hf_conn *conn);
-/* Queue the connection for processing by hf_server_next. */
-void hf_conn_set_ready(struct hf_conn *conn);
+/* Take the connection out of the counts of those that have sent no request.
+ * Does nothing if it has sent one before. */
+void hf_conn_uncount_newcomer(struct hf_conn *conn);
 /* Recompute the state of the connection (enum hf_conn_state), and move the
  * connection to the server's list for that state. */
 void hf_conn_update_state(struct hf_conn *conn, struct hf_time now);

@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include "arbiter/net/conn.h"
+#include "arbiter/net/ready.h"
 #include "base/json.h"
 
 /* The scratch buffer is freed after an answer that made it larger than this,

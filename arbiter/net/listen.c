@@ -21,6 +21,7 @@
 
 #include "arbiter/net/conn.h"
 #include "arbiter/net/exchange.h"
+#include "arbiter/net/ready.h"
 
 /*
  * BACKLOG is large because a thousand jobs may start in the same second.
@@ -384,6 +385,7 @@ static void identify_peer(struct hf_conn *conn, const union address *address)
         conn->peer.source = conn->peer.source * 31 + (unsigned char)*at;
     conn->peer.source %= HF_SOURCES;
     conn->server->newcomers[conn->peer.source]++;
+    conn->server->all_newcomers++;
 }
 
 /* When the server is full, it may close a connection that has spent longer than
@@ -393,11 +395,17 @@ static void identify_peer(struct hf_conn *conn, const union address *address)
  * find one for which is_suspect is true. */
 enum { SILENT_SEARCHED = 128 };
 
+/* Would this many connections without a request be a large part of all? */
+static bool is_flood(const struct hf_server *server, unsigned int newcomers)
+{
+    return newcomers > HF_CROWD + server->options.connections_max / 4;
+}
+
 /*
  * Has this connection never sent a request, and is it unlikely to send one?
- * That is so if it has fallen silent, or if its source (a user or an IP
- * address) has opened many such connections. A connection whose input is
- * waiting for the server is not silent.
+ * That is so if it has fallen silent, if it keeps sending something else, or if
+ * its source (a user or an IP address) has opened many such connections. A
+ * connection whose input is waiting for the server is not silent.
  */
 static bool is_suspect(const struct hf_conn *conn, struct hf_time now)
 {
@@ -405,10 +413,10 @@ static bool is_suspect(const struct hf_conn *conn, struct hf_time now)
     bool is_silent =
         !conn->can_read &&
         hf_time_reached(hf_time_add(conn->read_at, SLOW_REQUEST), now);
-    bool is_from_flood = server->newcomers[conn->peer.source] >
-                         HF_CROWD + server->options.connections_max / 4;
+    bool is_from_flood = is_flood(server, server->newcomers[conn->peer.source]);
 
-    return !conn->has_asked && (is_silent || is_from_flood);
+    return !conn->has_asked &&
+           (is_silent || hf_conn_is_slow(conn) || is_from_flood);
 }
 
 /* Close the least important connection, to make room for a new one. Returns
@@ -426,6 +434,10 @@ static bool make_room(struct hf_server *server, struct hf_time now)
             return true;
         }
     }
+    /* Another client would only lengthen the queue of handshakes. An idle
+     * holder that made room for it would have to join that queue to renew. */
+    if (is_flood(server, server->all_newcomers))
+        return false;
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
         struct hf_conn *conn = server->states[order[i]].first;
 

@@ -19,12 +19,13 @@
 #include "arbiter/net/conn.h"
 #include "arbiter/net/exchange.h"
 #include "arbiter/net/listen.h"
+#include "arbiter/net/ready.h"
 
 /* These limits keep one turn (the calls of hf_server_next until it returns
  * NULL) to about 10 ms. Work is counted in steps: serving a connection once
  * costs one step, and a read with TLS costs another step for each STEP_NS that
  * it takes. */
-enum { EVENTS_MAX = 128, TURN_POLLS = 16, TURN_STEPS = 1024, STEP_NS = 10000 };
+enum { EVENTS_MAX = 128, TURN_POLLS = 16, STEP_NS = 10000 };
 
 /* How long a client may take to close the connection after the last answer. */
 #define ENDING_LIMIT hf_span_ms(2000)
@@ -67,38 +68,6 @@ enum hf_err hf_server_new(const struct hf_server_options *options,
     return HF_ERR_OK;
 }
 
-/*
- * Dequeue the next connection that has work to do. There are several queues
- * (enum hf_conn_rank), so that new connections cannot starve established ones.
- * A queue is skipped once it has used up its budget, TURN_STEPS, in this turn
- * of the event loop. Returns NULL if all queues are empty or skipped.
- */
-static struct hf_conn *next_ready(struct hf_server *server)
-{
-    for (int rank = 0; rank < HF_RANKS; rank++) {
-        struct hf_conn_list *list = &server->ready[rank];
-        struct hf_conn *conn = list->first;
-
-        if (!conn || server->spent[rank] >= TURN_STEPS)
-            continue;
-        server->serving = rank;
-        server->spent[rank]++;
-        list->first = conn->next_ready;
-        if (!list->first)
-            list->last = NULL;
-        conn->is_ready = false;
-        return conn;
-    }
-    return NULL;
-}
-
-static bool has_ready(const struct hf_server *server)
-{
-    return server->ready[HF_RANK_KNOWN].first ||
-           server->ready[HF_RANK_NEW].first ||
-           server->ready[HF_RANK_CROWD].first;
-}
-
 static void begin_turn(struct hf_server *server)
 {
     memset(server->spent, 0, sizeof(server->spent));
@@ -113,8 +82,8 @@ void hf_server_close(struct hf_server *server)
     for (int state = 0; state < HF_CONN_STATES; state++)
         while (server->states[state].first)
             hf_conn_close(server->states[state].first);
-    for (begin_turn(server); has_ready(server); begin_turn(server))
-        hf_conn_free(next_ready(server));
+    for (begin_turn(server); hf_ready_any(server); begin_turn(server))
+        hf_conn_free(hf_ready_next(server, (struct hf_time){0}));
     if (server->gone)
         hf_conn_free(server->gone);
     (void)close(server->epoll);
@@ -175,7 +144,7 @@ struct hf_time hf_server_wake_at(const struct hf_server *server)
 {
     struct hf_time at = server->is_paused ? server->resume_at : HF_TIME_NEVER;
 
-    if (has_ready(server))
+    if (hf_ready_any(server))
         return (struct hf_time){0};
     for (int state = 0; state < HF_CONN_STATES; state++)
         at = hf_time_min(at, next_timeout(server, state));
@@ -226,7 +195,7 @@ void hf_server_drain(struct hf_server *server, struct hf_time now)
 bool hf_server_is_drained(const struct hf_server *server)
 {
     return server->is_draining && server->count.connections == 0 &&
-           !has_ready(server);
+           !hf_ready_any(server);
 }
 
 /* ---- one connection ----------------------------------------------------- */
@@ -260,8 +229,8 @@ static bool deliver_request(struct hf_conn *conn,
     if (conn->peer.expires && conn->peer.expires <= time(NULL))
         conn->is_last = true;
     conn->server->count.requests++;
-    if (!conn->has_asked)
-        conn->server->newcomers[conn->peer.source]--;
+    hf_conn_uncount_newcomer(conn);
+    conn->pieces = 0;
     conn->has_asked = conn->is_with_caller = true;
     conn->exchange.request = request;
     conn->exchange.asked_at = now;
@@ -309,6 +278,8 @@ static bool read_request(struct hf_conn *conn, struct hf_time now)
 
     if (room > sizeof(server->in))
         room = sizeof(server->in);
+    if (conn->can_read)
+        conn->pieces++;
     for (int reads = 0;; reads++) {
         got = hf_http_read(&conn->reader, &request);
         if (got == HF_HTTP_WHOLE)
@@ -418,7 +389,11 @@ static void poll_all(struct hf_server *server, struct hf_time now)
             conn->can_read = true;
         if (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
             conn->is_hung_up = true;
-        hf_conn_set_ready(conn);
+        /* Spend no handshake on a client that has gone. */
+        if (conn->is_hung_up && conn->tls && !conn->has_asked)
+            hf_conn_close(conn);
+        else
+            hf_conn_set_ready(conn);
     }
     for (int i = 0; i < count; i++)
         if (hf_is_listener(server, events[i].data.ptr))
@@ -431,7 +406,7 @@ static void poll_all(struct hf_server *server, struct hf_time now)
  * now. */
 static bool enforce_limits(struct hf_server *server, struct hf_time now)
 {
-    bool was_busy = has_ready(server);
+    bool was_busy = hf_ready_any(server);
 
     close_timed_out(server, now);
     while (server->unsent > server->options.unsent_bytes_max &&
@@ -441,7 +416,7 @@ static bool enforce_limits(struct hf_server *server, struct hf_time now)
         hf_listener_resume(server);
         poll_all(server, now);
     }
-    return !was_busy && has_ready(server);
+    return !was_busy && hf_ready_any(server);
 }
 
 struct hf_exchange *hf_server_next(struct hf_server *server, struct hf_time now)
@@ -452,7 +427,7 @@ struct hf_exchange *hf_server_next(struct hf_server *server, struct hf_time now)
         hf_conn_free(server->gone);
     server->gone = NULL;
     for (;;) {
-        conn = next_ready(server);
+        conn = hf_ready_next(server, now);
         if (!conn) {
             /* Poll before enforcing the time limits, so that a connection does
              * not time out although its data has arrived in time. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The state of the HTTP server and of its connections. It is private to
- * server.c, conn.c, exchange.c and listen.c. "The caller" is the code that uses
+ * the files in arbiter/net. "The caller" is the code that uses
  * server.h and answers the requests.
  */
 #ifndef ARBITER_NET_STATE_H
@@ -30,6 +30,8 @@ struct hf_conn {
     struct hf_server *server;
     struct hf_conn *before; /* neighbours in the list of its state */
     struct hf_conn *after;
+    struct hf_conn_list *queue; /* the `ready` queue that it is in, or NULL */
+    struct hf_conn *previous_ready; /* neighbours in that queue */
     struct hf_conn *next_ready;
     struct hf_time since;   /* when it entered its state */
     struct hf_time read_at; /* when it was accepted, or last read from */
@@ -43,7 +45,8 @@ struct hf_conn {
     char address[56];
     int fd;
     enum hf_conn_state state;
-    bool is_ready;   /* it is in one of the server's `ready` queues */
+    /* How often it was served with input since its last complete request. */
+    unsigned int pieces;
     bool can_read;   /* the socket may have unread input */
     bool is_hung_up; /* the client will send nothing more */
     bool is_lost;    /* the socket is closed; the struct is yet to be freed */
@@ -58,22 +61,35 @@ struct hf_conn {
 };
 
 /*
- * Each connection that has work to do waits in one of three queues, according
- * to its rank. KNOWN is for connections that have sent a request, and NEW for
+ * Each connection that has work to do waits in a queue of
+ * its rank. KNOWN is for connections that have sent a request, and NEW for
  * those that have not. If one user or IP address has HF_CROWD or more
  * connections that have not sent a request, those connections go to CROWD
- * instead of NEW.
+ * instead of NEW. SLOW is for any connection that keeps sending without
+ * completing a request.
  *
- * Each queue has its own budget in every turn of the event loop, so that TLS
+ * Each rank has its own budget in every turn of the event loop, so that TLS
  * handshakes cannot starve the other clients. A handshake costs as much as a
  * hundred requests, and happens before we know who the client is.
  */
-enum hf_conn_rank { HF_RANK_KNOWN, HF_RANK_NEW, HF_RANK_CROWD, HF_RANKS };
+enum hf_conn_rank {
+    HF_RANK_KNOWN,
+    HF_RANK_NEW,
+    HF_RANK_CROWD,
+    HF_RANK_SLOW,
+    HF_RANKS
+};
 enum { HF_CROWD = 16 };
 
 struct hf_conn_list {
     struct hf_conn *first;
     struct hf_conn *last;
+};
+
+/* The two queues of one rank. `begun` is served first. */
+struct hf_ready {
+    struct hf_conn_list unbegun; /* TLS connections that were never read */
+    struct hf_conn_list begun;   /* all others */
 };
 
 /* HF_OUT_MAX bounds the size of an answer. The largest answer is one page of a
@@ -100,15 +116,16 @@ struct hf_server {
     struct hf_listener listeners[HF_LISTENERS_MAX];
     unsigned int listener_count;
     struct hf_conn_list states[HF_CONN_STATES];
-    struct hf_conn_list ready[HF_RANKS]; /* connections with work to do */
-    /* How much of its budget (TURN_STEPS) each `ready` queue has used in this
+    struct hf_ready ready[HF_RANKS]; /* connections with work to do */
+    /* How much of its budget (TURN_STEPS) each rank has used in this
      * turn of the event loop. */
     int64_t spent[HF_RANKS];
-    enum hf_conn_rank serving; /* the queue of the connection being served */
+    enum hf_conn_rank serving; /* the rank of the connection being served */
     int polls;                 /* calls of epoll_wait in this turn */
     /* For each source (a hash of the client's uid or IP address; see struct
      * hf_peer), the number of connections that have not sent a request yet. */
     unsigned int newcomers[HF_SOURCES];
+    unsigned int all_newcomers; /* the sum for all sources */
     size_t unsent; /* bytes of output that all connections have buffered */
     /* The open connections that have carried a long poll, by connection
      * number. */

@@ -656,6 +656,132 @@ static void a_handshake_continues_when_the_socket_has_room(void **state)
     stop();
 }
 
+/* ---- the order of handshakes --------------------------------------------- */
+
+enum { QUEUED = 6 };
+
+static void await_event(int fd, short event)
+{
+    assert_int_equal(poll(&(struct pollfd){fd, event, 0}, 1, 10000), 1);
+}
+
+/* Run a turn that has time for only one step of a handshake. */
+static struct hf_exchange *slow_turn(void)
+{
+    struct hf_exchange *exchange;
+
+    is_openssl_slow = true;
+    exchange = hf_server_next(lab.server, lab.now);
+    is_openssl_slow = false;
+    return exchange;
+}
+
+/* Start a server with `count` connections whose ClientHello it has yet to read.
+ * `conns` gets the server's side of them. */
+static void queue_hellos(struct client *clients, struct hf_conn **conns,
+                         unsigned int count)
+{
+    start(file("ca"), false);
+    for (unsigned int i = 0; i < count; i++) {
+        clients[i] = client_new(i % 2 ? NULL : "host", 0, NULL);
+        while (lab.server->count.connections == i)
+            net_lab_quiet(&lab);
+        conns[i] = lab.server->states[HF_CONN_RECEIVING].last;
+    }
+    for (unsigned int i = 0; i < count; i++) {
+        assert_true(is_in_progress(&clients[i], SSL_connect(clients[i].ssl)));
+        await_event(conns[i]->fd, POLLIN);
+    }
+}
+
+static void stop_with(struct client *clients, unsigned int count)
+{
+    for (unsigned int i = 0; i < count; i++)
+        client_free(&clients[i]);
+    stop();
+}
+
+static void L31_a_handshake_is_finished_before_others_begin(void **state)
+{
+    struct client clients[QUEUED];
+    struct hf_conn *conns[QUEUED];
+
+    (void)state;
+    queue_hellos(clients, conns, QUEUED);
+    assert_null(slow_turn());
+    do
+        await_event(clients[0].fd, POLLIN);
+    while (SSL_connect(clients[0].ssl) != 1);
+    await_event(conns[0]->fd, POLLIN);
+    /* The first of these turns only notices that the client has answered. */
+    assert_null(slow_turn());
+    assert_null(slow_turn());
+    assert_int_equal(unread_bytes(conns[0]), 0);
+    assert_true(unread_bytes(conns[2]) > 0);
+    /* Clients that never answer hold up nobody. */
+    assert_non_null(ask(&clients[QUEUED - 1]));
+    stop_with(clients, QUEUED);
+}
+
+static void L31_a_long_queue_is_served_from_its_end(void **state)
+{
+    struct client clients[QUEUED];
+    struct hf_conn *conns[QUEUED];
+
+    (void)state;
+    queue_hellos(clients, conns, QUEUED);
+    lab.now = hf_time_add(lab.now, hf_span_ms(5000));
+    assert_null(slow_turn());
+    assert_int_equal(unread_bytes(conns[QUEUED - 1]), 0);
+    assert_true(unread_bytes(conns[0]) > 0);
+    /* The oldest client is still served, once there is time for it. */
+    assert_non_null(ask(&clients[0]));
+    stop_with(clients, QUEUED);
+}
+
+static void L31_an_abandoned_handshake_is_not_answered(void **state)
+{
+    struct client client;
+    struct hf_conn *conn;
+    char byte;
+
+    (void)state;
+    queue_hellos(&client, &conn, 1);
+    assert_int_equal(shutdown(client.fd, SHUT_WR), 0);
+    await_event(conn->fd, POLLRDHUP);
+    net_lab_quiet(&lab);
+    await_event(client.fd, POLLIN);
+    assert_true(recv(client.fd, &byte, 1, 0) <= 0);
+    stop_with(&client, 1);
+}
+
+static void an_endless_client_loses_its_precedence(void **state)
+{
+    struct client clients[2];
+    struct hf_conn *endless;
+    BIO *records;
+
+    (void)state;
+    queue_hellos(clients, &endless, 1);
+    shake_hands(&clients[0]);
+    clients[1] = client_new("host", 0, NULL);
+    while (!endless->after)
+        net_lab_quiet(&lab);
+    records = capture_output(&clients[0]);
+    for (int i = 0; i < 500; i++) {
+        assert_int_equal(
+            SSL_key_update(clients[0].ssl, SSL_KEY_UPDATE_NOT_REQUESTED), 1);
+        assert_int_equal(SSL_do_handshake(clients[0].ssl), 1);
+    }
+    expect_turn_to_end_early(&clients[0], records);
+    assert_true(is_in_progress(&clients[1], SSL_connect(clients[1].ssl)));
+    await_event(endless->after->fd, POLLIN);
+    for (int turn = 0; turn < 10; turn++)
+        assert_null(slow_turn());
+    assert_int_equal(unread_bytes(endless->after), 0);
+    stop_with(clients, 2);
+}
+
 /* ---- memory ------------------------------------------------------------- */
 
 /*
@@ -797,6 +923,10 @@ int main(void)
         cmocka_unit_test(a_slow_key_exchange_is_not_chosen),
         cmocka_unit_test(a_huge_certificate_chain_is_refused),
         cmocka_unit_test(a_handshake_continues_when_the_socket_has_room),
+        cmocka_unit_test(L31_a_handshake_is_finished_before_others_begin),
+        cmocka_unit_test(L31_a_long_queue_is_served_from_its_end),
+        cmocka_unit_test(L31_an_abandoned_handshake_is_not_answered),
+        cmocka_unit_test(an_endless_client_loses_its_precedence),
         cmocka_unit_test(each_allocation_may_fail),
         cmocka_unit_test(idle_connections_cost_little),
     };
